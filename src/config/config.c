@@ -118,6 +118,7 @@ void config_destroy(struct config *config)
     }
     config_users_clear(&config->users);
     renames_fini(&config->renames);
+    config_list.fini(&config->ignored);
     memory_free(config->file);
     memory_free(config);
 }
@@ -150,6 +151,7 @@ struct config *config_copy(const struct config *config)
         config_users_add(&copy->users, config->users.items[i]);
     copy->requirepass_sets = config->requirepass_sets;
     renames_copy(&config->renames, &copy->renames);
+    config_list.copy(&config->ignored, &copy->ignored);
     copy->file = memory_copy_text(config->file);
     return copy;
 }

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "base/text.h"
 #include "config/internal.h"
+#include "config/redis.h"
 
 #define CONFIG_TEXT_MAX   (16 * MIB) /* a file; real ones have some 100 KB */
 #define INCLUDE_DEPTH_MAX 16
@@ -14,7 +15,8 @@
 /* A line that may still turn out to be harmless, or not, by what comes behind it. */
 struct open_line {
     int64_t number;
-    char *text; /* owned */
+    char *text;   /* owned */
+    char *reason; /* owned; why it is not harmless */
     const struct config_row *row;
 };
 
@@ -40,6 +42,7 @@ static void line_show(struct bytes line, struct buffer *into)
     while (name.size < line.size && config_is_plain(bytes_of(line.data + name.size, 1)))
         name.size++;
     const struct config_row *row = config_row_find(name);
+    if (row == NULL) row = config_redis_row_find(name);
     bool is_secret = row != NULL ? row->flags & CONFIG_SECRET : bytes_is_word(name, "user");
     buffer_append(into, is_secret ? name : line);
     if (is_secret && name.size < line.size) buffer_append_text(into, " " CONFIG_REDACTED);
@@ -78,13 +81,26 @@ static bool refuse_file(struct config_error *error, struct disk *disk, const cha
 /* ---- lines that are options ---- */
 
 /* The line at hand is judged when all are read. */
-static void open_add(struct parser *parser, const struct config_row *row)
+static void open_add(struct parser *parser, const struct config_row *row, struct bytes reason)
 {
     parser->opens =
         memory_realloc(parser->opens, (parser->open_count + 1) * sizeof(*parser->opens));
     parser->opens[parser->open_count++] = (struct open_line){ .number = parser->number,
                                                               .text = bytes_copy_text(parser->line),
+                                                              .reason = bytes_copy_text(reason),
                                                               .row = row };
+}
+
+/* A later line of the option overrides it. There is at most one for each row. */
+static void open_remove(struct parser *parser, const struct config_row *row)
+{
+    for (size_t i = 0; i < parser->open_count; i++) {
+        if (parser->opens[i].row != row) continue;
+        memory_free(parser->opens[i].text);
+        memory_free(parser->opens[i].reason);
+        parser->opens[i] = parser->opens[--parser->open_count];
+        return;
+    }
 }
 
 static bool option_read(struct parser *parser, const struct config_row *row,
@@ -110,7 +126,44 @@ static bool option_read(struct parser *parser, const struct config_row *row,
     if (row->offset == offsetof(struct config, cluster_secret_required))
         parser->config->names_secret_required = true;
     if (row->offset == offsetof(struct config, http.port)) parser->config->http.names_port = true;
-    if (is_read && row->flags & CONFIG_NEVER) open_add(parser, row);
+    open_remove(parser, row);
+    if (is_read && row->flags & CONFIG_NEVER && !config_is_default(parser->config, row))
+        open_add(parser, row, bytes_text(row->unused));
+    return is_read;
+}
+
+/* The same, where the value may be one that only Redis has. */
+static bool option_translate(struct parser *parser, const struct config_row *row,
+                             const struct bytes *words, size_t count)
+{
+    struct config_translation translation;
+    if (!config_translation_init(&translation, row, words, count))
+        return option_read(parser, row, words, count);
+    struct bytes value = buffer_bytes(&translation.value);
+    bool is_read = option_read(parser, row, &value, 1);
+    if (is_read && translation.refusal.size > 0)
+        open_add(parser, row, buffer_bytes(&translation.refusal));
+    else if (is_read && translation.unused.size > 0)
+        config_warn_of_ignored(parser->config, bytes_text(row->name), BYTES_EMPTY, false,
+                               buffer_bytes(&translation.unused));
+    config_translation_fini(&translation);
+    return is_read;
+}
+
+/* `words` begin with the option's name. */
+static bool redis_option_read(struct parser *parser, const struct config_row *row,
+                              const struct bytes *words, size_t count)
+{
+    struct buffer reason = { 0 };
+    bool is_read = config_redis_value_check(row, words + 1, count - 1, &reason);
+    if (is_read) {
+        struct bytes shown = row->flags & CONFIG_SECRET ? BYTES_EMPTY : words[1];
+        config_warn_of_ignored(parser->config, words[0], shown, true, bytes_text(row->unused));
+    } else {
+        buffer_append_byte(&reason, '\0');
+        refuse(parser, reason.data);
+    }
+    buffer_fini(&reason);
     return is_read;
 }
 
@@ -150,7 +203,11 @@ static bool user_read(struct parser *parser, const struct bytes *words, size_t c
 static bool module_read(struct parser *parser, const struct bytes *words, size_t count)
 {
     if (count == 0) return refuse_directive(parser);
-    return refuse(parser, "loadmodule is not supported: this server has no modules");
+    const char *unused = config_redis_module_unused(words[0]);
+    if (unused == NULL)
+        return refuse(parser, "loadmodule is not supported: this server has no modules");
+    config_warn_of_ignored(parser->config, BYTES("loadmodule"), words[0], true, bytes_text(unused));
+    return true;
 }
 
 static bool sentinel_read(struct parser *parser, const struct bytes *words, size_t count)
@@ -188,14 +245,15 @@ static bool words_read(struct parser *parser, const struct bytes *words, size_t 
 {
     const struct config_row *row = config_row_find(words[0]);
     if (row != NULL) {
-        bool is_read = option_read(parser, row, words + 1, count - 1);
+        bool is_read = option_translate(parser, row, words + 1, count - 1);
         bool is_dir = row->offset == offsetof(struct config, dir);
         return is_read && (!is_dir || directory_check(parser));
     }
     for (size_t i = 0; i < COUNT_OF(directives); i++)
         if (bytes_is_word(words[0], directives[i].name))
             return directives[i].read(parser, words + 1, count - 1);
-    return refuse_directive(parser);
+    row = config_redis_row_find(words[0]);
+    return row != NULL ? redis_option_read(parser, row, words, count) : refuse_directive(parser);
 }
 
 static void origin_follow(struct parser *parser, size_t offset)
@@ -292,14 +350,10 @@ static bool users_check(struct config *config, struct config_error *error)
 
 static bool opens_check(struct parser *parser)
 {
-    for (size_t i = 0; i < parser->open_count; i++) {
-        const struct config_row *row = parser->opens[i].row;
-        if (config_is_default(parser->config, row)) continue;
-        parser->line = bytes_text(parser->opens[i].text);
-        parser->number = parser->opens[i].number;
-        return refuse(parser, row->unused);
-    }
-    return true;
+    if (parser->open_count == 0) return true;
+    parser->line = bytes_text(parser->opens[0].text);
+    parser->number = parser->opens[0].number;
+    return refuse(parser, parser->opens[0].reason);
 }
 
 static bool is_named(const struct parser *parser, const char *name)
@@ -347,7 +401,7 @@ static bool whole_read(struct config *config, struct disk *disk, struct bytes te
     bool is_read = text_read(&parser, text) && users_check(config, error);
     if (is_read) shape_default(&parser);
     is_read = is_read && opens_check(&parser) && whole_check(config, error);
-    for (size_t i = 0; i < parser.open_count; i++) memory_free(parser.opens[i].text);
+    while (parser.open_count > 0) open_remove(&parser, parser.opens[0].row);
     memory_free(parser.opens);
     memory_free(parser.named);
     return is_read;

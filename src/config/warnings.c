@@ -1,6 +1,9 @@
 /* What an operator must be told: options that are set and mean nothing here (yet), and a server
  * that is within reach of other machines. */
+#include "base/memory.h"
 #include "config/internal.h"
+
+#define IGNORED_COUNT_MAX 1000 /* Redis and its modules have about a hundred such options */
 
 static void row_warn(const struct config *config, const struct config_row *row,
                      config_warning_visit visit, void *context)
@@ -16,6 +19,25 @@ static void row_warn(const struct config *config, const struct config_row *row,
                   is_grave ? ", do not rely on it" : "", row->unused);
     buffer_append_byte(&message, '\0');
     visit(context, is_grave, message.data);
+    buffer_fini(&message);
+}
+
+void config_warn_of_ignored(struct config *config, struct bytes name, struct bytes value,
+                            bool is_whole, struct bytes reason)
+{
+    struct config_words *ignored = &config->ignored;
+    if (ignored->count == IGNORED_COUNT_MAX) return;
+    struct buffer message = { 0 };
+    buffer_printf(&message, "Option %.*s ", (int)MIN(name.size, 128), name.data);
+    if (value.size > 0) {
+        buffer_append_quoted(&message, bytes_of(value.data, MIN(value.size, 256)));
+        buffer_append_byte(&message, ' ');
+    }
+    buffer_printf(&message, "of Redis is accepted but %s: ",
+                  is_whole ? "has no effect" : "applies only in part");
+    buffer_append(&message, reason);
+    ignored->items = memory_realloc(ignored->items, (ignored->count + 1) * sizeof(*ignored->items));
+    ignored->items[ignored->count++] = bytes_copy_text(buffer_bytes(&message));
     buffer_fini(&message);
 }
 
@@ -42,6 +64,8 @@ void config_warnings(const struct config *config, config_warning_visit visit, vo
         if (row->unused != NULL && !config_is_default(config, row))
             row_warn(config, row, visit, context);
     }
+    for (size_t i = 0; i < config->ignored.count; i++)
+        visit(context, true, config->ignored.items[i]);
 }
 
 void config_warnings_of_change(const struct config *config, const struct config *before,

@@ -61,7 +61,12 @@ static void check_file(struct bytes text, struct acl_terms terms)
 {
     struct acl_users users = { 0 };
     struct buffer errors = { 0 };
+    struct acl_words redis_rules = { 0 };
+    terms.redis_rules = &redis_rules;
     bool is_read = acl_users_read(&users, &terms, "file", text, &errors);
+    terms.redis_rules = NULL; /* a saved file has none */
+    for (size_t i = 0; i < redis_rules.text.size; i++) ensure(redis_rules.text.data[i] > ' ');
+    acl_words_fini(&redis_rules);
     ensure(is_read == (errors.size == 0));
     for (size_t i = 0; i < errors.size; i++) ensure((unsigned char)errors.data[i] >= ' ');
     check_saving(&users, terms);

@@ -2,6 +2,7 @@
 #include "engine/acl/selector.h"
 
 #include "base/memory.h"
+#include "engine/acl/redis_names.h"
 #include <stdlib.h>
 
 void acl_selector_init(struct acl_selector *selector, const struct acl_terms *terms)
@@ -124,13 +125,23 @@ static enum acl_fault database_rule(struct acl_selector *selector, struct bytes 
     return ACL_FAULT_NONE;
 }
 
+static enum acl_fault command_rule(struct acl_selector *selector, const struct acl_terms *terms,
+                                   struct bytes rule)
+{
+    enum acl_fault fault = acl_commands_apply(&selector->commands, terms->table, rule);
+    if (fault != ACL_FAULT_UNKNOWN_NAME || terms->redis_rules == NULL) return fault;
+    if (!acl_name_is_of_redis(bytes_from(rule, 1))) return fault;
+    acl_words_add(terms->redis_rules, rule, ACL_WORD_PRESENT);
+    return ACL_FAULT_NONE;
+}
+
 enum acl_fault acl_selector_apply(struct acl_selector *selector, const struct acl_terms *terms,
                                   struct bytes rule)
 {
     if (rule.size == 0) return ACL_FAULT_SYNTAX;
     struct acl_commands *commands = &selector->commands;
     char first = rule.data[0];
-    if (first == '+' || first == '-') return acl_commands_apply(commands, terms->table, rule);
+    if (first == '+' || first == '-') return command_rule(selector, terms, rule);
     if (first == '~' || first == '%') return key_rule(selector, rule);
     if (first == '&') return channel_rule(selector, rule);
     if (bytes_is_word(bytes_of(rule.data, MIN(rule.size, 3)), "db="))

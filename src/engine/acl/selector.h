@@ -25,6 +25,9 @@ struct acl_terms {
     const struct command_table *table;
     bool opens_channels;            /* acl-pubsub-default allchannels */
     bool ignores_missing_passwords; /* to remove one that the user lacks is no error */
+    /* Collects the rules that name what only Redis has, which are then left out: a file that kept
+     * them would not load in Valkey or in an earlier release. NULL: they are errors. */
+    struct acl_words *redis_rules;
 };
 
 void acl_selector_init(struct acl_selector *selector, const struct acl_terms *terms);

@@ -21,7 +21,8 @@ static struct acl_store *users_of(const struct node *node)
     return service_state(node, &acl_store_service);
 }
 
-#define ACL_FILE_MAX (256 * MIB)
+#define ACL_FILE_MAX    (256 * MIB)
+#define RULES_SHOWN_MAX 20 /* in one line of the log */
 
 static struct bytes requirepass_of(const struct node *node)
 {
@@ -82,6 +83,22 @@ static void warn_of_default(const struct node *node, bool has_declared)
             "apply instead, until CONFIG SET requirepass sets a new one");
 }
 
+static void warn_of_redis_rules(const struct acl_words *rules)
+{
+    if (rules->count == 0) return;
+    struct buffer text = { 0 };
+    for (uint32_t i = 0; i < MIN(rules->count, RULES_SHOWN_MAX); i++) {
+        buffer_append_byte(&text, ' ');
+        buffer_append(&text, acl_word_at(rules, i));
+    }
+    if (rules->count > RULES_SHOWN_MAX)
+        buffer_printf(&text, " and %u more", rules->count - RULES_SHOWN_MAX);
+    log_warning("ACL rules about commands that only Redis has are accepted but have no effect, and "
+                "are left out when users are listed or saved:%.*s",
+                (int)text.size, text.data);
+    buffer_fini(&text);
+}
+
 static void install_users(struct node *node, struct acl_users *users)
 {
     bool has_declared = acl_users_count(users) > 0 || node->config->aclfile[0] != '\0';
@@ -97,11 +114,15 @@ static void install_users(struct node *node, struct acl_users *users)
 bool acl_store_read(const struct node *node, struct acl_users *users, struct buffer *errors)
 {
     const char *path = node->config->aclfile;
+    struct acl_words redis_rules = { 0 };
     struct acl_terms terms = acl_terms_of(node->engine);
+    terms.redis_rules = &redis_rules;
     struct buffer text = { 0 };
     enum err err = disk_read_whole(node->options.disk, path, ACL_FILE_MAX, &text);
     bool is_read = !err && acl_users_read(users, &terms, path, buffer_bytes(&text), errors);
     buffer_fini(&text);
+    if (is_read) warn_of_redis_rules(&redis_rules);
+    acl_words_fini(&redis_rules);
     if (err)
         buffer_printf(errors, "Error loading ACLs, opening file '%s': %s", path,
                       text_file_error(err));
@@ -155,19 +176,18 @@ static struct acl_user *create_unrestricted_default(const struct config_user *li
     return NULL;
 }
 
-static struct acl_user *create_declared(const struct node *node, const struct config_user *line,
-                                        struct buffer *reason)
+static struct acl_user *create_declared(const struct config_user *line,
+                                        const struct acl_terms *terms, struct buffer *reason)
 {
     struct bytes name = line->words[0];
     if (!acl_is_one_word(name)) {
         buffer_append_text(reason, "Spaces not allowed in ACL usernames");
         return NULL;
     }
-    struct acl_terms terms = acl_terms_of(node->engine);
     struct acl_rules rules = { line->words + 1, line->count - 1 };
     struct acl_error error;
-    struct acl_user *user = create_unrestricted_default(line, terms);
-    if (user == NULL) user = acl_user_create(name, NULL, rules, &terms, &error);
+    struct acl_user *user = create_unrestricted_default(line, *terms);
+    if (user == NULL) user = acl_user_create(name, NULL, rules, terms, &error);
     if (user != NULL) return user;
 
     if (acl_error_may_be_quoted(&error))
@@ -190,10 +210,10 @@ static bool contradicts_requirepass(const struct node *node, const struct acl_us
 }
 
 static bool line_read(const struct node *node, const struct config_user *line,
-                      struct acl_users *users)
+                      const struct acl_terms *terms, struct acl_users *users)
 {
     struct config_error error = { .kind = CONFIG_ERROR_LINE, .line = line->line };
-    struct acl_user *user = create_declared(node, line, &error.reason);
+    struct acl_user *user = create_declared(line, terms, &error.reason);
     if (user != NULL) {
         acl_users_put(users, user);
         if (!contradicts_requirepass(node, user)) return true;
@@ -213,9 +233,14 @@ static bool lines_load(struct node *node)
 {
     struct config_users *lines = &node->config->users;
     struct acl_users users = { 0 };
+    struct acl_words redis_rules = { 0 };
+    struct acl_terms terms = acl_terms_of(node->engine);
+    terms.redis_rules = &redis_rules;
     bool is_read = true;
     for (size_t i = 0; i < lines->count && is_read; i++)
-        is_read = line_read(node, &lines->items[i], &users);
+        is_read = line_read(node, &lines->items[i], &terms, &users);
+    if (is_read) warn_of_redis_rules(&redis_rules);
+    acl_words_fini(&redis_rules);
     if (is_read) install_users(node, &users);
     acl_users_fini(&users);
     config_users_clear(lines);

@@ -1,12 +1,13 @@
 /* `rename-command` lines, applied to the command table at startup.
  *
  * Operators use them to disable commands such as EVAL, MIGRATE or ACL. If the command is one of
- * Valkey's that this server lacks, the line's purpose is met and the server starts. Any other
- * unknown name prevents the start: an operator who wrote FLUSHAL believes that FLUSHALL is
+ * Valkey's or Redis's that this server lacks, the line's purpose is met and the server starts. Any
+ * other unknown name prevents the start: an operator who wrote FLUSHAL believes that FLUSHALL is
  * disabled. */
 #include "node/clients/renames.h"
 
 #include "base/log.h"
+#include "engine/acl/redis_names.h"
 #include "node/core/state.h"
 #include <stdio.h>
 
@@ -17,7 +18,7 @@ static const char *const missing[] = { "module", "sentinel", "stralgo" };
  * have renamed a missing command. */
 static bool is_missing(const struct config_renames *renames, size_t count, struct bytes name)
 {
-    if (bytes_index_of(name, '.') > 0) return true;
+    if (bytes_index_of(name, '.') > 0 || acl_name_is_of_redis(name)) return true;
     for (size_t i = 0; i < COUNT_OF(missing); i++)
         if (bytes_is_word(name, missing[i])) return true;
     for (size_t i = 0; i < count; i++)

@@ -1,0 +1,216 @@
+/* The options, values and modules of Redis 7.4 to 8.8 that Valkey lacks, and what becomes of each.
+ *
+ * A line is ignored, with a warning, if it only tunes something, or if whoever depends on it gets
+ * an error: an unknown command, a refused file. It stops the start if the server would otherwise
+ * do something else in silence, such as evicting other keys or not publishing an event. */
+#include "config/redis.h"
+
+#include "base/ensure.h"
+#include "config/internal.h"
+
+/* ---- options ---- */
+
+#define NO_ARRAYS      "arrays are not supported"
+#define NO_IDEMPOTENCY "XADD does not support idempotent producers"
+#define NO_MIGRATION   "slots are moved by CLUSTER MIGRATESLOTS, not by CLUSTER MIGRATION"
+#define NO_MODULE      "the module that it configures is not supported"
+#define NO_RDB_CHANNEL "a full sync uses one connection"
+
+/* Bounds are not checked, since no value is used. */
+#define NUMBER .kind = &config_int, .min = INT64_MIN, .max = INT64_MAX
+#define MEMORY .kind = &config_memory, .max = INT64_MAX
+#define SWITCH .kind = &config_bool
+/* Modules define their own kinds of value, and some have taken passwords. */
+#define OF_MODULE .kind = &config_text, .flags = CONFIG_SECRET, .unused = NO_MODULE
+
+/* clang-format off */
+static const struct config_row rows[] = {
+    { .name = "aof-load-corrupt-tail-max-size", NUMBER,
+      .unused = "up to 4 KiB of garbage at the end of the AOF are cut off, and more stops the "
+                "start" },
+    { .name = "array-slice-size", NUMBER, .unused = NO_ARRAYS },
+    { .name = "array-sparse-kmax", NUMBER, .unused = NO_ARRAYS },
+    { .name = "array-sparse-kmin", NUMBER, .unused = NO_ARRAYS },
+    { .name = "cluster-compatibility-sample-ratio", NUMBER,
+      .unused = "commands that would fail in a cluster are not counted" },
+    { .name = "cluster-slot-migration-handoff-max-lag-bytes", MEMORY, .unused = NO_MIGRATION },
+    { .name = "cluster-slot-migration-max-archived-tasks", NUMBER, .unused = NO_MIGRATION },
+    { .name = "cluster-slot-migration-sync-buffer-drain-timeout", NUMBER, .unused = NO_MIGRATION },
+    { .name = "cluster-slot-migration-write-pause-timeout", NUMBER, .unused = NO_MIGRATION },
+    { .name = "key-memory-histograms", SWITCH, .unused = "INFO has no histograms of key sizes" },
+    { .name = "lazyexpire-nested-arbitrary-keys", SWITCH,
+      .unused = "expired keys are never returned, whenever they are deleted" },
+    { .name = "lookahead", NUMBER, .unused = "Eir chooses how many requests it parses ahead" },
+    { .name = "repl-rdb-channel", SWITCH, .unused = NO_RDB_CHANNEL },
+    { .name = "replica-full-sync-buffer-limit", MEMORY, .unused = NO_RDB_CHANNEL },
+    { .name = "slowlog-entry-max-argc", NUMBER,
+      .unused = "the slow log keeps up to 32 arguments of a command" },
+    { .name = "slowlog-entry-max-string-len", NUMBER,
+      .unused = "the slow log keeps up to 128 bytes of an argument" },
+    { .name = "stream-idmp-duration", NUMBER, .unused = NO_IDEMPOTENCY },
+    { .name = "stream-idmp-maxsize", NUMBER, .unused = NO_IDEMPOTENCY },
+    { .name = "vset-force-single-threaded-execution", SWITCH,
+      .unused = "vector sets are not supported" },
+
+    /* By name and not by prefix: ts-port is a misspelt tls-port, and must be refused. */
+    { .name = "bf-error-rate", OF_MODULE },
+    { .name = "bf-expansion-factor", OF_MODULE },
+    { .name = "bf-initial-size", OF_MODULE },
+    { .name = "cf-bucket-size", OF_MODULE },
+    { .name = "cf-expansion-factor", OF_MODULE },
+    { .name = "cf-initial-size", OF_MODULE },
+    { .name = "cf-max-expansions", OF_MODULE },
+    { .name = "cf-max-iterations", OF_MODULE },
+    { .name = "ts-chunk-size-bytes", OF_MODULE },
+    { .name = "ts-compaction-policy", OF_MODULE },
+    { .name = "ts-duplicate-policy", OF_MODULE },
+    { .name = "ts-encoding", OF_MODULE },
+    { .name = "ts-ignore-max-time-diff", OF_MODULE },
+    { .name = "ts-ignore-max-val-diff", OF_MODULE },
+    { .name = "ts-num-threads", OF_MODULE },
+    { .name = "ts-retention-policy", OF_MODULE },
+};
+
+/* By prefix: each release of the module adds some, and no option of ours resembles them. */
+static const struct config_row search_row = { .name = "search-", OF_MODULE };
+/* clang-format on */
+
+const struct config_row *config_redis_row_find(struct bytes name)
+{
+    for (size_t i = 0; i < COUNT_OF(rows); i++)
+        if (bytes_is_word(name, rows[i].name)) return &rows[i];
+    size_t prefix = strlen(search_row.name);
+    bool is_of_search = name.size > prefix && config_is_plain(name) &&
+                        bytes_is_word(bytes_of(name.data, prefix), search_row.name);
+    return is_of_search ? &search_row : NULL;
+}
+
+bool config_redis_value_check(const struct config_row *row, const struct bytes *words, size_t count,
+                              struct buffer *reason)
+{
+    union {
+        int64_t number;
+        char *text;
+    } field = { 0 };
+    ensure(row->kind->size <= sizeof(field));
+    bool is_read = row->kind->read(row, words, count, false, &field, reason);
+    if (row->kind->fini != NULL) row->kind->fini(&field);
+    return is_read;
+}
+
+/* ---- values ---- */
+
+static bool policy_translate(struct config_translation *into, struct bytes value)
+{
+    bool is_volatile = bytes_is_word(value, "volatile-lrm");
+    if (!is_volatile && !bytes_is_word(value, "allkeys-lrm")) return false;
+    const char *keys = is_volatile ? "volatile" : "allkeys";
+    buffer_append_text(&into->value, "noeviction");
+    buffer_printf(&into->refusal,
+                  "%s-lrm is a policy of Redis that is not supported, and any other one evicts "
+                  "other keys. Choose one: %s-lru is the closest, but counts reads too",
+                  keys, keys);
+    return true;
+}
+
+static bool events_translate(struct config_translation *into, struct bytes value)
+{
+    char unpublished = '\0';
+    for (size_t i = 0; i < value.size; i++) {
+        if (bytes_index_of(BYTES("ocSTIV"), value.data[i]) >= 0)
+            unpublished = value.data[i];
+        else if (value.data[i] != 'a')
+            buffer_append_byte(&into->value, value.data[i]);
+    }
+    if (bytes_index_of(value, 'a') >= 0)
+        buffer_append_text(&into->unused, "the event class 'a' is left out, because " NO_ARRAYS);
+    if (unpublished != '\0')
+        buffer_printf(&into->refusal,
+                      "The event class '%c' of Redis is not supported, and its subscribers would "
+                      "wait in vain. Remove o, c, S, T, I and V once no client needs them",
+                      unpublished);
+    return into->value.size < value.size;
+}
+
+/* The same mode has another name in Valkey. */
+static bool diskless_load_translate(struct config_translation *into, struct bytes value)
+{
+    if (!bytes_is_word(value, "flushdb")) return false;
+    buffer_append_text(&into->value, "flush-before-load");
+    return true;
+}
+
+/* Redis takes a list of what to count. Here, time and traffic are counted together. */
+static bool slot_stats_translate(struct config_translation *into, struct bytes value)
+{
+    if (bytes_is_word(value, "yes") || bytes_is_word(value, "no")) return false;
+    bool is_enabled = false, wants_memory = false;
+    for (struct bytes word; bytes_next_part(&value, ' ', &word);) {
+        if (bytes_is_word(word, "cpu") || bytes_is_word(word, "net") || bytes_is_word(word, "yes"))
+            is_enabled = true;
+        else if (bytes_is_word(word, "mem"))
+            wants_memory = true;
+        else
+            return false;
+    }
+    buffer_append_text(&into->value, is_enabled ? "yes" : "no");
+    if (wants_memory)
+        buffer_append_text(&into->unused, "mem is left out, because CLUSTER SLOT-STATS has no "
+                                          "memory-bytes");
+    return is_enabled || wants_memory;
+}
+
+static const struct {
+    const char *option;
+    bool (*translate)(struct config_translation *into, struct bytes value);
+    bool takes_many; /* words, which `translate` gets joined by spaces */
+} translators[] = {
+    { "maxmemory-policy", policy_translate, false },
+    { "notify-keyspace-events", events_translate, false },
+    { "repl-diskless-load", diskless_load_translate, false },
+    { "cluster-slot-stats-enabled", slot_stats_translate, true },
+};
+
+bool config_translation_init(struct config_translation *translation, const struct config_row *row,
+                             const struct bytes *words, size_t count)
+{
+    *translation = (struct config_translation){ 0 };
+    size_t at = 0;
+    while (at < COUNT_OF(translators) && strcmp(translators[at].option, row->name) != 0) at++;
+    if (at == COUNT_OF(translators) || count == 0) return false;
+    if (count > 1 && !translators[at].takes_many) return false;
+
+    struct buffer value = { 0 };
+    for (size_t i = 0; i < count; i++) {
+        if (i > 0) buffer_append_byte(&value, ' ');
+        buffer_append(&value, words[i]);
+    }
+    bool is_translated = translators[at].translate(translation, buffer_bytes(&value));
+    buffer_fini(&value);
+    if (!is_translated) config_translation_fini(translation);
+    return is_translated;
+}
+
+void config_translation_fini(struct config_translation *translation)
+{
+    buffer_fini(&translation->value);
+    buffer_fini(&translation->unused);
+    buffer_fini(&translation->refusal);
+}
+
+/* ---- modules ---- */
+
+/* Redis 8 loads these four whether they are used or not. They only add types and commands, so any
+ * use of them fails aloud. An unknown module may authenticate clients or filter commands. */
+const char *config_redis_module_unused(struct bytes path)
+{
+    static const char *const bundled[] = { "redisbloom.so", "redisearch.so", "redistimeseries.so",
+                                           "rejson.so" };
+    size_t start = path.size;
+    while (start > 0 && path.data[start - 1] != '/') start--;
+    for (size_t i = 0; i < COUNT_OF(bundled); i++)
+        if (bytes_equal(bytes_from(path, start), bytes_text(bundled[i])))
+            return "modules are not supported; the commands of this one are unknown, and data "
+                   "with its keys is refused";
+    return NULL;
+}

@@ -1,0 +1,50 @@
+/* The names of redis_names.h: from COMMAND LIST and ACL CAT, and for the modules that come with
+ * Redis 8 from their manual. */
+#include "engine/acl/redis_names.h"
+
+#define NAME_SIZE_MAX 64
+
+/* clang-format off */
+static const char *const names[] = {
+    "@array", "@bloom", "@cms", "@cuckoo", "@json", "@search", "@tdigest", "@timeseries", "@topk",
+
+    "arcount", "ardel", "ardelrange", "arget", "argetrange", "argrep", "arinfo", "arinsert",
+    "arlastitems", "arlen", "armget", "armset", "arnext", "arop", "arring", "arscan", "arseek",
+    "arset",
+
+    "vadd", "vcard", "vdim", "vemb", "vgetattr", "vinfo", "vismember", "vlinks", "vrandmember",
+    "vrange", "vrem", "vsetattr", "vsim",
+
+    "cluster|migration", "digest", "hotkeys", "hotkeys|get", "hotkeys|help", "hotkeys|reset",
+    "hotkeys|start", "hotkeys|stop", "trimslots", "xcfgset", "xidmprecord", "xnack",
+};
+
+/* Of the modules' commands. A dot alone is not enough: -config.set is a misspelt -config|set. */
+static const char *const prefixes[] = {
+    "_ft.", "bf.", "cf.", "cms.", "ft.", "json.", "search.", "tdigest.", "timeseries.", "topk.",
+    "ts.",
+};
+/* clang-format on */
+
+/* A comma or a sign would mean that two rules have run together, and the second may matter. */
+static bool is_command_name(struct bytes text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        char c = text.data[i];
+        bool is_letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+        if (!is_letter && bytes_index_of(BYTES("0123456789_.|"), c) < 0) return false;
+    }
+    return true;
+}
+
+bool acl_name_is_of_redis(struct bytes name)
+{
+    for (size_t i = 0; i < COUNT_OF(names); i++)
+        if (bytes_is_word(name, names[i])) return true;
+    if (name.size > NAME_SIZE_MAX || !is_command_name(name)) return false;
+    for (size_t i = 0; i < COUNT_OF(prefixes); i++) {
+        size_t size = strlen(prefixes[i]);
+        if (name.size > size && bytes_is_word(bytes_of(name.data, size), prefixes[i])) return true;
+    }
+    return false;
+}

@@ -1,0 +1,14 @@
+/* The commands and ACL categories that Redis 7.4 to 8.8 has and Eir lacks.
+ *
+ * Their files name them in ACL rules and in `rename-command`. To allow or forbid what does not
+ * exist changes nothing, whereas any other unknown name may be a misspelt one that does. */
+#ifndef EIR_ENGINE_ACL_REDIS_NAMES_H
+#define EIR_ENGINE_ACL_REDIS_NAMES_H
+
+#include "base/bytes.h"
+
+/* `name` is as in a rule, without the sign: "xnack", "cluster|migration", "@json". If true, it is
+ * short and printable. */
+bool acl_name_is_of_redis(struct bytes name);
+
+#endif
