@@ -86,6 +86,7 @@ static char *public_cause(const struct event *event)
     } marks[] = {
         { ": -", true },       { "answered: ", true }, { "follows: ", true },
         { ". NOPERM", false }, { "key ", false },      { "function library", false },
+        { " (\"", false },
     };
     if (event->is_cause_private) return memory_copy_text(REDACTED);
     const char *cause = event->cause != NULL ? event->cause : "";

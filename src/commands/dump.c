@@ -144,10 +144,13 @@ static void restore(struct call *call)
     }
     if (!ttl_parse(call, &restore)) return;
     const struct engine_settings *settings = engine_settings(call->engine);
-    if (dump_verify(payload, settings->dump_is_relaxed, settings->dump_is_unchecked)) {
+    enum dump_checksum checksum =
+        dump_checksum_rule(settings->dump_is_unchecked, call_is_replayed(call));
+    if (dump_verify(payload, settings->dump_is_relaxed, checksum)) {
         reply_error(call, "ERR DUMP payload version or checksum are wrong");
         return;
     }
+    if (!dump_is_common(payload)) call_note_redis_write(call);
     if (restore.expiry_ms != EXPIRY_NONE && expiry_is_past(call, restore.expiry_ms)) {
         restore_nothing(call, &key);
         return;
@@ -155,7 +158,7 @@ static void restore(struct call *call)
     struct put put = { .expiry_ms = restore.expiry_ms };
     bool is_over = overwrites_as_new(call, &key);
     engine_counters(call->engine)->payloads_checked++;
-    enum err err = dump_restore(call->keyspace, call->access, &key, payload, &put);
+    enum err err = dump_restore(call->keyspace, call->access, &key, payload, &put, NULL);
     if (err == ERR_UNSUPPORTED) {
         reply_error(call, "ERR This kind of value is not supported by this server");
         return;

@@ -5,6 +5,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "persist/internal.h"
+#include "persist/rdb_skip.h"
 
 #define FOOTER_SIZE (2 + RDB_CHECKSUM_SIZE)
 
@@ -67,13 +68,16 @@ static int payload_version(struct bytes payload)
     return (int)little(bytes_of(payload.data + payload.size - FOOTER_SIZE, 2));
 }
 
-enum err dump_verify(struct bytes payload, bool is_relaxed, bool ignores_checksum)
+enum err dump_verify(struct bytes payload, bool is_relaxed, enum dump_checksum checksum)
 {
     if (payload.size < FOOTER_SIZE) return ERR_CHECKSUM;
     if (!rdb_version_is_readable(payload_version(payload), is_relaxed)) return ERR_CHECKSUM;
-    if (ignores_checksum) return ERR_NONE;
+    if (checksum == DUMP_CHECKSUM_IGNORED) return ERR_NONE;
     size_t summed = payload.size - RDB_CHECKSUM_SIZE;
     uint64_t stored = little(bytes_from(payload, summed));
+    if (stored == 0 && checksum == DUMP_CHECKSUM_OPTIONAL_IN_REDIS &&
+        snapshot_version_is_redis(payload_version(payload)))
+        return ERR_NONE;
     return stored == crc64(0, bytes_of(payload.data, summed)) ? ERR_NONE : ERR_CHECKSUM;
 }
 
@@ -84,19 +88,43 @@ bool dump_is_common(struct bytes payload)
     return version <= SNAPSHOT_VERSION_OLD || version == SNAPSHOT_VERSION;
 }
 
+static bool skip_whole(struct rdb_cursor *cursor, const char *layout)
+{
+    struct rdb_skip skip;
+    enum rdb_token token = RDB_OK;
+    rdb_skip_begin(&skip, layout);
+    while (token == RDB_OK && !rdb_skip_is_done(&skip)) token = rdb_skip_step(&skip, cursor);
+    return token == RDB_OK;
+}
+
+/* NULL if the payload names no type. Redis may put the key's metadata before it. */
+static const struct rdb_codec *take_type(struct rdb_cursor *cursor, int version, bool *has_metadata)
+{
+    uint8_t number;
+    if (rdb_take_byte(cursor, &number) != RDB_OK) return NULL;
+    *has_metadata = rdb_is_key_metadata(version, number);
+    if (*has_metadata &&
+        (!skip_whole(cursor, RDB_LAYOUT_KEY_METADATA) || rdb_take_byte(cursor, &number) != RDB_OK))
+        return NULL;
+    return rdb_codec_at(version, number);
+}
+
 enum err dump_restore(struct keyspace *keyspace, const struct access *access, const struct key *key,
-                      struct bytes payload, const struct put *put)
+                      struct bytes payload, const struct put *put, struct dump_outcome *outcome)
 {
     ensure(payload.size >= FOOTER_SIZE); /* dump_verify said so */
     struct rdb_decoder decoder = { 0 };
     struct rdb_cursor cursor = { .input = bytes_of(payload.data, payload.size - FOOTER_SIZE) };
-    uint8_t number;
-    if (rdb_take_byte(&cursor, &number) != RDB_OK) return ERR_MALFORMED;
-    const struct rdb_codec *codec = rdb_codec_at(number);
+    struct dump_outcome unwanted;
+    bool has_metadata = false;
+    if (outcome == NULL) outcome = &unwanted;
+    *outcome = (struct dump_outcome){ 0 };
+    const struct rdb_codec *codec = take_type(&cursor, payload_version(payload), &has_metadata);
     if (codec == NULL) return ERR_MALFORMED;
-    if (number >= RDB_TYPE_LAST && rdb_version_is_foreign(payload_version(payload)))
-        return ERR_MALFORMED;
-    if (codec->step == NULL) return ERR_UNSUPPORTED;
+    if (codec->step == NULL) {
+        enum rdb_token named = rdb_take_unsupported_type(&cursor, codec, outcome->unsupported_type);
+        return named == RDB_OK ? ERR_UNSUPPORTED : ERR_MALFORMED;
+    }
 
     enum rdb_token token = RDB_OK;
     rdb_decoder_begin(&decoder, codec, keyspace_value_rules(keyspace));
@@ -104,6 +132,9 @@ enum err dump_restore(struct keyspace *keyspace, const struct access *access, co
     if (token == RDB_OK && rdb_value_is_empty(&decoder.value)) token = RDB_BAD;
     /* Bytes between the value and the footer are tolerated, as Valkey does. */
     if (token == RDB_OK) (void)rdb_value_put(&decoder.value, keyspace, access, key, put);
+    outcome->losses = (struct snapshot_losses){ .key_metadata = has_metadata,
+                                                .idempotency_records = decoder.idempotency_records,
+                                                .released_entries = decoder.released_entries };
     rdb_decoder_fini(&decoder);
     return token == RDB_OK ? ERR_NONE : ERR_MALFORMED;
 }

@@ -8,6 +8,7 @@
 #include "base/buffer.h"
 #include "base/err.h"
 #include "keyspace/keyspace.h"
+#include "persist/snapshot.h"
 
 /* Appends the payload; ERR_UNSUPPORTED for a value that has no form yet. */
 NODISCARD enum err dump_write(const struct entry *entry, bool is_compressed, struct buffer *into);
@@ -15,18 +16,39 @@ NODISCARD enum err dump_write(const struct entry *entry, bool is_compressed, str
 /* The payload of a stream without its entries, so that XADD can bring them in pieces. */
 void dump_write_stream_groups(const struct entry *entry, struct buffer *into);
 
+enum dump_checksum {
+    DUMP_CHECKSUM_REQUIRED,
+    /* Redis leaves it zero when it migrates slots, and so in its replication stream. A zero may
+     * also be damage, so this is only for payloads that a primary has already loaded. */
+    DUMP_CHECKSUM_OPTIONAL_IN_REDIS,
+    DUMP_CHECKSUM_IGNORED,
+};
+
+static inline enum dump_checksum dump_checksum_rule(bool is_unchecked, bool is_replayed)
+{
+    if (is_unchecked) return DUMP_CHECKSUM_IGNORED;
+    return is_replayed ? DUMP_CHECKSUM_OPTIONAL_IN_REDIS : DUMP_CHECKSUM_REQUIRED;
+}
+
 /* ERR_CHECKSUM unless version and checksum are right ("DUMP payload version or checksum are
  * wrong"). */
-NODISCARD enum err dump_verify(struct bytes payload, bool is_relaxed, bool ignores_checksum);
+NODISCARD enum err dump_verify(struct bytes payload, bool is_relaxed, enum dump_checksum checksum);
 
 /* Any node of a cluster reads it, older ones too; false: only newer ones, or those that check
  * versions loosely. Of a verified payload. */
 bool dump_is_common(struct bytes payload);
 
+/* What a payload held that the keyspace did not get. */
+struct dump_outcome {
+    struct snapshot_losses losses;
+    char unsupported_type[UNSUPPORTED_TYPE_SIZE]; /* with ERR_UNSUPPORTED */
+};
+
 /* Reads a verified payload and puts its value under the key, over what it held. ERR_MALFORMED
- * ("Bad data format") and ERR_UNSUPPORTED leave the keyspace as it was. */
+ * ("Bad data format") and ERR_UNSUPPORTED leave the keyspace as it was. `outcome` may be NULL. */
 NODISCARD enum err dump_restore(struct keyspace *keyspace, const struct access *access,
-                                const struct key *key, struct bytes payload, const struct put *put);
+                                const struct key *key, struct bytes payload, const struct put *put,
+                                struct dump_outcome *outcome);
 
 /* FUNCTION DUMP: in the place of type and value, the code of each library as in a snapshot. */
 void dump_write_libraries(const struct bytes *codes, size_t count, bool is_compressed,

@@ -17,7 +17,8 @@
 
 /* First bytes of records; what is below is the type of a value. */
 enum rdb_opcode {
-    RDB_SLOT_IMPORT = 243,
+    RDB_SLOT_IMPORT = 243,  /* of Valkey */
+    RDB_KEY_METADATA = 243, /* of Redis */
     RDB_SLOT_INFO = 244,
     RDB_FUNCTION = 245,
     RDB_FUNCTION_OLD = 246,
@@ -34,16 +35,13 @@ enum rdb_opcode {
 
 #define RDB_TYPE_STRING      0
 #define RDB_TYPE_MODULE      7
-#define RDB_TYPE_LAST        22 /* the highest value type that version 80 knows */
+#define RDB_TYPE_SHARED_LAST 21 /* higher numbers mean other things to Valkey than to Redis */
+#define RDB_MODULE_NAME_SIZE 10
 #define RDB_HEADER_SIZE      9
 #define RDB_CHECKSUM_SIZE    8
 #define RDB_STRING_MAX       STRING_SIZE_MAX
 /* The longest reference of LZF makes 264 bytes from 3; nothing unpacks to more. */
 #define RDB_LZF_RATIO_MAX 88
-
-/* Is a version readable? 12-79 are foreign: readable only by the relaxed check. */
-bool rdb_version_is_foreign(int version);
-bool rdb_version_is_readable(int version, bool is_relaxed);
 
 /* ---- rdb_write.c: bytes through a block to a sink, counted and summed ---- */
 
@@ -118,7 +116,7 @@ enum rdb_token rdb_skip_string(struct rdb_cursor *cursor, struct bytes *text);
 /* `input` begins at an opcode. Returns how many of its bytes need no scouting again. */
 size_t snapshot_prefetch(const struct keyspace *keyspace, uint32_t db, struct bytes input);
 
-/* ---- rdb_values.c: one row a value type ---- */
+/* ---- rdb_values.c: decoding and encoding one value ---- */
 
 struct rdb_value {
     enum value_type type;
@@ -131,6 +129,7 @@ struct rdb_decoder;
 
 struct rdb_codec {
     const char *name;
+    const char *layout; /* for rdb_skip_begin; NULL: not even its end can be found */
     /* Takes the next piece, an element of a collection, say; sets is_done behind the last. NULL:
      * this build has no such type yet. */
     enum rdb_token (*step)(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
@@ -149,10 +148,13 @@ struct rdb_decoder {
     uint64_t inner_left;  /* the step's own: of what these consist of */
     uint64_t outer_left;  /* the step's own: of what surrounds those */
     void *parts[2];       /* the step's own: what is being filled in the object; borrowed */
+    uint64_t base_ms;     /* the step's own: what times in the value are relative to */
+    /* Of this value: what the steps have read and cannot keep. */
+    uint64_t idempotency_records;
+    uint64_t released_entries;
 };
 
-/* NULL when no value type has this number. */
-const struct rdb_codec *rdb_codec_at(uint8_t number);
+enum rdb_token rdb_string_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
 void rdb_decoder_fini(struct rdb_decoder *decoder);
 void rdb_decoder_begin(struct rdb_decoder *decoder, const struct rdb_codec *codec,
                        const struct value_rules *rules);
@@ -201,11 +203,26 @@ bool rdb_put_piece(struct rdb_writer *writer, const struct entry *entry, struct 
 /* For a walk that may have been given up. */
 void rdb_walk_fini(struct rdb_walk *walk);
 
+/* ---- rdb_types.c: what versions and type numbers mean ---- */
+
+/* Versions that are later than those we know are readable only by the relaxed check. */
+bool rdb_version_is_readable(int version, bool is_relaxed);
+/* NULL when no value type has this number in the family of this version. */
+const struct rdb_codec *rdb_codec_at(int version, uint8_t number);
+bool rdb_is_key_metadata(int version, uint8_t opcode);
+/* The nine characters in the upper 54 bits of a module's number. */
+void rdb_module_name(uint64_t id, char name[RDB_MODULE_NAME_SIZE]);
+/* Names the type of a value whose codec has no step; that of a module stands before its value. */
+enum rdb_token rdb_take_unsupported_type(struct rdb_cursor *cursor, const struct rdb_codec *codec,
+                                         char name[UNSUPPORTED_TYPE_SIZE]);
+
 /* ---- rdb_stream.c: a step for each of the forms, of which the older ones know less ---- */
 
 enum rdb_token rdb_stream_1_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
 enum rdb_token rdb_stream_2_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
 enum rdb_token rdb_stream_3_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
+enum rdb_token rdb_stream_4_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
+enum rdb_token rdb_stream_5_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
 uint8_t rdb_stream_number(const struct entry *entry);
 /* As a stream that has these groups, and has never had an entry. */
 void rdb_stream_put_groups(struct rdb_writer *writer, const struct entry *entry);

@@ -22,20 +22,10 @@ static enum rdb_token begin_fields(struct rdb_decoder *decoder, struct rdb_curso
     return RDB_OK;
 }
 
-static enum rdb_token take_fields(struct rdb_decoder *decoder, struct rdb_cursor *cursor,
-                                  bool has_times)
+/* One of the `left` fields. */
+static enum rdb_token put_field(struct rdb_decoder *decoder, struct rdb_cursor *cursor,
+                                struct bytes field, struct bytes value, time_ms expiry_ms)
 {
-    struct bytes field, value;
-    uint64_t time = (uint64_t)HASH_EXPIRY_NONE;
-    if (decoder->phase == 0) return begin_fields(decoder, cursor);
-    enum rdb_token token = rdb_take_string(cursor, &decoder->room, &field);
-    if (token == RDB_OK) token = rdb_take_string(cursor, &decoder->second, &value);
-    if (token == RDB_OK && has_times) token = rdb_take_little(cursor, sizeof(time), &time);
-    if (token != RDB_OK) return token;
-    time_ms expiry_ms = (time_ms)time;
-    if (expiry_ms < HASH_EXPIRY_NONE)
-        return rdb_bad(cursor, ERR_MALFORMED, "a hash field with a negative expiry time");
-
     struct hash *hash = decoder->value.object;
     bool is_first = hash == NULL;
     if (is_first) {
@@ -52,6 +42,22 @@ static enum rdb_token take_fields(struct rdb_decoder *decoder, struct rdb_cursor
     return RDB_OK;
 }
 
+static enum rdb_token take_fields(struct rdb_decoder *decoder, struct rdb_cursor *cursor,
+                                  bool has_times)
+{
+    struct bytes field, value;
+    uint64_t time = (uint64_t)HASH_EXPIRY_NONE;
+    if (decoder->phase == 0) return begin_fields(decoder, cursor);
+    enum rdb_token token = rdb_take_string(cursor, &decoder->room, &field);
+    if (token == RDB_OK) token = rdb_take_string(cursor, &decoder->second, &value);
+    if (token == RDB_OK && has_times) token = rdb_take_little(cursor, sizeof(time), &time);
+    if (token != RDB_OK) return token;
+    time_ms expiry_ms = (time_ms)time;
+    if (expiry_ms < HASH_EXPIRY_NONE)
+        return rdb_bad(cursor, ERR_MALFORMED, "a hash field with a negative expiry time");
+    return put_field(decoder, cursor, field, value, expiry_ms);
+}
+
 enum rdb_token rdb_hash_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
 {
     return take_fields(decoder, cursor, false);
@@ -60,6 +66,83 @@ enum rdb_token rdb_hash_step(struct rdb_decoder *decoder, struct rdb_cursor *cur
 enum rdb_token rdb_hash_times_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
 {
     return take_fields(decoder, cursor, true);
+}
+
+/* ---- Redis's forms with field expiry ----
+ *
+ *   22  | count | time, field, value ... |            the time is a length; 0: none
+ *   24  | base 8 | count | delta, field, value ... |  the time is base + delta - 1; delta 0: none
+ *   23  | listpack of field, value, time ... |        0: none
+ *   25  | hint 8 | the same listpack |                the hint may be stale, and is not used */
+
+#define REDIS_EXPIRY_MAX_MS ((UINT64_C(1) << 48) - 1)
+
+static const char bad_time[] = "a hash field with an invalid expiry time";
+
+static enum rdb_token take_redis_field(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
+{
+    struct bytes field, value;
+    uint64_t delta;
+    enum rdb_token token = rdb_take_length(cursor, &delta);
+    if (token == RDB_OK) token = rdb_take_string(cursor, &decoder->room, &field);
+    if (token == RDB_OK) token = rdb_take_string(cursor, &decoder->second, &value);
+    if (token != RDB_OK) return token;
+    if (delta == 0) return put_field(decoder, cursor, field, value, HASH_EXPIRY_NONE);
+    uint64_t time = decoder->base_ms + delta - 1;
+    if (time > REDIS_EXPIRY_MAX_MS) return rdb_bad(cursor, ERR_MALFORMED, bad_time);
+    return put_field(decoder, cursor, field, value, (time_ms)time);
+}
+
+enum rdb_token rdb_hash_redis_absolute_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
+{
+    if (decoder->phase != 0) return take_redis_field(decoder, cursor);
+    decoder->base_ms = 1; /* makes each delta the time itself */
+    return begin_fields(decoder, cursor);
+}
+
+enum rdb_token rdb_hash_redis_relative_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
+{
+    if (decoder->phase != 0) return take_redis_field(decoder, cursor);
+    enum rdb_token token = rdb_take_little(cursor, 8, &decoder->base_ms);
+    return token == RDB_OK ? begin_fields(decoder, cursor) : token;
+}
+
+static enum rdb_token take_triple(struct rdb_decoder *decoder, struct rdb_cursor *cursor,
+                                  struct bytes body, size_t *at)
+{
+    struct listpack_item field, value, time;
+    struct scratch field_scratch, value_scratch;
+    *at = listpack_read(body, *at, &field);
+    *at = listpack_read(body, *at, &value);
+    *at = listpack_read(body, *at, &time);
+    if (!time.is_integer || (uint64_t)time.integer > REDIS_EXPIRY_MAX_MS)
+        return rdb_bad(cursor, ERR_MALFORMED, bad_time);
+    return put_field(decoder, cursor, listpack_text(&field, &field_scratch),
+                     listpack_text(&value, &value_scratch),
+                     time.integer == 0 ? HASH_EXPIRY_NONE : time.integer);
+}
+
+enum rdb_token rdb_hash_redis_triples_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
+{
+    struct bytes framed, body;
+    size_t count;
+    enum rdb_token token = rdb_take_string(cursor, &decoder->room, &framed);
+    if (token != RDB_OK) return token;
+    if (!listpack_open(framed, &body, &count) || count % 3 != 0)
+        return rdb_bad(cursor, ERR_MALFORMED, "a hash with an invalid listpack");
+    decoder->value.type = VALUE_HASH;
+    decoder->left = count / 3;
+    decoder->is_done = count == 0;
+    for (size_t at = 0; token == RDB_OK && !decoder->is_done;)
+        token = take_triple(decoder, cursor, body, &at);
+    return token;
+}
+
+enum rdb_token rdb_hash_redis_hinted_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
+{
+    uint64_t hint;
+    enum rdb_token token = rdb_take_little(cursor, 8, &hint);
+    return token == RDB_OK ? rdb_hash_redis_triples_step(decoder, cursor) : token;
 }
 
 /* ---- packed ---- */

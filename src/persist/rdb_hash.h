@@ -9,6 +9,11 @@ enum rdb_token rdb_hash_times_step(struct rdb_decoder *decoder, struct rdb_curso
 enum rdb_token rdb_hash_listpack_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
 enum rdb_token rdb_hash_ziplist_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
 enum rdb_token rdb_hash_zipmap_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
+/* Redis's forms with field expiry: types 22 to 25, in this order. */
+enum rdb_token rdb_hash_redis_absolute_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
+enum rdb_token rdb_hash_redis_triples_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
+enum rdb_token rdb_hash_redis_relative_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
+enum rdb_token rdb_hash_redis_hinted_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
 
 uint8_t rdb_hash_number(const struct entry *entry);
 bool rdb_hash_put(struct rdb_writer *writer, const struct entry *entry, struct rdb_walk *walk);

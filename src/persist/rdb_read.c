@@ -5,18 +5,6 @@
 #include "base/number.h"
 #include "persist/internal.h"
 
-bool rdb_version_is_foreign(int version)
-{
-    return version > SNAPSHOT_VERSION_OLD && version < SNAPSHOT_VERSION;
-}
-
-bool rdb_version_is_readable(int version, bool is_relaxed)
-{
-    if (version < 1) return false;
-    bool is_ours = version >= SNAPSHOT_VERSION && version <= SNAPSHOT_VERSION_NEW;
-    return version <= SNAPSHOT_VERSION_OLD || is_ours || is_relaxed;
-}
-
 enum rdb_token rdb_bad(struct rdb_cursor *cursor, enum err err, const char *why)
 {
     ensure(err != ERR_NONE);

@@ -1,26 +1,28 @@
 /* Stepping over values, by a layout for each type:
  *
- *   s  a string        l  a length        8  eight bytes        t  a score as text
- *   (  a count, and so many times what stands before the matching ) */
+ *   s  a string        l  a length        4, 8  so many bytes        t  a score as text
+ *   (  a count, and so many times what stands before the matching )
+ *   [  the same, but the count is followed by an array's insert position, if a flag says so
+ *   v  an element of an array: a tag, and a string or eight bytes
+ *   m  the data of a module: tagged items up to the tag 0 */
 #include "persist/rdb_skip.h"
 
 #include "base/ensure.h"
 
-/* clang-format off */
-static const char *const layouts[RDB_TYPE_LAST + 1] = {
-    [0] = "s", [1] = "(s)", [2] = "(s)", [3] = "(st)", [4] = "(ss)", [5] = "(s8)",
-    [9] = "s", [10] = "s", [11] = "s", [12] = "s", [13] = "s", [14] = "(s)",
-    [16] = "s", [17] = "s", [18] = "(ls)", [20] = "s", [22] = "(ss8)",
-    [15] = "(ss)lll(sll(888l)(s8(88)))",
-    [19] = "(ss)llllllll(slll(888l)(s8(88)))",
-    [21] = "(ss)llllllll(slll(888l)(s88(88)))",
+enum array_tag { ARRAY_STRING, ARRAY_INTEGER, ARRAY_DOUBLE, ARRAY_SHORT_STRING };
+enum module_tag {
+    MODULE_END,
+    MODULE_SIGNED,
+    MODULE_UNSIGNED,
+    MODULE_FLOAT,
+    MODULE_DOUBLE,
+    MODULE_STRING
 };
-/* clang-format on */
 
-void rdb_skip_begin(struct rdb_skip *skip, uint8_t type)
+void rdb_skip_begin(struct rdb_skip *skip, const char *layout)
 {
-    ensure(type < COUNT_OF(layouts) && layouts[type] != NULL);
-    *skip = (struct rdb_skip){ .layout = layouts[type] };
+    ensure(layout != NULL);
+    *skip = (struct rdb_skip){ .layout = layout };
 }
 
 bool rdb_skip_is_done(const struct rdb_skip *skip)
@@ -55,10 +57,49 @@ static enum rdb_token begin_score(struct rdb_skip *skip, struct rdb_cursor *curs
     return token;
 }
 
+static enum rdb_token begin_element(struct rdb_skip *skip, struct rdb_cursor *cursor)
+{
+    uint64_t tag;
+    enum rdb_token token = rdb_take_length(cursor, &tag);
+    if (token != RDB_OK) return token;
+    if (tag == ARRAY_STRING || tag == ARRAY_SHORT_STRING) return begin_string(skip, cursor);
+    if (tag != ARRAY_INTEGER && tag != ARRAY_DOUBLE)
+        return rdb_bad(cursor, ERR_MALFORMED, "an array element of unknown kind");
+    skip->left = 8;
+    return RDB_OK;
+}
+
+/* The layout moves on only after the last item. */
+static enum rdb_token begin_module_item(struct rdb_skip *skip, struct rdb_cursor *cursor)
+{
+    uint64_t tag, number;
+    enum rdb_token token = rdb_take_length(cursor, &tag);
+    if (token != RDB_OK) return token;
+    switch (tag) {
+    case MODULE_END: skip->layout++; return RDB_OK;
+    case MODULE_SIGNED:
+    case MODULE_UNSIGNED: return rdb_take_length(cursor, &number);
+    case MODULE_FLOAT: skip->left = 4; return RDB_OK;
+    case MODULE_DOUBLE: skip->left = 8; return RDB_OK;
+    case MODULE_STRING: return begin_string(skip, cursor);
+    default: return rdb_bad(cursor, ERR_MALFORMED, "an unknown item in the data of a module");
+    }
+}
+
+static enum rdb_token take_insert_position(struct rdb_cursor *cursor)
+{
+    uint64_t flag, position;
+    enum rdb_token token = rdb_take_length(cursor, &flag);
+    if (token != RDB_OK || flag == 0) return token;
+    if (flag != 1) return rdb_bad(cursor, ERR_MALFORMED, "an array with an unknown flag");
+    return rdb_take_length(cursor, &position);
+}
+
 static enum rdb_token begin_loop(struct rdb_skip *skip, struct rdb_cursor *cursor)
 {
     uint64_t count;
     enum rdb_token token = rdb_take_length(cursor, &count);
+    if (token == RDB_OK && *skip->layout == '[') token = take_insert_position(cursor);
     if (token != RDB_OK) return token;
     if (count > 0) {
         ensure(skip->depth < RDB_SKIP_DEPTH);
@@ -90,8 +131,12 @@ enum rdb_token rdb_skip_step(struct rdb_skip *skip, struct rdb_cursor *cursor)
     switch (*skip->layout) {
     case 's': token = begin_string(skip, cursor); break;
     case 'l': token = rdb_take_length(cursor, &length); break;
+    case '4': skip->left = 4; break;
     case '8': skip->left = 8; break;
     case 't': token = begin_score(skip, cursor); break;
+    case 'v': token = begin_element(skip, cursor); break;
+    case 'm': return begin_module_item(skip, cursor);
+    case '[':
     case '(': token = begin_loop(skip, cursor); break;
     case ')': end_loop(skip); break;
     default: ensure_unreachable();

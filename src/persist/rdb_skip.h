@@ -17,8 +17,12 @@ struct rdb_skip {
     } loops[RDB_SKIP_DEPTH];
 };
 
-/* The type must have a codec with a step. */
-void rdb_skip_begin(struct rdb_skip *skip, uint8_t type);
+/* Layouts of what is no value. */
+#define RDB_LAYOUT_MODULE_AUX   "m"
+#define RDB_LAYOUT_KEY_METADATA "(4m)"
+
+/* The layout is one of those, or that of a codec. */
+void rdb_skip_begin(struct rdb_skip *skip, const char *layout);
 /* Takes one token, or as much of a string as there is. */
 enum rdb_token rdb_skip_step(struct rdb_skip *skip, struct rdb_cursor *cursor);
 bool rdb_skip_is_done(const struct rdb_skip *skip);

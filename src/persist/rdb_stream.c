@@ -1,10 +1,14 @@
-/* Streams in their three forms: nodes, figures, groups with what is pending.
+/* Streams in their five forms: nodes, figures, groups with what is pending.
  *
  *   | nodes: count, (id 16, listpack) ... | length | last id | first, deleted, added (2, 3) |
  *   | groups: count, then for each:                                                        |
  *   |   name, last id, read (2, 3) | pending: count, (id 16, time 8, count) ...            |
  *   |   consumers: count, then for each: name, seen 8, active 8 (3) | count, id 16 ...     |
+ *   |   released (5): count, id 16 ...                                                     |
+ *   | idempotency (4, 5): duration, size | producers: count, then for each:                |
+ *   |   name | count, (idempotency id, entry id) ... | then: added, duplicates             |
  *
+ * Forms 4 and 5 are Redis's, and only read.
  * A step takes a node, a group's head, a pending entry, a consumer's head or one of its ids. */
 #include "base/ensure.h"
 #include "persist/internal.h"
@@ -21,6 +25,9 @@ enum phase {
     PHASE_CONSUMERS,
     PHASE_CONSUMER,
     PHASE_CONSUMER_PENDING,
+    PHASE_RELEASED,
+    PHASE_PRODUCER,
+    PHASE_PRODUCER_RECORD,
 };
 
 /* ---- tokens ---- */
@@ -121,12 +128,62 @@ static enum rdb_token take_figures(struct rdb_decoder *decoder, struct rdb_curso
     return RDB_OK;
 }
 
+/* ---- idempotency: Eir has no such records, so they are only counted ---- */
+
+static enum rdb_token take_idempotency(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
+{
+    uint64_t duration_s, records_max;
+    enum rdb_token token = rdb_take_length(cursor, &duration_s);
+    if (token == RDB_OK) token = rdb_take_length(cursor, &records_max);
+    if (token == RDB_OK) token = rdb_take_length(cursor, &decoder->inner_left);
+    if (token == RDB_OK) decoder->phase = PHASE_PRODUCER;
+    return token;
+}
+
+static enum rdb_token take_idempotency_end(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
+{
+    uint64_t added, duplicates;
+    enum rdb_token token = rdb_take_length(cursor, &added);
+    if (token == RDB_OK) token = rdb_take_length(cursor, &duplicates);
+    decoder->is_done = token == RDB_OK;
+    return token;
+}
+
+static enum rdb_token take_producer(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
+{
+    if (decoder->inner_left == 0) return take_idempotency_end(decoder, cursor);
+    struct bytes name;
+    enum rdb_token token = rdb_skip_string(cursor, &name);
+    if (token == RDB_OK) token = rdb_take_length(cursor, &decoder->left);
+    if (token != RDB_OK) return token;
+    decoder->inner_left--;
+    decoder->phase = PHASE_PRODUCER_RECORD;
+    return RDB_OK;
+}
+
+static enum rdb_token take_producer_record(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
+{
+    if (decoder->left == 0) {
+        decoder->phase = PHASE_PRODUCER;
+        return RDB_OK;
+    }
+    struct bytes idempotency_id;
+    struct stream_id id;
+    enum rdb_token token = rdb_skip_string(cursor, &idempotency_id);
+    if (token == RDB_OK) token = take_id(cursor, &id);
+    if (token != RDB_OK) return token;
+    decoder->idempotency_records++;
+    decoder->left--;
+    return RDB_OK;
+}
+
 /* ---- groups ---- */
 
 static enum rdb_token take_group(struct rdb_decoder *decoder, struct rdb_cursor *cursor,
                                  unsigned form)
 {
     if (decoder->outer_left == 0) {
+        if (form >= 4) return take_idempotency(decoder, cursor);
         decoder->is_done = true;
         return RDB_OK;
     }
@@ -189,10 +246,34 @@ static enum rdb_token end_group(struct rdb_decoder *decoder, struct rdb_cursor *
     return RDB_OK;
 }
 
+static enum rdb_token take_released_count(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
+{
+    enum rdb_token token = rdb_take_length(cursor, &decoder->left);
+    if (token == RDB_OK) decoder->phase = PHASE_RELEASED;
+    return token;
+}
+
+/* It must stay pending, or it would never be delivered again. */
+static enum rdb_token take_released(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
+{
+    if (decoder->left == 0) return end_group(decoder, cursor);
+    struct stream_id id;
+    enum rdb_token token = take_raw_id(cursor, &id);
+    if (token != RDB_OK) return token;
+    struct stream_pending *pending = stream_pending_find(decoder->parts[0], id);
+    if (pending == NULL || pending->consumer != NULL)
+        return bad(cursor, "a released entry that is not pending, or has a consumer");
+    stream_pending_move(pending, stream_consumer_for_released(decoder->parts[0]));
+    decoder->released_entries++;
+    decoder->left--;
+    return RDB_OK;
+}
+
 static enum rdb_token take_consumer(struct rdb_decoder *decoder, struct rdb_cursor *cursor,
                                     unsigned form)
 {
-    if (decoder->inner_left == 0) return end_group(decoder, cursor);
+    if (decoder->inner_left == 0)
+        return form >= 5 ? take_released_count(decoder, cursor) : end_group(decoder, cursor);
     struct bytes name;
     time_ms seen_ms = 0;
     enum rdb_token token = rdb_take_string(cursor, &decoder->room, &name);
@@ -238,6 +319,9 @@ static enum rdb_token step(struct rdb_decoder *decoder, struct rdb_cursor *curso
     case PHASE_CONSUMERS: return take_consumer_count(decoder, cursor);
     case PHASE_CONSUMER: return take_consumer(decoder, cursor, form);
     case PHASE_CONSUMER_PENDING: return take_consumer_pending(decoder, cursor);
+    case PHASE_RELEASED: return take_released(decoder, cursor);
+    case PHASE_PRODUCER: return take_producer(decoder, cursor);
+    case PHASE_PRODUCER_RECORD: return take_producer_record(decoder, cursor);
     default: ensure_unreachable();
     }
 }
@@ -255,6 +339,16 @@ enum rdb_token rdb_stream_2_step(struct rdb_decoder *decoder, struct rdb_cursor 
 enum rdb_token rdb_stream_3_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
 {
     return step(decoder, cursor, 3);
+}
+
+enum rdb_token rdb_stream_4_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
+{
+    return step(decoder, cursor, 4);
+}
+
+enum rdb_token rdb_stream_5_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
+{
+    return step(decoder, cursor, 5);
 }
 
 /* ---- writing ---- */

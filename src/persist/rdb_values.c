@@ -1,7 +1,4 @@
-/* Values: one row for each number of the format, and one for each type that we store.
- *
- * A new type fills in its rows and nothing else. A number without a step is known to the format
- * and not to this build: reading it is refused by name, because dropping it would lose data. */
+/* Values: the decoder that runs a row of rdb_types.c, and a writer for each type that we store. */
 #include "base/ensure.h"
 #include "persist/internal.h"
 #include "persist/rdb_hash.h"
@@ -10,45 +7,13 @@
 #include "persist/rdb_zset.h"
 #include "types/hash.h"
 
-static enum rdb_token string_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
+enum rdb_token rdb_string_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
 {
     enum rdb_token token = rdb_take_string(cursor, &decoder->room, &decoder->value.text);
     if (token != RDB_OK) return token;
     decoder->value.type = VALUE_STRING;
     decoder->is_done = true;
     return RDB_OK;
-}
-
-static const struct rdb_codec codecs[] = {
-    [0] = { "string", string_step, .is_one_string = true },
-    [1] = { "list", rdb_list_step },
-    [2] = { "set", rdb_set_step },
-    [3] = { "sorted set with text scores", rdb_zset_text_step },
-    [4] = { "hash", rdb_hash_step },
-    [5] = { "sorted set", rdb_zset_step },
-    [6] = { "module value of a pre-release", NULL },
-    [7] = { "module value", NULL },
-    [9] = { "hash as zipmap", rdb_hash_zipmap_step },
-    [10] = { "list as ziplist", rdb_list_ziplist_step },
-    [11] = { "set as intset", rdb_set_intset_step, .is_one_string = true },
-    [12] = { "sorted set as ziplist", rdb_zset_ziplist_step },
-    [13] = { "hash as ziplist", rdb_hash_ziplist_step },
-    [14] = { "list as quicklist", rdb_list_ziplists_step },
-    [15] = { "stream", rdb_stream_1_step },
-    [16] = { "hash as listpack", rdb_hash_listpack_step, .is_one_string = true },
-    [17] = { "sorted set as listpack", rdb_zset_listpack_step, .is_one_string = true },
-    [18] = { "list as quicklist 2", rdb_list_nodes_step },
-    [19] = { "stream 2", rdb_stream_2_step },
-    [20] = { "set as listpack", rdb_set_listpack_step, .is_one_string = true },
-    [21] = { "stream 3", rdb_stream_3_step },
-    [22] = { "hash with field expiry", rdb_hash_times_step },
-    [23] = { "path hash", NULL },
-};
-
-const struct rdb_codec *rdb_codec_at(uint8_t number)
-{
-    if (number >= COUNT_OF(codecs) || codecs[number].name == NULL) return NULL;
-    return &codecs[number];
 }
 
 void rdb_decoder_fini(struct rdb_decoder *decoder)
@@ -70,6 +35,8 @@ void rdb_decoder_begin(struct rdb_decoder *decoder, const struct rdb_codec *code
     decoder->inner_left = 0;
     decoder->outer_left = 0;
     decoder->parts[0] = decoder->parts[1] = NULL;
+    decoder->base_ms = 0;
+    decoder->idempotency_records = decoder->released_entries = 0;
     decoder->is_done = false;
     decoder->value = (struct rdb_value){ 0 };
 }
@@ -141,7 +108,7 @@ enum err rdb_entry_number(const struct entry *entry, int version, uint8_t *numbe
     if (encoders[type].number == NULL) return ERR_UNSUPPORTED;
     *number = encoders[type].number(entry);
     /* The old version ends with the third form of streams. */
-    if (version == SNAPSHOT_VERSION_OLD && *number > 21) return ERR_UNSUPPORTED;
+    if (version == SNAPSHOT_VERSION_OLD && *number > RDB_TYPE_SHARED_LAST) return ERR_UNSUPPORTED;
     return ERR_NONE;
 }
 

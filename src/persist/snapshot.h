@@ -14,13 +14,18 @@
 #include "base/restore_mark.h"
 #include "base/sink.h"
 #include "keyspace/keyspace.h"
+#include "persist/unsupported.h"
 
 #define SNAPSHOT_VERSION_OLD      11 /* REDIS0011: for replicas older than 9.0.0 */
+#define SNAPSHOT_VERSION_REDIS    14 /* of Redis 8.8: 12 to this are read, never written */
 #define SNAPSHOT_VERSION          80 /* VALKEY080 */
 #define SNAPSHOT_VERSION_NEW      81 /* of Valkey 9.2: read, never written; adds path hashes only */
 #define SNAPSHOT_VERSION_CHECKSUM 5  /* from here on a checksum follows the end */
 #define SNAPSHOT_ID_SIZE          40
 #define SNAPSHOT_REASON_SIZE      256
+
+/* Whether only Redis writes this version: 7.4 or later. */
+bool snapshot_version_is_redis(int version);
 
 /* Why it failed, for a log line: what, where and why. */
 struct snapshot_error {
@@ -104,7 +109,7 @@ void snapshot_forget(struct disk *disk, long process_id);
 struct snapshot_record {
     struct bytes key;
     time_ms expiry_ms; /* EXPIRY_NONE: none */
-    bool is_module;    /* its value was walked over; what follows says nothing */
+    bool is_unsupported; /* its value was walked over; what follows says nothing */
     enum value_type type;
     struct bytes text;  /* of a string */
     const void *object; /* of all others; NULL: a collection without elements */
@@ -152,22 +157,33 @@ struct snapshot_reader_options {
     bool keeps_expired;    /* a replica, and the base of an append log */
     bool keeps_replicated; /* the same if it names a stream: replicas may have those keys too */
     bool is_relaxed;       /* rdb-version-check relaxed */
+    bool skips_unsupported; /* skip-unsupported-keys; else such keys refuse it, at its end */
     bool ignores_checksum; /* rdbchecksum no */
     bool keeps_libraries;  /* function libraries are taken out of the result; else refused */
+};
+
+/* What was read and has no place in Eir, though the keys were kept: tell the operator. */
+struct snapshot_losses {
+    uint64_t module_aux;          /* records of modules that belong to no key */
+    uint64_t key_metadata;        /* keys to which modules had attached data */
+    uint64_t idempotency_records; /* of XADD IDMP */
+    uint64_t released_entries;    /* of XNACK; see stream_consumer_for_released */
 };
 
 struct snapshot_result {
     struct snapshot_lineage lineage;
     struct restore_mark restore_mark;
-    int version;
+    int version; /* also if it is refused */
     char server_version[32]; /* of the writer; empty: not told */
     int64_t created_s;       /* ctime; 0: not told */
     bool is_append_base;
+    bool has_ended;    /* all of it was read, even if it was then refused */
     bool has_checksum; /* and it is right; false: the writer did not compute it */
     uint64_t keys_loaded;
     uint64_t keys_expired;     /* dropped */
     uint64_t bytes;            /* of the snapshot, checksum included */
-    uint64_t modules_skipped;  /* auxiliary data of modules, walked over: tell the operator */
+    struct unsupported_keys unsupported; /* walked over: tell the operator */
+    struct snapshot_losses losses;
     struct buffer imports;     /* of struct snapshot_import */
     struct buffer slot_states; /* cluster-slot-states */
     struct bytes *libraries;   /* owned by the reader; terminated texts */
@@ -184,6 +200,9 @@ NODISCARD enum err snapshot_reader_feed(struct snapshot_reader *reader, struct b
                                         size_t *consumed);
 /* The end was read and its checksum is right. */
 bool snapshot_reader_is_complete(const struct snapshot_reader *reader);
+/* It failed, and not by damage: a node with these options would fail on the next snapshot of the
+ * same data too. */
+bool snapshot_reader_is_refused(const struct snapshot_reader *reader);
 /* No more bytes come: ERR_TRUNCATED unless it is complete. */
 NODISCARD enum err snapshot_reader_end(struct snapshot_reader *reader);
 const struct snapshot_result *snapshot_reader_result(const struct snapshot_reader *reader);
@@ -207,6 +226,7 @@ struct snapshot_place {
     uint64_t offset;
     enum snapshot_part part;
     uint8_t type;     /* of a key or value */
+    const char *redis_type; /* its name if only Redis has it, else NULL */
     struct bytes key; /* of a value; borrowed */
 };
 struct snapshot_place snapshot_reader_place(const struct snapshot_reader *reader);

@@ -24,8 +24,8 @@ enum reader_state {
     READER_HEADER,
     READER_OPCODE,
     READER_VALUE,
-    READER_SKIP,   /* a value that is not wanted */
-    READER_MODULE, /* auxiliary data of a module, item by item */
+    READER_SKIP,   /* a value that is not wanted, or of a type that we do not have */
+    READER_MODULE, /* auxiliary data of a module, or what it has attached to the next key */
     READER_CHECKSUM,
     READER_COMPLETE,
     READER_FAILED,
@@ -54,7 +54,8 @@ struct snapshot_reader {
     int frequency;     /* -1: not told */
     struct buffer key;
     struct buffer room;  /* of names in auxiliary fields */
-    bool module_has_key; /* its data are the value of a key */
+    const struct rdb_codec *codec; /* of the key at hand */
+    bool has_metadata;   /* the next key has */
     struct rdb_decoder decoder;
     struct rdb_skip skip;
 };
@@ -95,6 +96,12 @@ bool snapshot_reader_is_complete(const struct snapshot_reader *reader)
            unpacker_state(reader->unpacker) != UNPACKER_IN_FRAME;
 }
 
+bool snapshot_reader_is_refused(const struct snapshot_reader *reader)
+{
+    return reader->state == READER_FAILED &&
+           (reader->err == ERR_INVALID || reader->err == ERR_UNSUPPORTED);
+}
+
 const struct snapshot_result *snapshot_reader_result(const struct snapshot_reader *reader)
 {
     return &reader->result;
@@ -107,9 +114,13 @@ const struct snapshot_error *snapshot_reader_error(const struct snapshot_reader 
 
 struct snapshot_place snapshot_reader_place(const struct snapshot_reader *reader)
 {
+    const struct rdb_codec *codec = rdb_codec_at(reader->result.version, reader->type);
+    bool is_redis_type = codec != NULL && reader->type > RDB_TYPE_SHARED_LAST &&
+                         snapshot_version_is_redis(reader->result.version);
     return (struct snapshot_place){ .offset = reader->stopped_at,
                                     .part = reader->part,
                                     .type = reader->type,
+                                    .redis_type = is_redis_type ? codec->name : NULL,
                                     .key = buffer_bytes(&reader->key) };
 }
 
@@ -177,13 +188,13 @@ static enum rdb_token step_header(struct snapshot_reader *reader, struct rdb_cur
         return reader_refuse(reader, cursor, ERR_MALFORMED,
                              "version %d does not match the magic %s", version,
                              is_new ? "VALKEY" : "REDIS");
+    reader->result.version = version;
     if (!rdb_version_is_readable(version, reader->options.is_relaxed))
         return reader_refuse(reader, cursor, ERR_UNSUPPORTED, "version %d is not supported%s",
                              version,
                              version > 0 ? "; with rdb-version-check relaxed it is read as far as "
                                            "its values are known"
                                          : "");
-    reader->result.version = version;
     reader->state = READER_OPCODE;
     reader_tell(
         reader, cursor,
@@ -191,6 +202,24 @@ static enum rdb_token step_header(struct snapshot_reader *reader, struct rdb_cur
                                     .number = (uint64_t)version,
                                     .is_relaxed = !rdb_version_is_readable(version, false) });
     return RDB_OK;
+}
+
+/* After a key that refuses the snapshot, the rest is walked only to count the others. */
+static bool is_only_counting(const struct snapshot_reader *reader)
+{
+    return reader->result.unsupported.count > 0 && !reader->options.skips_unsupported &&
+           reader->options.visit == NULL;
+}
+
+static enum rdb_token reader_complete(struct snapshot_reader *reader, struct rdb_cursor *cursor)
+{
+    char why[SNAPSHOT_REASON_SIZE];
+    reader->state = READER_COMPLETE;
+    reader->result.has_ended = true;
+    if (reader->result.unsupported.count == 0 || reader->options.skips_unsupported) return RDB_OK;
+    unsupported_keys_summarize(&reader->result.unsupported, why, sizeof(why));
+    if (reader->options.visit != NULL) return reader_meets(reader, cursor, why);
+    return reader_refuse(reader, cursor, ERR_INVALID, "%s", why);
 }
 
 static enum rdb_token step_checksum(struct snapshot_reader *reader, struct rdb_cursor *cursor)
@@ -204,8 +233,7 @@ static enum rdb_token step_checksum(struct snapshot_reader *reader, struct rdb_c
                              "checksum %016" PRIx64 " differs from the computed %016" PRIx64,
                              stored, reader->crc);
     reader->result.has_checksum = stored != 0;
-    reader->state = READER_COMPLETE;
-    return RDB_OK;
+    return reader_complete(reader, cursor);
 }
 
 /* ---- auxiliary fields ---- */
@@ -388,15 +416,6 @@ static enum rdb_token step_slot_import(struct snapshot_reader *reader, struct rd
     return token;
 }
 
-/* The nine characters in the upper 54 bits of a module's number. */
-static void module_name(uint64_t id, char name[10])
-{
-    static const char letters[] =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-    for (int i = 0; i < 9; i++) name[i] = letters[id >> (58 - 6 * i) & 63];
-    name[9] = '\0';
-}
-
 static enum rdb_token step_module_aux(struct snapshot_reader *reader, struct rdb_cursor *cursor)
 {
     uint64_t id;
@@ -406,8 +425,8 @@ static enum rdb_token step_module_aux(struct snapshot_reader *reader, struct rdb
     if (token == RDB_OK) token = rdb_take_length(cursor, &item);
     if (token == RDB_OK) token = rdb_take_length(cursor, &when);
     if (token != RDB_OK) return token;
-    char name[10];
-    module_name(id, name);
+    char name[RDB_MODULE_NAME_SIZE];
+    rdb_module_name(id, name);
     if (item != 2 || when < 1 || when > 2) {
         return reader_refuse(reader, cursor, ERR_MALFORMED,
                              "the data of module %s have no valid load phase", name);
@@ -415,7 +434,16 @@ static enum rdb_token step_module_aux(struct snapshot_reader *reader, struct rdb
     reader_tell(
         reader, cursor,
         (struct snapshot_sighting){ .sight = SNAPSHOT_SEES_MODULE, .name = bytes_text(name) });
-    reader->module_has_key = false;
+    reader->result.losses.module_aux++;
+    rdb_skip_begin(&reader->skip, RDB_LAYOUT_MODULE_AUX);
+    reader->state = READER_MODULE;
+    return RDB_OK;
+}
+
+static enum rdb_token step_key_metadata(struct snapshot_reader *reader)
+{
+    reader->has_metadata = true;
+    rdb_skip_begin(&reader->skip, RDB_LAYOUT_KEY_METADATA);
     reader->state = READER_MODULE;
     return RDB_OK;
 }
@@ -427,6 +455,7 @@ static void next_record(struct snapshot_reader *reader)
     reader->expiry_ms = EXPIRY_NONE;
     reader->idle_s = -1;
     reader->frequency = -1;
+    reader->has_metadata = false;
     reader->state = READER_OPCODE;
 }
 
@@ -436,7 +465,7 @@ static void tell_record(struct snapshot_reader *reader, const struct rdb_cursor 
     const struct rdb_value *value = &reader->decoder.value;
     struct snapshot_record record = { .key = buffer_bytes(&reader->key),
                                       .expiry_ms = reader->expiry_ms,
-                                      .is_module = reader->type == RDB_TYPE_MODULE,
+                                      .is_unsupported = reader->codec->step == NULL,
                                       .type = value->type,
                                       .text = value->text,
                                       .object = value->object };
@@ -448,27 +477,9 @@ static void tell_record(struct snapshot_reader *reader, const struct rdb_cursor 
 
 static enum rdb_token step_module(struct snapshot_reader *reader, struct rdb_cursor *cursor)
 {
-    uint64_t item;
-    uint64_t number;
-    struct bytes bytes;
-    enum rdb_token token = rdb_take_length(cursor, &item);
-    if (token != RDB_OK) return token;
-    switch (item) {
-    case 0:
-        if (reader->module_has_key) {
-            tell_record(reader, cursor);
-            return RDB_OK;
-        }
-        reader->result.modules_skipped++;
-        reader->state = READER_OPCODE;
-        return RDB_OK;
-    case 1:
-    case 2: return rdb_take_length(cursor, &number);
-    case 3: return rdb_take_bytes(cursor, 4, &bytes);
-    case 4: return rdb_take_bytes(cursor, 8, &bytes);
-    case 5: return rdb_take_string(cursor, &reader->decoder.room, &bytes);
-    default: return rdb_bad(cursor, ERR_MALFORMED, "an unknown item in the data of a module");
-    }
+    enum rdb_token token = rdb_skip_step(&reader->skip, cursor);
+    if (token == RDB_OK && rdb_skip_is_done(&reader->skip)) reader->state = READER_OPCODE;
+    return token;
 }
 
 /* ---- keys ---- */
@@ -482,47 +493,53 @@ static void begin_value(struct snapshot_reader *reader, const struct rdb_cursor 
                 (struct snapshot_sighting){ .sight = SNAPSHOT_SEES_KEY, .name = key });
 }
 
-/* Only its module understands the value, but everybody can find its end. */
-static enum rdb_token step_module_value(struct snapshot_reader *reader, struct rdb_cursor *cursor,
-                                        struct bytes key)
+static bool is_wanted(const struct snapshot_reader *reader, struct bytes key)
 {
-    uint64_t id;
-    char name[10];
-    char why[64];
-    enum rdb_token token = rdb_take_length(cursor, &id);
+    const struct snapshot_reader_options *options = &reader->options;
+    return options->wants_key == NULL || options->wants_key(options->visit_context, key);
+}
+
+static void skip_value(struct snapshot_reader *reader)
+{
+    rdb_skip_begin(&reader->skip, reader->codec->layout);
+    reader->state = READER_SKIP;
+}
+
+/* We do not understand the value, but can find its end. */
+static enum rdb_token step_unsupported(struct snapshot_reader *reader, struct rdb_cursor *cursor,
+                                       struct bytes key)
+{
+    char type[UNSUPPORTED_TYPE_SIZE];
+    enum rdb_token token = rdb_take_unsupported_type(cursor, reader->codec, type);
     if (token != RDB_OK) return token;
     begin_value(reader, cursor, key);
-    module_name(id, name);
-    (void)snprintf(why, sizeof(why), "a value of module %s: this build has no modules", name);
-    reader->module_has_key = true;
-    reader->state = READER_MODULE;
-    return reader_meets(reader, cursor, why);
+    if (reader->options.visit != NULL || is_wanted(reader, key))
+        unsupported_keys_add(&reader->result.unsupported, type, key);
+    skip_value(reader);
+    return RDB_OK;
 }
 
 static enum rdb_token step_key(struct snapshot_reader *reader, struct rdb_cursor *cursor,
                                uint8_t number)
 {
     struct bytes key;
-    const struct rdb_codec *codec = rdb_codec_at(number);
-    if (codec == NULL ||
-        (number >= RDB_TYPE_LAST && rdb_version_is_foreign(reader->result.version)))
+    const struct rdb_codec *codec = rdb_codec_at(reader->result.version, number);
+    if (codec == NULL)
         return reader_refuse(reader, cursor, ERR_UNSUPPORTED,
                              "value type or opcode %d is unknown in version %d", number,
                              reader->result.version);
+    reader->codec = codec;
     reader->part = SNAPSHOT_KEY;
     enum rdb_token token = rdb_take_string(cursor, &reader->room, &key);
     if (token != RDB_OK) return token;
-    if (number == RDB_TYPE_MODULE && reader->options.visit != NULL)
-        return step_module_value(reader, cursor, key);
-    if (codec->step == NULL)
+    if (codec->layout == NULL)
         return reader_refuse(reader, cursor, ERR_UNSUPPORTED,
                              "key %.*s is a %s (type %d), which this build cannot hold",
                              (int)MIN(key.size, (size_t)100), key.data, codec->name, number);
+    if (codec->step == NULL) return step_unsupported(reader, cursor, key);
     begin_value(reader, cursor, key);
-    const struct snapshot_reader_options *options = &reader->options;
-    if (options->wants_key != NULL && !options->wants_key(options->visit_context, key)) {
-        rdb_skip_begin(&reader->skip, number);
-        reader->state = READER_SKIP;
+    if (is_only_counting(reader) || !is_wanted(reader, key)) {
+        skip_value(reader);
         return RDB_OK;
     }
     rdb_decoder_begin(&reader->decoder, codec, keyspace_value_rules(reader->options.keyspace));
@@ -561,6 +578,10 @@ static enum rdb_token put_key(struct snapshot_reader *reader, struct rdb_cursor 
 
 static enum rdb_token finish_key(struct snapshot_reader *reader, struct rdb_cursor *cursor)
 {
+    struct snapshot_losses *losses = &reader->result.losses;
+    losses->key_metadata += reader->has_metadata;
+    losses->idempotency_records += reader->decoder.idempotency_records;
+    losses->released_entries += reader->decoder.released_entries;
     if (reader->options.visit != NULL) {
         tell_record(reader, cursor);
         return RDB_OK;
@@ -618,8 +639,9 @@ static enum rdb_token step_opcode(struct snapshot_reader *reader, struct rdb_cur
     reader->type = opcode;
     switch (opcode) {
     case RDB_END:
-        reader->state =
-            reader->result.version >= SNAPSHOT_VERSION_CHECKSUM ? READER_CHECKSUM : READER_COMPLETE;
+        if (reader->result.version < SNAPSHOT_VERSION_CHECKSUM)
+            return reader_complete(reader, cursor);
+        reader->state = READER_CHECKSUM;
         return RDB_OK;
     case RDB_SELECT: return step_select(reader, cursor);
     case RDB_EXPIRE_S: return step_expire(reader, cursor, true);
@@ -634,7 +656,7 @@ static enum rdb_token step_opcode(struct snapshot_reader *reader, struct rdb_cur
         return rdb_bad(cursor, ERR_UNSUPPORTED, "functions of a pre-release of Redis 7");
     case RDB_SLOT_INFO: return skip_lengths(cursor, 3);
     case RDB_SLOT_IMPORT:
-        if (rdb_version_is_foreign(reader->result.version)) break;
+        if (rdb_is_key_metadata(reader->result.version, opcode)) return step_key_metadata(reader);
         return step_slot_import(reader, cursor);
     default: break;
     }
@@ -648,9 +670,7 @@ static enum rdb_token reader_step(struct snapshot_reader *reader, struct rdb_cur
     case READER_OPCODE: return step_opcode(reader, cursor);
     case READER_VALUE: reader->part = SNAPSHOT_VALUE; return step_value(reader, cursor);
     case READER_SKIP: reader->part = SNAPSHOT_VALUE; return step_skip(reader, cursor);
-    case READER_MODULE:
-        if (reader->module_has_key) reader->part = SNAPSHOT_VALUE;
-        return step_module(reader, cursor);
+    case READER_MODULE: return step_module(reader, cursor);
     case READER_CHECKSUM: reader->part = SNAPSHOT_CHECKSUM; return step_checksum(reader, cursor);
     default: ensure_unreachable();
     }
@@ -663,6 +683,9 @@ static enum err reader_fail(struct snapshot_reader *reader, enum err err, uint64
 {
     char reason[SNAPSHOT_REASON_SIZE];
     (void)snprintf(reason, sizeof(reason), "offset %" PRIu64 ": %.200s", offset, why);
+    /* What refuses a snapshot after all of it was read has no place in it. */
+    if (reader->result.has_ended && err == ERR_INVALID)
+        (void)snprintf(reason, sizeof(reason), "%s", why);
     memcpy(reader->error.reason, reason, sizeof(reason));
     rdb_decoder_drop(&reader->decoder);
     buffer_fini(&reader->waiting);

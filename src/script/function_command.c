@@ -77,6 +77,17 @@ static bool read_policy(struct call *call, struct load_request *request)
     return true;
 }
 
+/* Replicas might refuse the payload's version, so they get the libraries as we would dump them. */
+static void propagate_restore(struct call *call, const struct dump_libraries *libraries)
+{
+    struct buffer payload = { 0 };
+    dump_write_libraries(libraries->codes, libraries->count, false, &payload);
+    struct bytes argv[] = { BYTES("FUNCTION"), BYTES("RESTORE"), buffer_bytes(&payload),
+                            call->argc > 3 ? call_arg(call, 3) : BYTES("APPEND") };
+    call_propagate(call, COUNT_OF(argv), argv);
+    buffer_fini(&payload);
+}
+
 static void function_restore(struct call *call)
 {
     const struct engine_settings *settings = engine_settings(call->engine);
@@ -84,20 +95,26 @@ static void function_restore(struct call *call)
     struct load_request request = { 0 };
     if (!read_policy(call, &request)) return;
     bool is_relaxed = settings->dump_is_relaxed || call->session->kind != SESSION_CLIENT;
-    if (dump_verify(payload, is_relaxed, settings->dump_is_unchecked)) {
+    enum dump_checksum checksum =
+        dump_checksum_rule(settings->dump_is_unchecked, call_is_replayed(call));
+    if (dump_verify(payload, is_relaxed, checksum)) {
         reply_error(call, "ERR DUMP payload version or checksum are wrong");
         return;
     }
+    bool is_common = dump_is_common(payload);
+    if (!is_common) call_note_redis_write(call);
     struct dump_libraries read;
     size_t size_max =
         call->session->kind == SESSION_CLIENT ? call_scripts(call)->memory_max : SIZE_MAX;
     const char *error = dump_read_libraries(payload, size_max, &read);
     request.codes = read.codes;
     request.count = read.count;
-    if (error != NULL)
+    if (error != NULL) {
         reply_error_format(call, "ERR %s", error);
-    else if (load(call, &request))
+    } else if (load(call, &request)) {
+        if (!is_common) propagate_restore(call, &read);
         reply_ok(call);
+    }
     dump_libraries_fini(&read);
 }
 

@@ -91,9 +91,9 @@ static void restore(struct bytes payload)
     struct keyspace *keyspace = keyspace_new();
     struct access access = { .wall_ms = 1900000000000 };
     struct key key = keyspace_key(keyspace, 0, BYTES("k"));
-    (void)!dump_verify(payload, true, false);
+    (void)!dump_verify(payload, true, DUMP_CHECKSUM_REQUIRED);
     if (payload.size >= 10) /* what the footer says was looked at above */
-        (void)!dump_restore(keyspace, &access, &key, payload, PUT_PLAIN);
+        (void)!dump_restore(keyspace, &access, &key, payload, PUT_PLAIN, NULL);
     keyspace_destroy(keyspace);
 }
 

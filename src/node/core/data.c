@@ -167,12 +167,6 @@ void data_drop_slots(struct node *node, const struct slot_set *slots)
 }
 
 /* What a snapshot holds for modules cannot be kept: the next one that we write will lack it. */
-void data_warn_of_skipped(struct node *node, const struct snapshot_result *result)
-{
-    if (result->modules_skipped == 0) return;
-    node_emit(node, EVENT_MODULE_DATA_SKIPPED, .count = (int64_t)result->modules_skipped);
-}
-
 void data_adopt(struct node *node, struct keyspace *keyspace)
 {
     struct access access = data_access(node, NULL);

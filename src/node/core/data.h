@@ -31,7 +31,6 @@ void data_flush_slot(struct node *node, unsigned slot, bool propagates);
 /* Passes deleted values to the background thread that frees them. */
 void data_sweep(struct node *node);
 void data_adopt(struct node *node, struct keyspace *keyspace);
-void data_warn_of_skipped(struct node *node, const struct snapshot_result *result);
 /* For INFO, after every load: at start, in a full sync, by DEBUG RELOAD. */
 void data_note_load(struct node *node, const struct snapshot_result *result);
 /* After a primary has loaded a snapshot at startup: deletes the expired keys, and propagates the

@@ -13,6 +13,7 @@
 #include "node/core/events.h"
 #include "node/core/long_script.h"
 #include "node/core/options.h"
+#include "node/core/reading.h"
 #include "node/core/state.h"
 #include "node/core/stream.h"
 #include "node/core/switches.h"
@@ -353,14 +354,8 @@ void follow_load_begin(struct node *node)
 {
     node->follow->incoming = data_create_keyspace(node);
     engine_set_loading(node->engine, LOADING_FULL_SYNC, true);
-    struct snapshot_reader_options options = {
-        .keyspace = node->follow->incoming,
-        .wall_ms = node->clock.wall_ms,
-        .keeps_expired = true,
-        .is_relaxed = node->config->rdb_version_check == CONFIG_VERSION_RELAXED,
-        .keeps_libraries = true,
-        .ignores_checksum = !node->config->rdbchecksum || node->debug->skips_checksums,
-    };
+    struct snapshot_reader_options options = reading_options(node, node->follow->incoming);
+    options.keeps_expired = true;
     node->follow->incoming_reader = snapshot_reader_create(&options);
     node->follow->incoming_failed = false;
 }
@@ -416,6 +411,7 @@ void follow_load_end(struct node *node)
     char reason[SNAPSHOT_REASON_SIZE];
     if (err) {
         snprintf(reason, sizeof(reason), "%s", snapshot_reader_error(reader)->reason);
+        reading_log_refused(node, reader);
         load_failed(node, reason);
         return;
     }
@@ -438,7 +434,7 @@ void follow_load_end(struct node *node)
     }
     node_emit(node, EVENT_FULL_SYNC_LOADED, .count = (int64_t)result->keys_loaded);
     data_note_load(node, result);
-    data_warn_of_skipped(node, result);
+    reading_log_skipped(node, result);
     long_script_forget(node);
     commit_on_history_replaced(node);
     aof_data_replaced(node);

@@ -3,6 +3,7 @@
 
 #include "base/memory.h"
 #include "base/number.h"
+#include "node/core/reading.h"
 #include "node/core/state.h"
 #include "persist/dump.h"
 #include "persist/snapshot.h"
@@ -63,16 +64,13 @@ struct restore_part *restore_part_create(struct node *node, const struct slot_se
     struct restore_part *part = memory_alloc_zero(sizeof(*part));
     part->slots = *slots;
     part->open = *open;
-    part->reader = snapshot_reader_create(&(struct snapshot_reader_options){
-        .keyspace = node->keyspace,
-        .wall_ms = node->clock.wall_ms,
-        .is_relaxed = node->config->rdb_version_check == CONFIG_VERSION_RELAXED,
-        .keeps_libraries = true,
-        .wants_key = wants_key,
-        .on_duplicate = on_duplicate,
-        .has_put = propagate_key,
-        .visit_context = part,
-    });
+    struct snapshot_reader_options options = reading_options(node, node->keyspace);
+    options.ignores_checksum = false;
+    options.wants_key = wants_key;
+    options.on_duplicate = on_duplicate;
+    options.has_put = propagate_key;
+    options.visit_context = part;
+    part->reader = snapshot_reader_create(&options);
     return part;
 }
 
@@ -86,6 +84,7 @@ void restore_part_destroy(struct restore_part *part)
 
 static bool refuse(struct restore_part *part, struct call *call)
 {
+    reading_log_refused(node_of(call), part->reader);
     reply_error_format(call, "ERR Bad snapshot: %s", snapshot_reader_error(part->reader)->reason);
     return false;
 }
@@ -105,6 +104,7 @@ bool restore_part_end(struct restore_part *part, struct call *call)
 {
     if (snapshot_reader_end(part->reader)) return refuse(part, call);
     const struct snapshot_result *result = snapshot_reader_result(part->reader);
+    reading_log_skipped(node_of(call), result);
     reply_array(call, 2);
     reply_integer(call, (int64_t)result->keys_loaded);
     reply_integer(call, (int64_t)result->keys_expired);

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "node/core/data.h"
+#include "node/core/reading.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
 #include "node/snapshot/snapshots.h"
@@ -15,15 +16,9 @@
 
 void rdb_load_init(struct rdb_load *rdb_load, struct node *node, bool keeps_expired)
 {
-    struct snapshot_reader_options options = {
-        .keyspace = node->keyspace,
-        .wall_ms = node->clock.wall_ms,
-        .keeps_expired = keeps_expired,
-        .keeps_replicated = true, /* data_expire_loaded */
-        .is_relaxed = node->config->rdb_version_check == CONFIG_VERSION_RELAXED,
-        .keeps_libraries = true,
-        .ignores_checksum = !node->config->rdbchecksum || node->debug->skips_checksums,
-    };
+    struct snapshot_reader_options options = reading_options(node, node->keyspace);
+    options.keeps_expired = keeps_expired;
+    options.keeps_replicated = true; /* data_expire_loaded */
     *rdb_load = (struct rdb_load){ .reader = snapshot_reader_create(&options) };
 }
 
@@ -65,7 +60,9 @@ static enum err take_result(struct rdb_load *rdb_load, struct node *node)
         return ERR_MALFORMED;
     services_read_aux(node, result, false);
     data_note_load(node, result);
-    if (result->server_version[0] != 0)
+    if (snapshot_version_is_redis(result->version))
+        log_notice("Loading RDB produced by Redis version %s", result->server_version);
+    else if (result->server_version[0] != 0)
         log_notice("Loading RDB produced by Valkey version %s", result->server_version);
     if (result->created_s != 0)
         log_notice("RDB age %lld seconds",
@@ -73,7 +70,7 @@ static enum err take_result(struct rdb_load *rdb_load, struct node *node)
                                MIN(MAX(result->created_s, 0), node->clock.wall_ms / 1000)));
     log_notice("Done loading RDB, keys loaded: %llu, keys expired: %llu.",
                (unsigned long long)result->keys_loaded, (unsigned long long)result->keys_expired);
-    data_warn_of_skipped(node, result);
+    reading_log_skipped(node, result);
     rdb_load->is_done = true;
     return ERR_NONE;
 }
@@ -82,6 +79,7 @@ enum err rdb_load_slice(struct rdb_load *rdb_load, struct node *node, struct fil
 {
     enum err err = feed(rdb_load, file, rdb_load_slice_size(node));
     test_delay_loaded(node, snapshot_reader_result(rdb_load->reader)->keys_loaded);
+    if (err) reading_log_refused(node, rdb_load->reader);
     if (err || !snapshot_reader_is_complete(rdb_load->reader)) return err;
     return take_result(rdb_load, node);
 }

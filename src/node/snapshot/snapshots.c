@@ -13,6 +13,7 @@
 #include "node/core/data.h"
 #include "node/core/effects.h"
 #include "node/core/events.h"
+#include "node/core/reading.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
 #include "persist/dump.h"
@@ -136,15 +137,9 @@ bool snapshots_save(struct node *node)
 
 static bool load_whole(struct node *node, struct keyspace *keyspace)
 {
-    struct snapshot_reader_options options = {
-        .keyspace = keyspace,
-        .wall_ms = node->clock.wall_ms,
-        /* Readers of the stream must see them go. */
-        .keeps_expired = node_is_replica(node) || backlog_is_started(node->backlog),
-        .is_relaxed = node->config->rdb_version_check == CONFIG_VERSION_RELAXED,
-        .keeps_libraries = true,
-        .ignores_checksum = !node->config->rdbchecksum || node->debug->skips_checksums,
-    };
+    struct snapshot_reader_options options = reading_options(node, keyspace);
+    /* Readers of the stream must see them go. */
+    options.keeps_expired = node_is_replica(node) || backlog_is_started(node->backlog);
     struct snapshot_reader *reader = snapshot_reader_create(&options);
     enum err err = snapshot_load(node->options.disk, file_name(node), reader);
     const struct snapshot_result *result = snapshot_reader_result(reader);
@@ -153,7 +148,9 @@ static bool load_whole(struct node *node, struct keyspace *keyspace)
                                         error.reason, sizeof(error.reason)))
         err = ERR_MALFORMED;
     if (err) log_warning("Loading %s failed: %s", file_name(node), error.reason);
+    if (err) reading_log_refused(node, reader);
     if (!err) data_note_load(node, result);
+    if (!err) reading_log_skipped(node, result);
     snapshot_reader_destroy(reader);
     return err == ERR_NONE;
 }
@@ -178,7 +175,7 @@ static bool merge_one(struct node *node, const struct entry *entry, uint32_t db,
     struct put put = { .expiry_ms = entry_expiry_ms(entry) };
     struct buffer payload = { 0 };
     enum err err = dump_write(entry, false, &payload);
-    if (!err) err = dump_restore(node->keyspace, &access, &key, buffer_bytes(&payload), &put);
+    if (!err) err = dump_restore(node->keyspace, &access, &key, buffer_bytes(&payload), &put, NULL);
     buffer_fini(&payload);
     return err == ERR_NONE;
 }

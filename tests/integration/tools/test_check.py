@@ -112,7 +112,7 @@ class Check(Files):
             file.write(b"VALKEY080\x07\x01k\x81" + bytes(8) + b"\x00\xff" + bytes(8))
         found = json.loads(run(eirtest.eir_check(), path, "--json")[1])
         self.assertEqual(found["verdict"], "refused")
-        self.assertIn("module", found["obstacle"])
+        self.assertIn("1 AAAAAAAAA", found["obstacle"])
         self.assertEqual(run(eirtest.eir_check(), path)[0], 0)
 
     def test_statistics_go_into_a_file(self):
@@ -191,7 +191,7 @@ class Beside(Files):
         module = b"\x81" + struct.pack(">Q", 0x1234567890abcdef)
         for content in (
                 snapshot(record(0, b"k", string(b"v")), magic=b"REDIS0006"),
-                snapshot(record(0, b"k", string(b"v")), magic=b"REDIS0012"),
+                snapshot(record(0, b"k", string(b"v")), magic=b"REDIS0015"),
                 snapshot(b"\xfe\x40\x64", record(0, b"k", string(b"v"))),
                 snapshot(b"\xfd" + struct.pack("<i", 7), record(0, b"k", string(b"v"))),
                 snapshot(b"\xf8\x05", record(0, b"k", string(b"v"))),

@@ -46,7 +46,7 @@ static void expect_value(struct bytes expected)
 static enum err restore(struct bytes payload)
 {
     struct key key = keyspace_key(keyspace, 0, BYTES("k"));
-    return dump_restore(keyspace, &access_now, &key, payload, PUT_PLAIN);
+    return dump_restore(keyspace, &access_now, &key, payload, PUT_PLAIN, NULL);
 }
 
 /* The bytes with a footer of this version. */
@@ -74,7 +74,7 @@ START_TEST(payloads_of_valkey_are_restored_and_dumped_the_same)
         struct buffer again = { 0 };
         struct bytes text = bytes_of(value, hex_read(hex_value, value));
         struct bytes dump = bytes_of(payload, hex_read(hex_payload, payload));
-        ck_assert_int_eq(dump_verify(dump, false, false), ERR_NONE);
+        ck_assert_int_eq(dump_verify(dump, false, DUMP_CHECKSUM_REQUIRED), ERR_NONE);
         ck_assert_int_eq(restore(dump), ERR_NONE);
         expect_value(text);
         struct key key = keyspace_key(keyspace, 0, BYTES("k"));
@@ -93,14 +93,14 @@ START_TEST(versions_are_accepted_as_valkey_accepts_them)
     static const struct {
         int version;
         bool is_strict_fine;
-    } versions[] = { { 1, true },   { 5, true },  { 11, true }, { 12, false },
-                     { 79, false }, { 80, true }, { 81, true }, { 82, false } };
+    } versions[] = { { 1, true },   { 5, true },  { 11, true }, { 12, true }, { 14, true },
+                     { 15, false }, { 79, false }, { 80, true }, { 81, true }, { 82, false } };
     struct buffer payload = { 0 };
     for (size_t i = 0; i < COUNT_OF(versions); i++) {
         struct bytes bytes = sealed(BYTES("\0\1v"), versions[i].version, &payload);
-        ck_assert_int_eq(dump_verify(bytes, false, false),
+        ck_assert_int_eq(dump_verify(bytes, false, DUMP_CHECKSUM_REQUIRED),
                          versions[i].is_strict_fine ? ERR_NONE : ERR_CHECKSUM);
-        ck_assert_int_eq(dump_verify(bytes, true, false), ERR_NONE);
+        ck_assert_int_eq(dump_verify(bytes, true, DUMP_CHECKSUM_REQUIRED), ERR_NONE);
     }
     buffer_fini(&payload);
 }
@@ -112,13 +112,14 @@ START_TEST(a_wrong_footer_is_refused)
     struct bytes bytes = sealed(BYTES("\0\1v"), 80, &payload);
     for (size_t i = 0; i < bytes.size; i++) {
         payload.data[i] ^= 1;
-        ck_assert_int_eq(dump_verify(bytes, true, false), ERR_CHECKSUM);
+        ck_assert_int_eq(dump_verify(bytes, true, DUMP_CHECKSUM_REQUIRED), ERR_CHECKSUM);
         payload.data[i] ^= 1;
     }
     memset(payload.data + payload.size - 8, 0, 8); /* zero does not mean "not computed" here */
-    ck_assert_int_eq(dump_verify(bytes, true, false), ERR_CHECKSUM);
+    ck_assert_int_eq(dump_verify(bytes, true, DUMP_CHECKSUM_REQUIRED), ERR_CHECKSUM);
     for (size_t size = 0; size < 10; size++)
-        ck_assert_int_eq(dump_verify(bytes_of(bytes.data, size), true, false), ERR_CHECKSUM);
+        ck_assert_int_eq(dump_verify(bytes_of(bytes.data, size), true, DUMP_CHECKSUM_REQUIRED),
+                         ERR_CHECKSUM);
     buffer_fini(&payload);
 }
 END_TEST

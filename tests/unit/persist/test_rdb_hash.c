@@ -31,7 +31,8 @@ static enum err restore(struct bytes body)
     struct key key = keyspace_key(keyspace, 0, BYTES("k"));
     buffer_append(&payload, body);
     buffer_append(&payload, bytes_of("\x50\0crcccccc", 10));
-    enum err err = dump_restore(keyspace, &access_now, &key, buffer_bytes(&payload), PUT_PLAIN);
+    enum err err =
+        dump_restore(keyspace, &access_now, &key, buffer_bytes(&payload), PUT_PLAIN, NULL);
     buffer_fini(&payload);
     return err;
 }

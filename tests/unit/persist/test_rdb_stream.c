@@ -58,14 +58,14 @@ static struct key the_key(void)
 static enum err restore(struct bytes payload)
 {
     struct key key = the_key();
-    return dump_restore(keyspace, &access_now, &key, payload, PUT_PLAIN);
+    return dump_restore(keyspace, &access_now, &key, payload, PUT_PLAIN, NULL);
 }
 
 static void check_same(struct bytes payload, struct bytes expected)
 {
     struct buffer again = { 0 };
     struct key key = the_key();
-    ck_assert_int_eq(dump_verify(payload, false, false), ERR_NONE);
+    ck_assert_int_eq(dump_verify(payload, false, DUMP_CHECKSUM_REQUIRED), ERR_NONE);
     ck_assert_int_eq(restore(payload), ERR_NONE);
     const struct entry *entry = keyspace_peek(keyspace, &access_now, &key);
     ck_assert_int_eq(entry_type(entry), VALUE_STREAM);

@@ -275,7 +275,7 @@ START_TEST(what_this_build_cannot_hold_is_refused_by_name)
 
     expect_refused(BYTES("VALKEY080\xf3\x01n\x01\x02\x01"), ERR_MALFORMED, "slot import");
     expect_refused(BYTES("VALKEY080\xf6"), ERR_UNSUPPORTED, "pre-release");
-    expect_refused(BYTES("VALKEY080\x07\x01k"), ERR_UNSUPPORTED, "module value");
+    expect_refused(BYTES("VALKEY080\x06\x01k"), ERR_UNSUPPORTED, "module value");
 }
 END_TEST
 
@@ -313,7 +313,7 @@ END_TEST
 
 START_TEST(foreign_versions_are_read_on_request_only)
 {
-    static const char *const refused[] = { "REDIS0012", "REDIS0079", "VALKEY082", "VALKEY999" };
+    static const char *const refused[] = { "REDIS0015", "REDIS0079", "VALKEY082", "VALKEY999" };
     struct snapshot_reader_options relaxed = reader_options();
     relaxed.is_relaxed = true;
     for (size_t i = 0; i < COUNT_OF(refused); i++) {
@@ -324,10 +324,6 @@ START_TEST(foreign_versions_are_read_on_request_only)
                        "is not supported; with rdb-version-check relaxed it is read");
         ck_assert_int_eq(load_with(bytes_of(bytes, sizeof(bytes)), 5, &relaxed), ERR_NONE);
     }
-    static const struct bytes foreign = { "REDIS0012\x16\x01k", 12 };
-    ck_assert_int_eq(load_with(foreign, 12, &relaxed), ERR_UNSUPPORTED);
-    static const struct bytes path_hash = { "REDIS0012\x17\x01k", 12 };
-    ck_assert_int_eq(load_with(path_hash, 12, &relaxed), ERR_UNSUPPORTED);
     expect_refused(BYTES("REDIS0080\xff"), ERR_MALFORMED, "does not match");
     expect_refused(BYTES("VALKEY011\xff"), ERR_MALFORMED, "does not match");
     expect_refused(BYTES("REDIS0000\xff"), ERR_UNSUPPORTED, "version 0");
@@ -344,7 +340,7 @@ START_TEST(data_of_modules_are_walked_over_and_counted)
                                "abcd\x04"
                                "abcdefgh\x05\x03xyz\x00"
                                "\xfe\x00\x00\x01k\x01v\xff")));
-    ck_assert_uint_eq(snapshot_reader_result(reader)->modules_skipped, 1);
+    ck_assert_uint_eq(snapshot_reader_result(reader)->losses.module_aux, 1);
     expect_string(0, BYTES("k"), BYTES("v"), EXPIRY_NONE);
     expect_refused(BYTES("VALKEY080\xf7\x05\x02\x02\x09"), ERR_MALFORMED, "unknown item");
 }

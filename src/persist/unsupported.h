@@ -1,0 +1,41 @@
+/* Keys of types that Eir does not have: arrays, vector sets, JSON and the values of other modules.
+ *
+ * Whoever meets them counts them here, so that a refusal, the log and eir-check say the same: how
+ * many there are of each type, and a few names. A tally has a fixed size, whatever a file holds. */
+#ifndef EIR_PERSIST_UNSUPPORTED_H
+#define EIR_PERSIST_UNSUPPORTED_H
+
+#include "base/buffer.h"
+
+#define UNSUPPORTED_TYPES_MAX 16 /* the last one is "other", and takes all further types */
+#define UNSUPPORTED_TYPE_SIZE 16
+#define UNSUPPORTED_NAMES_MAX 3
+#define UNSUPPORTED_NAME_SIZE 48 /* longer names are cut */
+
+struct unsupported_name {
+    char start[UNSUPPORTED_NAME_SIZE];
+    size_t size; /* of the whole name */
+};
+
+struct unsupported_type {
+    char name[UNSUPPORTED_TYPE_SIZE]; /* plain ASCII, terminated */
+    uint64_t count;
+    size_t example_count;
+    struct unsupported_name examples[UNSUPPORTED_NAMES_MAX]; /* the first distinct keys */
+};
+
+/* All zero is an empty tally. */
+struct unsupported_keys {
+    uint64_t count;
+    size_t type_count;
+    struct unsupported_type types[UNSUPPORTED_TYPES_MAX];
+};
+
+/* `type` is plain ASCII. */
+void unsupported_keys_add(struct unsupported_keys *keys, const char *type, struct bytes key);
+/* Appends the examples, quoted and escaped: "a", "b", "c", ... */
+void unsupported_type_list(const struct unsupported_type *type, struct buffer *into);
+/* One line for a refusal: the total, the option, and as many counts and names as fit. */
+void unsupported_keys_summarize(const struct unsupported_keys *keys, char *text, size_t capacity);
+
+#endif
