@@ -573,6 +573,7 @@ static void receive_full(struct cluster *cluster, struct arrival *arrival)
 {
     const struct cluster_message *message = arrival->message;
     if (message->message_flags & MESSAGE_HAS_EXTENSIONS) arrival->link->has_extensions = true;
+    if (message->flags & NODE_LIGHT_PUBLISH) arrival->link->is_of_valkey = true;
     if (arrival->sender != NULL)
         apply_common(cluster, arrival);
     else

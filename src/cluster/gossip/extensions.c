@@ -118,6 +118,23 @@ struct extensions *extensions_for_any(const struct cluster *cluster)
     return extensions;
 }
 
+bool extensions_harm_redis(const struct cluster *cluster)
+{
+    const struct cluster_options *options = &cluster->options;
+    return options->client_ipv4[0] || options->client_ipv6[0] || options->zone[0] ||
+           options->client_port != 0 || options->client_tls_port != 0;
+}
+
+/* The families agree on the types 0 to 3. Redis 8 takes type 4, the client's IPv4 address, for the
+ * secret that its nodes share, and may give the later types meanings of its own as well. */
+struct extensions *extensions_for_redis(const struct cluster *cluster)
+{
+    struct extensions *extensions = extensions_for_any(cluster);
+    extensions->client_ipv4[0] = extensions->client_ipv6[0] = extensions->zone[0] = 0;
+    extensions->client_port = extensions->client_tls_port = 0;
+    return extensions;
+}
+
 /* They are the same in packet after packet; only what was forgotten shows a time that runs. */
 struct extensions *extensions_for_packet(struct cluster *cluster)
 {

@@ -114,25 +114,34 @@ static void add_gossip(struct cluster *cluster, const struct peer *receiver, uin
 
 /* --- sending --- */
 
+static bool reads_extensions(const struct peer *peer, const struct link *link)
+{
+    if (link != NULL && link->has_extensions) return true;
+    return peer != NULL && (peer->flags & NODE_EXTENSIONS);
+}
+
+static bool may_be_redis(const struct peer *peer, const struct link *link)
+{
+    if (link != NULL && link->is_of_valkey) return false;
+    return peer == NULL || !(peer->is_eir || (peer->flags & NODE_LIGHT_PUBLISH));
+}
+
 static struct cluster_message *packet(struct cluster *cluster, enum message_type type,
-                                      const struct peer *receiver, bool reads_extensions,
+                                      const struct peer *receiver, const struct link *link,
                                       uint32_t gossip_max)
 {
     struct cluster_message *message = message_start(cluster, type);
     ensure(type == MESSAGE_PING || type == MESSAGE_PONG || type == MESSAGE_MEET);
     message->message_flags |= MESSAGE_HAS_EXTENSIONS;
     add_gossip(cluster, receiver, gossip_max, message);
-    if (reads_extensions)
-        message->extensions = extensions_are_read(cluster, receiver)
-                                  ? extensions_for_packet(cluster)
-                                  : extensions_for_any(cluster);
+    if (!reads_extensions(receiver, link)) return message;
+    if (extensions_harm_redis(cluster) && may_be_redis(receiver, link))
+        message->extensions = extensions_for_redis(cluster);
+    else if (extensions_are_read(cluster, receiver))
+        message->extensions = extensions_for_packet(cluster);
+    else
+        message->extensions = extensions_for_any(cluster);
     return message;
-}
-
-static bool reads_extensions(const struct peer *peer, const struct link *link)
-{
-    if (link != NULL && link->has_extensions) return true;
-    return peer != NULL && (peer->flags & NODE_EXTENSIONS);
 }
 
 static void remember_ping(struct cluster *cluster, struct peer *peer, uint32_t sequence)
@@ -161,8 +170,7 @@ void gossip_send_ping(struct cluster *cluster, struct peer *peer)
     if (type == MESSAGE_MEET) gossip_max = GOSSIP_FULL;
     if (++cluster->ping_sequence == 0) cluster->ping_sequence = 1;
     remember_ping(cluster, peer, cluster->ping_sequence);
-    struct cluster_message *message =
-        packet(cluster, type, peer, reads_extensions(peer, peer->outbound), gossip_max);
+    struct cluster_message *message = packet(cluster, type, peer, peer->outbound, gossip_max);
     if (message->eir.is_present && gossip_max == GOSSIP_BRIEF) message->eir.flags |= EIR_BRIEF;
     if (message->eir.is_present) message->eir.sequence = cluster->ping_sequence;
     bool is_again = type == MESSAGE_MEET && !(peer->flags & NODE_HANDSHAKE);
@@ -181,7 +189,7 @@ void gossip_ping_inbound(struct cluster *cluster, struct peer *peer)
     if (link == NULL || lineage_is_mute(cluster)) return;
     if (++cluster->ping_sequence == 0) cluster->ping_sequence = 1;
     link->asked = (struct ping_record){ cluster->ping_sequence, cluster->now_ms };
-    struct cluster_message *message = packet(cluster, MESSAGE_PING, peer, true, GOSSIP_BRIEF);
+    struct cluster_message *message = packet(cluster, MESSAGE_PING, peer, link, GOSSIP_BRIEF);
     ensure(message->eir.is_present);
     message->eir.flags |= EIR_BRIEF;
     message->eir.sequence = cluster->ping_sequence;
@@ -192,9 +200,7 @@ void gossip_send_pong(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer != cluster->me);
     if (!peer_is_connected(peer) || lineage_is_mute(cluster)) return;
-    send_to_peer(
-        cluster, peer,
-        packet(cluster, MESSAGE_PONG, peer, reads_extensions(peer, peer->outbound), GOSSIP_FULL));
+    send_to_peer(cluster, peer, packet(cluster, MESSAGE_PONG, peer, peer->outbound, GOSSIP_FULL));
 }
 
 void gossip_answer(struct cluster *cluster, struct link *link, struct peer *sender,
@@ -204,8 +210,7 @@ void gossip_answer(struct cluster *cluster, struct link *link, struct peer *send
     if (lineage_is_mute(cluster)) return;
     bool is_brief = message->eir.is_present && (message->eir.flags & EIR_BRIEF);
     struct cluster_message *pong =
-        packet(cluster, MESSAGE_PONG, sender, reads_extensions(sender, link),
-               is_brief ? GOSSIP_BRIEF : GOSSIP_FULL);
+        packet(cluster, MESSAGE_PONG, sender, link, is_brief ? GOSSIP_BRIEF : GOSSIP_FULL);
     if (pong->eir.is_present && message->eir.is_present) {
         pong->eir.echo = message->eir.sequence;
         if (sender != NULL && sender != cluster->me)

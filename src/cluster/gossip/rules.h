@@ -65,6 +65,9 @@ struct extensions *extensions_for_packet(struct cluster *cluster); /* shared: ad
 bool extensions_are_read(const struct cluster *cluster, const struct peer *receiver);
 /* without Eir's own extensions */
 struct extensions *extensions_for_any(const struct cluster *cluster);
+/* Whether this node announces anything by an extension that only Valkey defines. */
+bool extensions_harm_redis(const struct cluster *cluster);
+struct extensions *extensions_for_redis(const struct cluster *cluster);
 void extensions_on_message(struct cluster *cluster, struct peer *sender,
                            const struct cluster_message *message);
 /* Rebuilds this node's announced names and addresses after the options changed. */

@@ -59,6 +59,7 @@ struct link {
     bool is_proved;         /* gossip/admission.c */
     bool has_offered_proof; /* outbound: this node has begun a round for the password */
     bool has_extensions; /* a message with MESSAGE_HAS_EXTENSIONS arrived on it */
+    bool is_of_valkey;   /* ... and one with NODE_LIGHT_PUBLISH, which Redis does not have */
     time_ms created_ms;
     time_ms received_ms; /* last message on it */
     struct ping_record asked; /* accepted ones: my unanswered PING on it, see lease_ask */
