@@ -20,6 +20,7 @@
 #include "node/migrate/changes.h"
 #include "node/migrate/migrate.h"
 #include "node/repl/replication.h"
+#include "repl/replica.h"
 #include <stdio.h>
 
 /* ---- arguments ---------------------------------------------------------------------------- */
@@ -220,6 +221,17 @@ static void run_replicate(struct call *call)
     give_order(call, &order);
 }
 
+/* The primary would pause its writes, and wait in vain for this replica to catch up. */
+static bool refuse_without_sync(struct call *call)
+{
+    struct replica_view view;
+    replica_look(node_of(call)->replica, &view);
+    if (!view.refuses_snapshot) return false;
+    reply_error(call, "ERR Failover is not possible: this replica could not load its primary's "
+                      "snapshot; see eir_sync_error in INFO");
+    return true;
+}
+
 static void run_failover(struct call *call)
 {
     struct cluster_order order = order_of(call, ORDER_FAILOVER);
@@ -235,6 +247,7 @@ static void run_failover(struct call *call)
         reply_syntax_error(call);
         return;
     }
+    if (order.failover == FAILOVER_PLAIN && refuse_without_sync(call)) return;
     give_order(call, &order);
 }
 

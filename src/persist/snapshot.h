@@ -39,6 +39,7 @@ struct snapshot_lineage {
     int64_t offset;
     int64_t db; /* selected in the stream */
     struct data_epoch epoch; /* the field eir-epoch, which stands whether `is_known` or not */
+    bool is_of_redis; /* Redis wrote the file, or the history that it is of: the field eir-redis */
 };
 
 /* One range of slots of an unfinished import. A list of them is handed around as bytes, in which

@@ -102,6 +102,7 @@ static void put_header(struct rdb_writer *out, const struct snapshot_options *op
     char epoch[DATA_EPOCH_TEXT_MAX];
     if (data_epoch_is_known(&lineage->epoch))
         put_field(out, "eir-epoch", data_epoch_print(&lineage->epoch, epoch));
+    if (lineage->is_of_redis) put_field_integer(out, "eir-redis", 1);
     char mark[RESTORE_MARK_TEXT_MAX];
     if (options->restore_mark.stage != RESTORE_NONE)
         put_field(out, "eir-restore", bytes_text(restore_mark_print(&options->restore_mark, mark)));

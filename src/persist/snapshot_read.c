@@ -195,6 +195,7 @@ static enum rdb_token step_header(struct snapshot_reader *reader, struct rdb_cur
                              version > 0 ? "; with rdb-version-check relaxed it is read as far as "
                                            "its values are known"
                                          : "");
+    reader->result.lineage.is_of_redis = snapshot_version_is_redis(version);
     reader->state = READER_OPCODE;
     reader_tell(
         reader, cursor,
@@ -283,6 +284,8 @@ static enum rdb_token aux_take(struct snapshot_reader *reader, struct rdb_cursor
     } else if (bytes_equal(name, BYTES("eir-epoch"))) {
         /* In a form of a later release it counts as unknown: that only makes the node rank last. */
         (void)data_epoch_parse(value, &result->lineage.epoch);
+    } else if (bytes_equal(name, BYTES("eir-redis"))) {
+        result->lineage.is_of_redis = true;
     } else if (bytes_equal(name, BYTES("eir-restore"))) {
         result->restore_mark = restore_mark_parse(value);
     } else if (bytes_equal(name, BYTES("cluster-slot-states"))) {

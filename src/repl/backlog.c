@@ -117,6 +117,12 @@ static void lineage_forget_former(struct lineage *lineage)
     lineage->former_end = -1;
 }
 
+static void lineage_forget_redis(struct lineage *lineage)
+{
+    lineage->is_of_redis = false;
+    lineage->redis_offset = 0;
+}
+
 struct backlog *backlog_create(size_t size_max, uint64_t seed)
 {
     struct backlog *backlog = memory_alloc_zero(sizeof(*backlog));
@@ -163,6 +169,7 @@ void backlog_start(struct backlog *backlog)
 void backlog_stop(struct backlog *backlog)
 {
     backlog_drop_all(backlog);
+    lineage_forget_redis(&backlog->lineage);
     prng_hex(&backlog->prng, backlog->lineage.id, REPL_ID_SIZE);
     lineage_forget_former(&backlog->lineage);
     backlog->lineage.db = BACKLOG_DB_UNKNOWN;
@@ -221,6 +228,7 @@ void backlog_restart(struct backlog *backlog, const char *id, int64_t offset, in
     backlog_drop_all(backlog);
     memcpy(backlog->lineage.id, id, REPL_ID_SIZE);
     lineage_forget_former(&backlog->lineage);
+    lineage_forget_redis(&backlog->lineage);
     backlog->lineage.offset = offset;
     backlog->lineage.db = db;
     backlog_start(backlog);
@@ -234,6 +242,25 @@ void backlog_set_epoch(struct backlog *backlog, const struct data_epoch *epoch)
 uint64_t backlog_generation(const struct backlog *backlog)
 {
     return backlog->generation;
+}
+
+/* ---- a history that Redis has written ---- */
+
+void backlog_note_redis_data(struct backlog *backlog)
+{
+    backlog->lineage.is_of_redis = true;
+}
+
+void backlog_note_redis_write(struct backlog *backlog)
+{
+    backlog->lineage.is_of_redis = true;
+    backlog->lineage.redis_offset = backlog->lineage.offset + 1;
+}
+
+void backlog_end_redis(struct backlog *backlog)
+{
+    backlog->lineage.is_of_redis = false;
+    backlog->lineage.redis_offset = backlog->lineage.offset;
 }
 
 /* ---- appending ---- */

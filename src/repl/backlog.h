@@ -33,11 +33,15 @@ struct lineage {
     int64_t former_end; /* first offset that is not of the former id any more; -1: none */
     int db;             /* database selected at `offset`, or BACKLOG_DB_UNKNOWN */
     struct data_epoch epoch; /* the last one that the stream has named */
+    bool is_of_redis;        /* Redis writes this history, as far as this node knows */
+    int64_t redis_offset;    /* no write of Redis begins at a higher offset; 0: there was none */
 };
 
 /* A cluster's primary names its epoch by `PING eir-epoch:...`. Valkey and earlier releases skip any
  * PING, while an unknown REPLCONF could end a Valkey replica. */
 #define STREAM_EPOCH_PREFIX "eir-epoch:"
+/* A primary that has taken over from Redis says so once, by `PING eir-redis-end`. */
+#define STREAM_REDIS_END "eir-redis-end"
 
 struct backlog;
 
@@ -72,6 +76,15 @@ void backlog_adopt_id(struct backlog *backlog, const char *id);
 void backlog_restart(struct backlog *backlog, const char *id, int64_t offset, int db);
 void backlog_set_epoch(struct backlog *backlog, const struct data_epoch *epoch);
 uint64_t backlog_generation(const struct backlog *backlog);
+
+/* ---- a history that Redis has written (older_replicas.c says why that matters) ---- */
+
+/* The data came from Redis. */
+void backlog_note_redis_data(struct backlog *backlog);
+/* The bytes that are appended next hold a write that only Redis and this release can run. */
+void backlog_note_redis_write(struct backlog *backlog);
+/* STREAM_REDIS_END has just been appended. */
+void backlog_end_redis(struct backlog *backlog);
 
 /* ---- appending ---- */
 

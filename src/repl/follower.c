@@ -59,6 +59,19 @@ bool follower_is_fed(const struct follower *follower)
     return follower->state == FOLLOWER_ONLINE && !follower->is_stream_held;
 }
 
+bool follower_is_older(const struct follower *follower)
+{
+    ensure(follower->magic == FOLLOWER_MAGIC);
+    return follower->version != 0 && !(follower->capabilities & CAPABILITY_REDIS_WRITES) &&
+           !follower->is_rdb_only;
+}
+
+bool follower_is_blocked(const struct primary *primary, const struct follower *follower)
+{
+    return follower_is_older(follower) && follower->cursor.block != NULL &&
+           follower->cursor.offset < backlog_lineage(primary->backlog)->redis_offset;
+}
+
 void follower_write(struct follower *follower, struct bytes bytes)
 {
     output_append(follower->output, bytes);
@@ -125,6 +138,7 @@ void follower_hand_out(struct primary *primary, struct follower *follower,
         return;
     }
     ensure(follower_is_fed(follower));
+    if (follower_is_blocked(primary, follower)) return; /* the next flush drops it */
     uint64_t before = follower->given;
     if (follower->packer != NULL)
         hand_out_packed(primary, follower);

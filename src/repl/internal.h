@@ -9,6 +9,7 @@
 #include "base/sink.h"
 #include "repl/effects.h"
 #include "repl/primary.h"
+#include "repl/resync.h"
 
 /* ---- effects.c ---- */
 
@@ -22,6 +23,7 @@ void repl_emit_event(struct repl_effects *effects, const struct event *event);
 /* ---- Eir's own words in REPLCONF, at places where other primaries ignore unknown ones ---- */
 
 #define CAPABILITY_PROCESS "eir-process:" /* and the replica's incarnation, in decimal */
+#define CAPABILITY_REDIS   "eir-redis"    /* it can run the writes that Redis replicates */
 #define ACK_FSYNC          "EIR-FSYNC"    /* the last pair of an ACK: only its FACK is safe */
 
 /* ---- the feeding half ---- */
@@ -40,6 +42,8 @@ enum follower_capability {
     CAPABILITY_LZ4 = 1 << 4,
     CAPABILITY_FUNCTIONS = 1 << 5,    /* an Eir that has them; said in a cluster only */
     CAPABILITY_NO_LIBRARIES = 1 << 6, /* it has none, and may have skipped some */
+    CAPABILITY_REDIS_WRITES = 1 << 7, /* CAPABILITY_REDIS */
+    CAPABILITY_RDB_CHANNEL = 1 << 8,  /* never used, but only Redis 8 says it */
 };
 
 /* Followed by the number of databases: the replica has cluster-client-mode standalone. */
@@ -120,6 +124,7 @@ struct primary {
     bool wants_acks;
     bool owes_epoch; /* a replica has come since the epoch was last written */
     bool knew_old_replica;
+    struct resync older_pause; /* see older_replicas.c */
     time_ms ping_due_ms;
     time_ms keep_alive_due_ms;
     time_ms alone_since_ms; /* no replicas since; -1: there are some, or never were */
@@ -141,6 +146,10 @@ bool follower_has_more_to_pack(const struct primary *primary, const struct follo
 /* What the stream got since; SEND when there was anything. */
 void follower_hand_out(struct primary *primary, struct follower *follower,
                        struct repl_effects *effects);
+/* Valkey, or an Eir that does not know the writes of Redis: see older_replicas.c. */
+bool follower_is_older(const struct follower *follower);
+/* It is one of those, and the stream that it has yet to get may hold such a write. */
+bool follower_is_blocked(const struct primary *primary, const struct follower *follower);
 /* May have the stream now. */
 bool follower_is_fed(const struct follower *follower);
 /* Bytes that we keep because it has not taken them. */
@@ -150,6 +159,17 @@ void follower_stop_job(struct follower *follower, struct repl_effects *effects);
 /* No longer a replica: out of the list, its connection closes. */
 void follower_drop(struct primary *primary, struct follower *follower, bool is_after_send,
                    struct repl_effects *effects);
+
+/* ---- older_replicas.c ---- */
+
+/* Whether it needs a full sync, although the backlog could continue behind its `offset`. */
+bool older_replica_may_differ(const struct primary *primary, const struct follower *follower,
+                              int64_t offset);
+/* Whether its PSYNC is refused for now. */
+bool older_replica_must_wait(const struct primary *primary, const struct follower *follower,
+                             time_ms now_ms);
+/* Drops those that are blocked. */
+void older_replicas_review(struct primary *primary, time_ms now_ms, struct repl_effects *effects);
 
 /* ---- snapshot.c ---- */
 

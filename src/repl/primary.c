@@ -87,7 +87,7 @@ static enum psync_result refuse(struct follower *follower, const char *error)
 }
 
 /* True when nobody, or not this one, may be fed now; the error is answered. */
-static bool is_refused(const struct primary *primary, struct follower *follower)
+static bool is_refused(const struct primary *primary, struct follower *follower, time_ms now_ms)
 {
     const struct primary_facts *facts = &primary->facts;
     char line[256];
@@ -99,6 +99,8 @@ static bool is_refused(const struct primary *primary, struct follower *follower)
         error = "NOMASTERLINK Can't SYNC while not connected with my master";
     } else if (backlog_has_diverged(primary->backlog)) {
         error = "NOMASTERLINK Can't SYNC while my data differ from my primary's";
+    } else if (older_replica_must_wait(primary, follower, now_ms)) {
+        error = "NOMASTERLINK Can't SYNC while my primary sends writes of Redis that you lack";
     } else if (follower->output->size > 0) {
         error = "ERR SYNC and PSYNC are invalid with pending output";
     }
@@ -189,7 +191,7 @@ enum psync_result primary_psync(struct primary *primary, struct follower *follow
             return refuse(follower, "ERR PSYNC FAILOVER replid must match my replid.");
         return PSYNC_PROMOTE;
     }
-    if (is_refused(primary, follower)) return PSYNC_REFUSED;
+    if (is_refused(primary, follower, now_ms)) return PSYNC_REFUSED;
     int64_t offset;
     if (!number_parse(argv[2], &offset))
         return refuse(follower, "ERR value is not an integer or out of range");
@@ -205,13 +207,14 @@ enum psync_result primary_psync(struct primary *primary, struct follower *follow
         return PSYNC_TAKEN;
     }
     enum backlog_verdict verdict = backlog_check(primary->backlog, id, offset);
-    if (verdict == BACKLOG_CONTINUES) {
+    if (verdict == BACKLOG_CONTINUES && !older_replica_may_differ(primary, follower, offset - 1)) {
         sync_in_part(primary, follower, offset, now_ms, effects);
         return PSYNC_TAKEN;
     }
     primary->counts.sync_partial_err++;
-    sync_in_full(primary, follower, EVENT_PARTIAL_SYNC_REFUSED, backlog_verdict_text(verdict),
-                 now_ms, effects);
+    const char *why = verdict == BACKLOG_CONTINUES ? "it may have skipped writes of Redis"
+                                                   : backlog_verdict_text(verdict);
+    sync_in_full(primary, follower, EVENT_PARTIAL_SYNC_REFUSED, why, now_ms, effects);
     return PSYNC_TAKEN;
 }
 
@@ -220,7 +223,7 @@ enum psync_result primary_sync(struct primary *primary, struct follower *followe
 {
     ensure(follower->magic == FOLLOWER_MAGIC);
     if (follower_is_replica(follower)) return PSYNC_TAKEN;
-    if (is_refused(primary, follower)) return PSYNC_REFUSED;
+    if (is_refused(primary, follower, now_ms)) return PSYNC_REFUSED;
     follower->is_plain_sync = true;
     sync_in_full(primary, follower, EVENT_FULL_SYNC_REQUESTED, "it sent SYNC instead of PSYNC",
                  now_ms, effects);
@@ -250,13 +253,24 @@ static void say_getack(struct primary *primary)
     say_to_all(primary, COUNT_OF(words), words);
 }
 
-static void flush(struct primary *primary, struct repl_effects *effects)
+static void say_redis_end(struct primary *primary)
 {
-    const struct primary_facts *facts = &primary->facts;
-    if (primary->wants_acks && !facts->is_replica && !facts->is_paused &&
-        primary->follower_count > 0)
-        say_getack(primary);
+    struct bytes words[] = { BYTES("PING"), BYTES(STREAM_REDIS_END) };
+    say_to_all(primary, COUNT_OF(words), words);
+    backlog_end_redis(primary->backlog);
+}
+
+static bool may_ping(const struct primary *primary)
+{
+    return !primary->facts.is_replica && !primary->facts.is_paused && primary->follower_count > 0;
+}
+
+static void flush(struct primary *primary, time_ms now_ms, struct repl_effects *effects)
+{
+    if (backlog_lineage(primary->backlog)->is_of_redis && may_ping(primary)) say_redis_end(primary);
+    if (primary->wants_acks && may_ping(primary)) say_getack(primary);
     primary->wants_acks = false;
+    older_replicas_review(primary, now_ms, effects);
     LIST_EACH(&primary->followers, struct follower, follower, in_followers)
     {
         if (follower_is_fed(follower)) follower_hand_out(primary, follower, effects);
@@ -326,11 +340,6 @@ static void watch(struct primary *primary, time_ms now_ms, struct repl_effects *
     followers_changed(primary, now_ms);
 }
 
-static bool may_ping(const struct primary *primary)
-{
-    return !primary->facts.is_replica && !primary->facts.is_paused && primary->follower_count > 0;
-}
-
 static time_ms backlog_free_ms(const struct primary *primary)
 {
     if (primary->alone_since_ms < 0 || primary->options.backlog_ttl_ms == 0) return TIME_NEVER;
@@ -359,7 +368,7 @@ static void timeout(struct primary *primary, time_ms now_ms, struct repl_effects
         repl_effect_add(effects, REPL_CHANGED);
     }
     snapshot_consider(primary, now_ms, effects);
-    flush(primary, effects);
+    flush(primary, now_ms, effects);
 }
 
 void primary_step(struct primary *primary, const struct primary_event *event,
@@ -368,7 +377,7 @@ void primary_step(struct primary *primary, const struct primary_event *event,
     drop_all_if_history_changed(primary, event->now_ms, effects);
     switch (event->type) {
     case PRIMARY_TIMEOUT: timeout(primary, event->now_ms, effects); break;
-    case PRIMARY_FLUSH: flush(primary, effects); break;
+    case PRIMARY_FLUSH: flush(primary, event->now_ms, effects); break;
     case PRIMARY_SNAPSHOT_STARTED:
     case PRIMARY_SNAPSHOT_SIZE:
     case PRIMARY_SNAPSHOT_BYTES:

@@ -107,6 +107,8 @@ static bool conf_capability(struct replconf *conf)
         { "lz4", CAPABILITY_LZ4 },
         { "eir-functions", CAPABILITY_FUNCTIONS },
         { "eir-no-libraries", CAPABILITY_NO_LIBRARIES },
+        { CAPABILITY_REDIS, CAPABILITY_REDIS_WRITES },
+        { "rdb-channel-repl", CAPABILITY_RDB_CHANNEL },
     };
     for (size_t i = 0; i < COUNT_OF(known); i++) {
         if (bytes_is_word(conf->value, known[i].name)) conf->follower->capabilities |= known[i].bit;

@@ -74,7 +74,7 @@ struct replica {
     enum hand_over hand_over;
     unsigned quick_tries;
     bool was_connected; /* by the link at hand */
-    char error[192];    /* why the last try failed; empty once one has succeeded */
+    char error[512];    /* why the last try failed; empty once one has succeeded */
     struct attempt_log attempt_log;
 
     uint64_t link; /* 0: none */
@@ -331,7 +331,7 @@ static void say_capabilities(struct replica *replica, struct repl_effects *effec
     char process[sizeof(CAPABILITY_PROCESS) + NUMBER_TEXT_MAX];
     (void)snprintf(process, sizeof(process), CAPABILITY_PROCESS "%" PRIu64,
                    replica->options.incarnation);
-    const char *names[] = { "eof", "psync2",
+    const char *names[] = { "eof", "psync2", CAPABILITY_REDIS,
                             replica->options.hides_cluster ? standalone : NULL,
                             replica->options.incarnation != 0 ? process : NULL,
                             replica->options.is_link_safe ? "skip-rdb-checksum" : NULL,
@@ -483,6 +483,7 @@ static void go_online(struct replica *replica, int db, time_ms now_ms, struct re
     replica->was_connected = true;
     replica->has_synced = true;
     replica->error[0] = '\0';
+    replica->reload = (struct resync){ 0 };
     replica->attempt_log.quiet_until_ms = 0;
     replica->asks_in_full = replica->has_diverged = replica->doubts_libraries = false;
     replica->link_down_ms = 0;
@@ -531,8 +532,7 @@ static void partial_sync_begins(struct replica *replica, struct bytes rest, time
     go_online(replica, lineage->db, now_ms, effects);
 }
 
-/* Who was asked before and leads by now did what it was asked for: it is followed like any other.
- */
+/* A replica that was asked before and leads by now has obeyed: it is followed like any other. */
 static void hand_over_refused(struct replica *replica, struct bytes line, time_ms now_ms,
                               struct repl_effects *effects)
 {
@@ -763,9 +763,9 @@ static void loaded(struct replica *replica, const struct replica_event *event,
     if (!replica->is_loading || replica->transfer.frame != TRANSFER_DONE) return;
     replica->is_loading = false;
     resync_done(&replica->resync, event->now_ms);
-    replica->reload = (struct resync){ 0 };
     backlog_restart(replica->backlog, replica->sync_id, replica->sync_offset, event->db);
     backlog_set_epoch(replica->backlog, &event->epoch);
+    if (event->is_of_redis) backlog_note_redis_data(replica->backlog);
     go_online(replica, event->db, event->now_ms, effects);
     settle(replica, event->now_ms, effects);
 }
@@ -895,9 +895,8 @@ void replica_follow(struct replica *replica, const char *host, uint16_t port, bo
         connect_when_due(replica, now_ms, effects);
         return;
     }
-    time_ms down_ms = replica->state == REPLICA_IDLE        ? now_ms
-                      : replica->state == REPLICA_CONNECTED ? now_ms
-                                                            : replica->link_down_ms;
+    bool was_down = replica->state != REPLICA_IDLE && replica->state != REPLICA_CONNECTED;
+    time_ms down_ms = was_down ? replica->link_down_ms : now_ms;
     stop_following(replica, now_ms, effects);
     replica->link_down_ms = down_ms;
     replica->host = memory_copy_text(host);
@@ -988,6 +987,7 @@ void replica_look(const struct replica *replica, struct replica_view *view)
         .is_draining = replica->is_draining,
         .is_drained = replica->is_drained,
         .has_synced = replica->has_synced,
+        .refuses_snapshot = replica->reload.delay_ms != 0,
         .last_io_ms = replica->last_io_ms,
         .link_down_ms = replica->link_down_ms,
         .offset_received =

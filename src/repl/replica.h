@@ -103,6 +103,7 @@ struct replica_event {
     struct bytes bytes;    /* borrowed for this call and its effects */
     int db;
     struct data_epoch epoch; /* LOADED: as the snapshot names it */
+    bool is_of_redis;        /* LOADED: the snapshot is of a history that Redis writes */
     const char *text;
 };
 
@@ -156,6 +157,7 @@ struct replica_view {
     bool is_draining;
     bool is_drained;
     bool has_synced;        /* completed a sync in this run */
+    bool refuses_snapshot;  /* it could not load this primary's last one, nor sync since */
     time_ms last_io_ms;     /* when the primary last sent anything (monotonic); 0: never */
     time_ms link_down_ms;   /* since when no stream flows (monotonic); 0: it does, or need not */
     uint64_t transfer_size; /* announced size of the snapshot; 0: not announced */

@@ -55,13 +55,24 @@ time_ms snapshot_due_ms(const struct primary *primary)
     return first->since_ms + options->sync_delay_ms;
 }
 
+/* The handshake of Redis 7.4 has nothing of its own; it is taken for Redis where Redis has been. */
+static bool is_redis(const struct primary *primary, const struct follower *follower)
+{
+    const struct lineage *lineage = backlog_lineage(primary->backlog);
+    if (follower->version != 0 || follower->is_rdb_only) return false;
+    return (follower->capabilities & CAPABILITY_RDB_CHANNEL) || lineage->is_of_redis ||
+           lineage->redis_offset > 0;
+}
+
 static struct repl_snapshot snapshot_for(const struct primary *primary,
                                          const struct follower *follower)
 {
     /* A file always holds everything, so a part of it goes out as it is made. */
     bool is_part = follower->is_filtered || follower->refuses_libraries;
+    /* And a file is in Valkey's format, which Redis cannot read. */
+    bool avoids_file = is_part || is_redis(primary, follower);
     bool is_streamed =
-        (primary->options.is_diskless || is_part) && follower->capabilities & CAPABILITY_EOF;
+        (primary->options.is_diskless || avoids_file) && follower->capabilities & CAPABILITY_EOF;
     /* Valkey takes silence for an old version on a stream only; through a file it is always new. */
     bool is_old = follower->version == 0 ? is_streamed : follower->version < VERSION_9_0_0;
     return (struct repl_snapshot){

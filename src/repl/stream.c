@@ -196,7 +196,9 @@ static enum stream_item take_own(struct stream *stream, bool *is_own)
         *is_own = !restore_mark_is_record(request->argv, request->argc);
         if (!*is_own) return STREAM_COMMAND;
         if (request->argc == 2) take_epoch(stream, request->argv[1]);
+        bool is_end = request->argc == 2 && bytes_equal(request->argv[1], BYTES(STREAM_REDIS_END));
         stream_done(stream);
+        if (is_end) backlog_end_redis(stream->backlog);
         return STREAM_NONE;
     }
     if (bytes_is_word(name, "select")) {

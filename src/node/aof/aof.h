@@ -37,6 +37,9 @@ struct aof_rewrite {
     uint64_t size_after; /* of the AOF, when the last rewrite ended */
     uint64_t count;
     uint64_t failures; /* in a row */
+    bool has_redis_base;
+    /* The engine's count of writes of Redis when the present base was begun, and the next one. */
+    uint64_t redis_writes_in_base, redis_writes_in_next;
 };
 
 struct aof {

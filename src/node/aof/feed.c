@@ -119,7 +119,8 @@ bool aof_feed_has_news(const struct node *node)
     const struct lineage *lineage = backlog_lineage(node->backlog);
     return feed->batch->size > 0 || lineage->offset != feed->batch->offset_before ||
            memcmp(feed->id, lineage->id, REPL_ID_SIZE) != 0 ||
-           !data_epoch_equal(&feed->epoch, &lineage->epoch);
+           !data_epoch_equal(&feed->epoch, &lineage->epoch) ||
+           feed->is_of_redis != lineage->is_of_redis;
 }
 
 /* A replication id that changed meanwhile is used for the whole batch, since a new id inherits the
@@ -134,6 +135,7 @@ struct aof_batch *aof_feed_take(struct node *node)
     memcpy(batch->id, lineage->id, REPL_ID_SIZE);
     memcpy(feed->id, lineage->id, REPL_ID_SIZE);
     batch->epoch = feed->epoch = lineage->epoch;
+    batch->is_of_redis = feed->is_of_redis = lineage->is_of_redis;
     batch->offset = lineage->offset;
     batch->writes = node->aof->fed_writes;
     feed->batch = aof_batch_create(lineage->offset, lineage->db);

@@ -17,6 +17,7 @@ struct aof_feed {
     struct backlog_cursor cursor;
     char id[REPL_ID_SIZE];   /* of the last batch */
     struct data_epoch epoch; /* of the last batch */
+    bool is_of_redis;        /* of the last batch */
     int64_t stamped_s;       /* the last #TS */
     bool is_out_of_step;     /* counting the bytes of the batch does not give the offset */
     bool has_open_multi;     /* after the last element that was propagated */

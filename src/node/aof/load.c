@@ -326,6 +326,7 @@ static enum err resume_aof(struct aof_load *load, struct node *node)
     load->manifest = (struct aof_manifest){ 0 };
     load->lock = NULL;
     aof_remember_snapshot(&replay->location, node->config->dbfilename);
+    node->aof->rewrite.has_redis_base = replay->has_redis_base;
     return aof_resume(node, &found);
 }
 

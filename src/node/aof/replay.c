@@ -154,6 +154,8 @@ static enum err read_preamble(struct aof_replay *replay, struct node *node)
     /* A power loss can take the first epoch that the increment names. The data would then rank
      * below any others, and those from a cluster's source lose their mark (node/repl/source.h). */
     replay->summary.lineage.epoch = base->lineage.epoch;
+    replay->summary.lineage.is_of_redis = base->lineage.is_of_redis;
+    replay->has_redis_base = snapshot_version_is_redis(base->version);
     begin_commands(replay, node, rdb_load->offset);
     rdb_load_fini(rdb_load);
     return ERR_NONE;

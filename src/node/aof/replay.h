@@ -8,6 +8,7 @@
 
 struct aof_replay {
     /* Results. */
+    bool has_redis_base; /* a snapshot in a version of Redis */
     bool is_done;
     uint64_t size; /* of all files, up to the end of their valid data */
     uint64_t base_size;

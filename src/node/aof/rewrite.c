@@ -50,10 +50,20 @@ bool aof_rewrite_is_running(const struct node *node)
            snapshots_base_may_begin(node);
 }
 
+/* Valkey and earlier releases cannot load what Redis has written. While Redis is the primary, more
+ * of that would follow at once. */
+static bool must_drop_redis(const struct node *node)
+{
+    const struct aof_rewrite *rewrite = &node->aof->rewrite;
+    bool has_writes = rewrite->redis_writes_in_base != engine_counters(node->engine)->redis_writes;
+    if (node->aof->state != AOF_ON || !(has_writes || rewrite->has_redis_base)) return false;
+    return !node_is_replica(node) || !backlog_lineage(node->backlog)->is_of_redis;
+}
+
 bool aof_rewrite_is_scheduled(const struct node *node)
 {
     const struct aof *aof = node->aof;
-    return (aof->rewrite.is_asked_for || aof->state == AOF_NEEDS_BASE) &&
+    return (aof->rewrite.is_asked_for || aof->state == AOF_NEEDS_BASE || must_drop_redis(node)) &&
            !aof_rewrite_is_running(node);
 }
 
@@ -202,6 +212,8 @@ static void then_committed(struct node *node, struct aof_job *job)
     aof->rewrite.failures = 0;
     aof->rewrite.next_ms = 0;
     aof->rewrite.size_after = job->status.size;
+    aof->rewrite.has_redis_base = false;
+    aof->rewrite.redis_writes_in_base = aof->rewrite.redis_writes_in_next;
     if (aof->state != AOF_NEEDS_BASE) return;
     aof_set_state(node, AOF_ON);
     aof->is_relied_on = true;
@@ -252,6 +264,7 @@ static void begin(struct node *node)
     move_to(rewrite, REWRITE_WRITING);
     rewrite->is_snapshot = node->config->aof_use_rdb_preamble;
     rewrite->is_asked_for = false;
+    rewrite->redis_writes_in_next = engine_counters(node->engine)->redis_writes;
     rewrite->count++;
     node_emit(node, EVENT_AOF_REWRITE_STARTED);
     answer_client(node, true);
@@ -376,6 +389,9 @@ void aof_rewrite_turn(struct node *node)
     bool is_time = now_ms >= rewrite->next_ms;
     if (rewrite->is_asked_for || (aof->state == AOF_NEEDS_BASE && is_time)) {
         prepare(node, false);
+    } else if (is_time && aof->failure == NULL && must_drop_redis(node)) {
+        log_notice("Rewriting the AOF, because it holds data in the formats of Redis");
+        prepare(node, false);
     } else if (aof->state == AOF_ON && node->config->auto_aof_rewrite_percentage > 0) {
         bool is_full = aof->status.is_short || aof->status.err == ERR_NO_SPACE;
         if (is_full ? now_ms >= rewrite->next_probe_ms
@@ -410,6 +426,7 @@ enum err aof_rewrite_now(struct node *node)
     aof_set_state(node, AOF_ON);
     aof->status = aof_writer_status(aof->writer);
     aof->rewrite.size_after = aof->status.size;
+    aof->rewrite.redis_writes_in_base = engine_counters(node->engine)->redis_writes;
     return ERR_NONE;
 }
 

@@ -82,6 +82,7 @@ void follow_take_lineage(struct node *node, const struct snapshot_lineage *linea
     if (lineage->db >= keyspace_database_count(node->keyspace)) return;
     backlog_restart(node->backlog, lineage->id, lineage->offset, (int)lineage->db);
     restore_epoch(node, &lineage->epoch);
+    if (lineage->is_of_redis) backlog_note_redis_data(node->backlog);
     /* A log names an id from its first moment. A replica that ended before its first sync was in
      * the log must not pass for one that has its primary's data, and be elected. */
     node->has_lineage = !node->config->appendonly || lineage->offset > 0 || node_has_keys(node);
@@ -121,6 +122,15 @@ void follow_begin(struct node *node)
 {
     const struct config_replicaof *replicaof = &node->config->replicaof;
     follow_start(node, replicaof->host, (uint16_t)replicaof->port);
+}
+
+void follow_retry_refused(struct node *node)
+{
+    struct replica_view view;
+    replica_look(node->replica, &view);
+    if (!view.refuses_snapshot || view.is_draining) return;
+    replica_follow(node->replica, view.host, view.port, true, node->clock.now_ms,
+                   node->repl_effects);
 }
 
 /* ---- the connection ---------------------------------------------------------------------- */
@@ -286,6 +296,13 @@ static int64_t unapplied(const struct node *node)
     return view.offset_received - backlog_lineage(node->backlog)->offset;
 }
 
+/* After commands have run, and before the replica core appends their bytes to the backlog. */
+static void note_redis_writes(struct node *node, uint64_t count_before)
+{
+    if (engine_counters(node->engine)->redis_writes != count_before)
+        backlog_note_redis_write(node->backlog);
+}
+
 /* What stands together outside of transactions, which is nearly everything: at most so many
  * commands, and those of the last run. Returns how many. */
 static unsigned apply_runs(struct node *node, unsigned most)
@@ -295,7 +312,9 @@ static unsigned apply_runs(struct node *node, unsigned most)
     while (count < most && node->follow->stream_session->close == SESSION_STAYS &&
            (run = replica_next_run(node->replica)) != NULL) {
         engine_begin(node->engine, node_engine_clock(node));
+        uint64_t redis_writes = engine_counters(node->engine)->redis_writes;
         size_t done = engine_execute_run(node->engine, node->follow->stream_session, run);
+        note_redis_writes(node, redis_writes);
         replica_ran(node->replica, done, node->clock.now_ms, node->repl_effects);
         count += run->count;
     }
@@ -332,7 +351,9 @@ void follow_apply(struct node *node)
         }
         if (count == 0) engine_begin(node->engine, node_engine_clock(node));
         follow->stream_session->db = command.db;
+        uint64_t redis_writes = engine_counters(node->engine)->redis_writes;
         engine_execute(node->engine, follow->stream_session, command.argv, (uint32_t)command.argc);
+        note_redis_writes(node, redis_writes);
         follow->stream_in_transaction = command.is_continued;
         if (!command.is_continued) engine_serve_waiting(node->engine);
         replica_applied(node->replica, node->clock.now_ms, node->repl_effects);
@@ -425,6 +446,7 @@ void follow_load_end(struct node *node)
     struct replica_event event = follow_event(node, REPLICA_LOADED);
     event.db = result->lineage.is_known ? (int)result->lineage.db : BACKLOG_DB_UNKNOWN;
     event.epoch = result->lineage.epoch;
+    event.is_of_redis = result->lineage.is_of_redis;
     if (node->follow->is_from_source) {
         struct cluster_peer_view myself;
         cluster_peer_view(node->cluster, 0, &myself);

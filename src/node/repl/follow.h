@@ -62,6 +62,9 @@ bool follow_is_busy(const struct node *node);
 void follow_apply(struct node *node);
 /* Starts replicating from the primary in the `replicaof` option (without a cluster). */
 void follow_begin(struct node *node);
+/* An option has changed that may let it load the snapshot that it has refused: ends the back-off.
+ */
+void follow_retry_refused(struct node *node);
 /* The link to the primary if `repl_link` is the replica core's number for it, else NULL. */
 struct link *follow_link(const struct node *node, uint64_t repl_link);
 void follow_connect(struct node *node, const struct repl_effect *effect);

@@ -113,6 +113,7 @@ static void repl_configure(struct node *node, enum config_stage stage, uint32_t 
     follow_options(node, &replica);
     replica_configure(node->replica, &replica);
     backlog_resize(node->backlog, (size_t)node->config->repl_backlog_size_bytes);
+    if (areas & CONFIG_AREA_SNAPSHOT) follow_retry_refused(node);
 }
 
 static void repl_timers(struct node *node)

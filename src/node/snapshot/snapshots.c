@@ -52,7 +52,8 @@ static void describe(const struct node *node, bool is_streamed, struct snapshot_
         .lineage = { .is_known = backlog_is_started(node->backlog),
                      .offset = lineage->offset,
                      .db = MAX(lineage->db, 0),
-                     .epoch = lineage->epoch },
+                     .epoch = lineage->epoch,
+                     .is_of_redis = lineage->is_of_redis },
     };
     services_write_aux(node, options, is_streamed);
     options->libraries = scripts_libraries(node->scripts, &options->library_count);

@@ -65,6 +65,12 @@ struct bytes aof_annotation_epoch(char *line, const struct data_epoch *epoch)
     return bytes_text(line);
 }
 
+struct bytes aof_annotation_redis(char *line, bool is_of_redis)
+{
+    snprintf(line, AOF_ANNOTATION_MAX, "#R:%d\r\n", is_of_redis);
+    return bytes_text(line);
+}
+
 struct bytes aof_annotation_offset(char *line, int64_t offset)
 {
     snprintf(line, AOF_ANNOTATION_MAX, "#O:%lld\r\n", (long long)offset);
@@ -150,6 +156,12 @@ static bool parse_id(struct bytes text, struct aof_annotation *annotation)
     return db >= -1 && db <= INT32_MAX;
 }
 
+static bool parse_redis(struct bytes line, struct aof_annotation *annotation)
+{
+    annotation->is_of_redis = bytes_equal(line, BYTES("#R:1\r\n"));
+    return annotation->is_of_redis || bytes_equal(line, BYTES("#R:0\r\n"));
+}
+
 /* Also true for a sync line with a corrupt prefix, which would otherwise pass as a comment. */
 static bool is_sync_line(struct bytes line)
 {
@@ -176,6 +188,8 @@ struct aof_annotation aof_annotation_parse(struct bytes line, uint64_t at)
     else if (bytes_starts_with(line, BYTES("#E:")) &&
              data_epoch_parse(bytes_trim(bytes_from(line, 3)), &annotation.epoch))
         annotation.kind = AOF_ANNOTATION_EPOCH;
+    else if (parse_redis(line, &annotation))
+        annotation.kind = AOF_ANNOTATION_REDIS;
     else if (bytes_starts_with(line, BYTES("#TS:")) &&
              parse_count(bytes_from(line, 4), &annotation.wall_s))
         annotation.kind = AOF_ANNOTATION_TIME;

@@ -5,6 +5,7 @@
  *   #ID:id offset db     the data so far match this replication stream at this offset. Written
  *                        before the first record, and again only when the id changes
  *   #E:epoch shard       the data so far belong to this epoch (base/data_epoch.h). Cluster only
+ *   #R:1, #R:0           Redis writes that stream (repl/backlog.h), or no longer does
  *   #O:offset            the data so far match this offset
  *   #O:offset checksum   the same, at the end of a write that does not end with a sync line
  *   #S:...               a sync line, 39 bytes: synced size, checksum, offset and time
@@ -49,6 +50,7 @@ void aof_tail_add(struct aof_tail *tail, struct bytes bytes);
 struct bytes aof_annotation_sync(char *line, struct aof_tail *tail, int64_t offset, int64_t wall_s);
 struct bytes aof_annotation_id(char *line, const char *id, int64_t offset, int db);
 struct bytes aof_annotation_epoch(char *line, const struct data_epoch *epoch);
+struct bytes aof_annotation_redis(char *line, bool is_of_redis);
 struct bytes aof_annotation_offset(char *line, int64_t offset);
 struct bytes aof_annotation_write_end(char *line, const struct aof_tail *tail, int64_t offset);
 struct bytes aof_annotation_time(char *line, int64_t wall_s);
@@ -59,6 +61,7 @@ enum aof_annotation_kind {
     AOF_ANNOTATION_TIME,      /* wall_s */
     AOF_ANNOTATION_ID,        /* id, offset, db */
     AOF_ANNOTATION_EPOCH,     /* epoch */
+    AOF_ANNOTATION_REDIS,     /* is_of_redis */
     AOF_ANNOTATION_OFFSET,    /* offset */
     AOF_ANNOTATION_WRITE_END, /* offset, checksum */
     AOF_ANNOTATION_SYNC,      /* synced, checksum, offset, wall_s, is_in_place */
@@ -71,6 +74,7 @@ struct aof_annotation {
     uint64_t synced;
     uint32_t checksum;
     bool is_in_place; /* at its original position: not shifted, and not a copy inside a value */
+    bool is_of_redis;
     int db;
     char id[AOF_ID_SIZE];
     struct data_epoch epoch;

@@ -37,6 +37,7 @@ struct aof_batch {
 
     int64_t offset;          /* replication offset after the batch */
     struct data_epoch epoch; /* epoch of the data after the batch */
+    bool is_of_redis;        /* the stream after the batch */
     uint64_t writes;         /* the node's write count after the batch */
 };
 

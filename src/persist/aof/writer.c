@@ -24,6 +24,7 @@ struct file_end {
     bool has_records; /* written by this process */
     char id[AOF_ID_SIZE];
     struct data_epoch epoch;
+    bool is_of_redis; /* as last annotated by this process in this file */
     int64_t offset;
     int64_t records_offset; /* that of the last batch with records */
     uint64_t writes;
@@ -316,6 +317,9 @@ static void append_batch(struct append *append, const struct aof_batch *batch)
         append_bytes(append,
                      aof_annotation_id(line, batch->id, batch->offset_before, batch->db_before));
     memcpy(append->end.id, batch->id, AOF_ID_SIZE);
+    /* Before the records, so that a torn batch is not taken for one without writes of Redis. */
+    if (batch->is_of_redis && !append->end.is_of_redis)
+        append_bytes(append, aof_annotation_redis(line, true));
     if (batch->size > 0 && !append->end.has_records && batch->db_before >= 0)
         append_select(append, batch);
     append->end.has_records |= batch->size > 0;
@@ -325,6 +329,9 @@ static void append_batch(struct append *append, const struct aof_batch *batch)
     if (!data_epoch_equal(&append->end.epoch, &batch->epoch))
         append_bytes(append, aof_annotation_epoch(line, &batch->epoch));
     append->end.epoch = batch->epoch;
+    if (!batch->is_of_redis && append->end.is_of_redis)
+        append_bytes(append, aof_annotation_redis(line, false));
+    append->end.is_of_redis = batch->is_of_redis;
     append->end.offset = batch->offset;
     if (batch->size > 0) append->end.records_offset = batch->offset;
     append->end.writes = batch->writes;

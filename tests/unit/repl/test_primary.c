@@ -800,6 +800,130 @@ START_TEST(a_new_history_drops_everybody_who_held_the_old_one)
 }
 END_TEST
 
+/* ---- a history that Redis has written ---- */
+
+#define OF_VALKEY  "REPLCONF capa eof capa psync2 version 9.1.2"
+#define OF_EIR     "REPLCONF capa eof capa psync2 capa eir-redis version 9.1.2"
+#define OF_REDIS_7 "REPLCONF capa eof capa psync2"
+#define OF_REDIS_8 "REPLCONF capa eof capa psync2 capa rdb-channel-repl"
+#define REDIS_ID   "90dcbde8195e166355fb6628c85475a0c58b0011"
+#define DELEX_X    "*2\r\n$5\r\nDELEX\r\n$1\r\nx\r\n"
+#define REDIS_END  "*2\r\n$4\r\nPING\r\n$13\r\neir-redis-end\r\n"
+
+static void follow_redis(void)
+{
+    backlog_restart(backlog, REDIS_ID, 100, 0);
+    backlog_note_redis_data(backlog);
+    facts = (struct primary_facts){ .is_replica = true, .link_is_up = true };
+    primary_set_facts(primary, &facts);
+    flush();
+}
+
+static void apply_redis_write(void)
+{
+    backlog_note_redis_write(backlog);
+    backlog_append_applied(backlog, BYTES(DELEX_X), 0);
+}
+
+static void promote(void)
+{
+    backlog_fork_id(backlog);
+    facts.is_replica = false;
+    primary_set_facts(primary, &facts);
+}
+
+/* Asks to go on behind this offset. */
+static struct player *join_at(const char *handshake, const char *its_id, int64_t offset)
+{
+    struct player *player = join();
+    replconf(player, handshake);
+    drop_output(player);
+    psync(player, text_of("PSYNC %s %lld", its_id, (long long)offset + 1));
+    return player;
+}
+
+START_TEST(after_redis_only_older_replicas_need_a_full_sync)
+{
+    const char *handshakes[] = { OF_VALKEY, OF_EIR, OF_REDIS_7, OF_REDIS_8 };
+    follow_redis();
+    if (_i & 1) apply_redis_write(); /* else they may have skipped one before we came */
+    int64_t offset = _i & 2 ? 100 : backlog_lineage(backlog)->offset;
+    promote();
+    for (size_t i = COUNT_OF(handshakes); i-- > 0;) {
+        struct player *player = join_at(handshakes[i], REDIS_ID, offset);
+        ck_assert_int_eq(state_of(player), i == 0 ? FOLLOWER_WAITING : FOLLOWER_ONLINE);
+        if (_i & 4) flush(); /* the end is marked before the older one comes */
+    }
+}
+END_TEST
+
+START_TEST(an_older_replica_is_continued_again_after_its_full_sync)
+{
+    follow_redis();
+    apply_redis_write();
+    promote();
+    int64_t before_end = backlog_lineage(backlog)->offset;
+    struct player *redis = join_at(OF_REDIS_8, REDIS_ID, before_end);
+    drop_output(redis);
+    flush();
+    flush();
+    expect(redis, REDIS_END);
+    int64_t offset = backlog_lineage(backlog)->offset;
+    ck_assert_int_eq(state_of(join_at(OF_VALKEY, id(), offset)), FOLLOWER_ONLINE);
+    /* It may have got the new id from a sibling. */
+    ck_assert_int_eq(state_of(join_at(OF_VALKEY, id(), before_end)), FOLLOWER_WAITING);
+}
+END_TEST
+
+START_TEST(an_older_replica_never_gets_a_write_of_redis)
+{
+    follow_redis();
+    struct player *eir = join_at(OF_EIR, REDIS_ID, 100);
+    struct player *valkey = join_at(OF_VALKEY, REDIS_ID, 100);
+    run_snapshot();
+    if (_i == 0) replconf(valkey, "REPLCONF ACK 100");
+    drop_output(eir);
+    drop_output(valkey);
+    apply_redis_write();
+    if (_i == 1) replconf(valkey, "REPLCONF ACK 100"); /* which releases the stream */
+    flush();
+    expect(eir, DELEX_X);
+    expect(valkey, "");
+    ck_assert(valkey->is_closed);
+
+    struct player *again = join_at(OF_VALKEY, REDIS_ID, 100);
+    expect(again,
+           "-NOMASTERLINK Can't SYNC while my primary sends writes of Redis that you lack\r\n");
+    wait(1000);
+    psync(again, "PSYNC " REDIS_ID " 101");
+    run_snapshot();
+    apply_redis_write();
+    flush();
+    ck_assert(again->is_closed);
+
+    wait(1000);
+    struct player *last = join_at(OF_VALKEY, REDIS_ID, 100);
+    ck_assert_int_eq(state_of(last), FOLLOWER_CLIENT); /* the pause has doubled */
+    drop_output(last);
+    promote();
+    ck_assert_int_eq(psync(last, "PSYNC " REDIS_ID " 101"), PSYNC_TAKEN);
+}
+END_TEST
+
+START_TEST(redis_gets_a_snapshot_that_it_can_read)
+{
+    options.is_diskless = false;
+    primary_configure(primary, &options);
+    join_at(OF_REDIS_8, "?", -2);
+    ck_assert_int_eq(wanted.rdb_version, REPL_RDB_VERSION_OLD);
+    join_at(OF_REDIS_7, "?", -2);
+    ck_assert_int_eq(wanted.rdb_version, REPL_RDB_VERSION);
+    follow_redis();
+    join_at(OF_REDIS_7, "?", -2);
+    ck_assert_int_eq(wanted.rdb_version, REPL_RDB_VERSION_OLD);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("repl/primary");
@@ -834,6 +958,10 @@ int main(void)
     tcase_add_test(tcase, the_backlog_is_freed_when_nobody_came_for_long_enough);
     tcase_add_test(tcase, a_promotion_starts_the_time_to_live_anew);
     tcase_add_test(tcase, a_new_history_drops_everybody_who_held_the_old_one);
+    tcase_add_loop_test(tcase, after_redis_only_older_replicas_need_a_full_sync, 0, 8);
+    tcase_add_test(tcase, an_older_replica_is_continued_again_after_its_full_sync);
+    tcase_add_loop_test(tcase, an_older_replica_never_gets_a_write_of_redis, 0, 2);
+    tcase_add_test(tcase, redis_gets_a_snapshot_that_it_can_read);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
