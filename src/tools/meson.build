@@ -101,6 +101,7 @@ if edit_dep.found()
       'cluster/fix.c',
       'cluster/import.c',
       'cluster/join.c',
+      'cluster/left_out.c',
       'cluster/json.c',
       'cluster/membership.c',
       'cluster/move.c',

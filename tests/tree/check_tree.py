@@ -37,6 +37,7 @@ LAYERS: dict[str, list[str]] = {
     "tools": ["resp", "os", "base"],
     "tools/backup": ["persist", "keyspace", "types", "resp", "os", "base"],
     "tools/check": ["persist", "cluster", "keyspace", "types", "resp", "os", "base"],
+    "tools/cluster": ["persist", "resp", "os", "base"],
     "tools/reference": ["config", "base"],
 }
 

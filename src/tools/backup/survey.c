@@ -26,8 +26,10 @@ struct survey *survey_create(const struct backup_manifest *manifest, time_ms wal
 void survey_destroy(struct survey *survey)
 {
     if (survey == NULL) return;
-    for (size_t i = 0; i < survey->part_count; i++)
+    for (size_t i = 0; i < survey->part_count; i++) {
         snapshot_reader_destroy(survey->parts[i].reader);
+        memory_free(survey->parts[i].unsupported);
+    }
     for (size_t i = 0; i < survey->library_count; i++) buffer_fini(&survey->libraries[i]);
     memory_free(survey->libraries);
     memory_free(survey->parts);
@@ -74,6 +76,7 @@ static void see_library(struct survey *survey, struct bytes code)
 static void see_record(struct part_survey *part, const struct snapshot_record *record)
 {
     struct survey *survey = part->survey;
+    if (record->is_unsupported) return;
     unsigned slot = key_slot(record->key);
     if (!slot_set_has(&part->entry->slots, slot) && !slot_set_has(&part->entry->importing, slot)) {
         survey->stray_count++;
@@ -115,6 +118,7 @@ static void begin_part(struct part_survey *part, bool decodes)
         .wants_key = decodes ? NULL : wants_no_key,
         .visit_context = part,
         .keeps_libraries = true,
+        .skips_unsupported = part->survey->skips_unsupported,
     });
 }
 
@@ -148,6 +152,10 @@ bool survey_end(struct survey *survey, size_t part_index)
     if (result->restore_mark.stage == RESTORE_LOADING)
         fail(survey, "it was taken during a restore, and may have only some of the keys");
     part->has_checksum = result->has_checksum;
+    if (result->unsupported.count > 0 && part->unsupported == NULL) {
+        part->unsupported = memory_alloc(sizeof(*part->unsupported));
+        *part->unsupported = result->unsupported;
+    }
     snapshot_reader_destroy(part->reader);
     part->reader = NULL;
     return survey->why[0] == '\0';

@@ -11,15 +11,17 @@ struct survey;
 
 struct part_survey {
     struct survey *survey;
-    struct snapshot_reader *reader;  /* owned; NULL before the first byte and after the end */
-    const struct backup_part *entry; /* borrowed */
-    uint64_t key_count;              /* in its slots, expired or not */
-    bool has_checksum;               /* the file's own */
+    struct snapshot_reader *reader;       /* owned; NULL before the first byte and after the end */
+    const struct backup_part *entry;      /* borrowed */
+    uint64_t key_count;                   /* in its slots, expired or not */
+    bool has_checksum;                    /* the file's own */
+    struct unsupported_keys *unsupported; /* owned; NULL if it has none */
 };
 
 struct survey {
     struct keyspace *keyspace; /* owned; stays empty */
     time_ms wall_ms;
+    bool skips_unsupported; /* keys of types that Eir lacks are no error; set it before feeding */
     struct part_survey *parts; /* owned; one for each part of the manifest */
     size_t part_count;
     uint64_t key_count, expired_count; /* the first includes the second */

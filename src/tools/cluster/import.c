@@ -1,5 +1,6 @@
 /* The subcommand import: migrates the keys of a standalone server to the owners of their slots. */
 #include "tools/cluster/check.h"
+#include "tools/cluster/left_out.h"
 #include "tools/cluster/move.h"
 #include "tools/cluster/run.h"
 
@@ -17,6 +18,7 @@ struct import {
     struct cli_options from_options; /* its strings are borrowed */
     char *asked_password;            /* owned */
     size_t moved_count;
+    struct unsupported_keys unsupported; /* they stay at the source */
 };
 
 static void ask_password(struct import *import)
@@ -97,7 +99,8 @@ static bool import_key(struct import *import, struct bytes key)
     return is_good;
 }
 
-static bool import_all(struct import *import)
+/* Passes each page of the source's keys to `visit`, until that fails. */
+static bool scan(struct import *import, bool (*visit)(struct import *, const struct resp_value *))
 {
     struct buffer cursor = { 0 };
     buffer_append(&cursor, bytes_of("0", 2));
@@ -106,9 +109,7 @@ static bool import_all(struct import *import)
     while (is_good && !is_done) {
         struct resp_value *page =
             server_ask(import->source, "SCAN", cursor.data, "COUNT", "1000", NULL);
-        is_good = page != NULL && page->count == 2;
-        for (size_t i = 0; is_good && i < page->items[1].count; ++i)
-            is_good = import_key(import, page->items[1].items[i].text);
+        is_good = page != NULL && page->count == 2 && visit(import, &page->items[1]);
         if (is_good) {
             buffer_clear(&cursor);
             buffer_append(&cursor, page->items[0].text);
@@ -118,6 +119,114 @@ static bool import_all(struct import *import)
         resp_value_destroy(page);
     }
     buffer_fini(&cursor);
+    return is_good;
+}
+
+/* --- what cannot be imported --- */
+
+/* From a reply to TYPE; NULL if Eir has the type. After an error reply, MIGRATE will tell. */
+static const char *unsupported_type(const struct resp_value *reply)
+{
+    static const char *const known[] = {
+        "none", "string", "list", "set", "zset", "hash", "stream"
+    };
+    if (reply->type != RESP_SIMPLE) return NULL;
+    for (size_t i = 0; i < COUNT_OF(known); ++i)
+        if (bytes_is_word(reply->text, known[i])) return NULL;
+    bool is_plain = reply->text.size < UNSUPPORTED_TYPE_SIZE;
+    for (size_t i = 0; i < reply->text.size; ++i)
+        is_plain &= reply->text.data[i] > ' ' && reply->text.data[i] <= '~';
+    return is_plain ? reply->text.data : "other";
+}
+
+static bool count_unsupported(struct import *import, const struct resp_value *keys)
+{
+    struct cli_link *link = &import->source->link;
+    enum err err = ERR_NONE;
+    for (size_t i = 0; !err && i < keys->count; ++i)
+        err = cli_link_send(link, 2, (struct bytes[]){ BYTES("TYPE"), keys->items[i].text });
+    for (size_t i = 0; !err && i < keys->count; ++i) {
+        struct resp_value *reply = NULL;
+        err = cli_link_read_reply(link, &reply);
+        const char *type = err ? NULL : unsupported_type(reply);
+        if (type != NULL) unsupported_keys_add(&import->unsupported, type, keys->items[i].text);
+        resp_value_destroy(reply);
+    }
+    if (err)
+        console_print(import->run->view.console, CONSOLE_BAD, "[ERR] Source %s: %s\n",
+                      import->source->address, cli_link_reason(link, err));
+    return !err;
+}
+
+/* Refuses before the first key moves, because a key that cannot would stop the import halfway, and
+ * every repetition too. A node that lacks the option may be a Valkey with modules: it decides. */
+static bool types_are_accepted(struct import *import)
+{
+    struct view *view = &import->run->view;
+    bool skips = true;
+    for (size_t i = 0; i < view->count; ++i) {
+        if (view->servers[i]->self.slots.count == 0) continue;
+        enum skipping skipping = left_out_ask(view->servers[i]);
+        if (skipping == SKIPPING_UNKNOWN) return true;
+        skips &= skipping == SKIPPING_ON;
+    }
+    if (!scan(import, count_unsupported)) return false;
+    if (import->unsupported.count == 0 || skips) return true;
+    left_out_refuse(view->console, import->source->address, &import->unsupported);
+    return false;
+}
+
+static void warn_of_databases(struct import *import)
+{
+    struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") };
+    struct resp_value *info = server_try(import->source, COUNT_OF(argv), argv);
+    struct bytes rest = info != NULL && info->type != RESP_ERROR ? info->text : BYTES_EMPTY;
+    for (struct bytes line; bytes_next_part(&rest, '\n', &line);) {
+        ptrdiff_t comma = bytes_index_of(line, ',');
+        if (comma < 0 || !bytes_starts_with(line, BYTES("db"))) continue;
+        if (bytes_starts_with(line, BYTES("db0:"))) continue;
+        console_print(import->run->view.console, CONSOLE_WARNING,
+                      "*** Not imported: keys outside DB 0 (%.*s)\n", (int)comma, line.data);
+    }
+    resp_value_destroy(info);
+}
+
+static void warn_of_rest(struct import *import)
+{
+    struct console *console = import->run->view.console;
+    left_out_warn(console, import->source->address, &import->unsupported);
+    warn_of_databases(import);
+    struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LIST") };
+    struct resp_value *libraries = server_try(import->source, COUNT_OF(argv), argv);
+    if (libraries != NULL && libraries->type == RESP_ARRAY && libraries->count > 0)
+        console_print(console, CONSOLE_WARNING,
+                      "*** Not imported: function libraries (%zu). Load them into the cluster\n",
+                      libraries->count);
+    resp_value_destroy(libraries);
+}
+
+/* --- moving --- */
+
+static bool import_keys(struct import *import, const struct resp_value *keys)
+{
+    for (size_t i = 0; i < keys->count; ++i) {
+        struct bytes argv[] = { BYTES("TYPE"), keys->items[i].text };
+        bool is_left = false;
+        if (import->unsupported.count > 0) {
+            struct resp_value *reply = server_try(import->source, COUNT_OF(argv), argv);
+            if (reply == NULL) return false;
+            is_left = unsupported_type(reply) != NULL;
+            resp_value_destroy(reply);
+        }
+        if (!is_left && !import_key(import, keys->items[i].text)) return false;
+    }
+    return true;
+}
+
+static bool import_all(struct import *import)
+{
+    bool is_good = scan(import, import_keys);
+    if (is_good) warn_of_rest(import);
     if (!is_good)
         console_print(
             import->run->view.console, CONSOLE_BAD,
@@ -145,7 +254,7 @@ static bool import_from(struct import *import, const char *host, uint16_t port)
         return false;
     }
     find_owners(import);
-    return import_all(import);
+    return types_are_accepted(import) && import_all(import);
 }
 
 int subcommand_import(struct cluster_run *run)

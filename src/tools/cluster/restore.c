@@ -6,6 +6,7 @@
  * clients may have written, so a later run only opens the rest (base/restore_mark.h). */
 #include "base/memory.h"
 #include "base/number.h"
+#include "tools/cluster/left_out.h"
 #include "tools/cluster/targets.h"
 #include "tools/cluster/verify.h"
 #include "tools/common/json.h"
@@ -25,6 +26,25 @@ struct restore {
 };
 
 /* ---- before anything is written ---- */
+
+/* A node would refuse such keys too, but only after the cluster has been closed and flushed. */
+static bool accepts_types(struct restore *restore)
+{
+    const struct survey *survey = restore->source.survey;
+    bool has_asked = false, skips = true;
+    for (size_t i = 0; i < survey->part_count; i++) {
+        const struct part_survey *part = &survey->parts[i];
+        if (part->unsupported == NULL) continue;
+        for (size_t j = 0; j < restore->targets.count && !has_asked; j++)
+            skips &= left_out_ask(restore->targets.items[j].server) == SKIPPING_ON;
+        has_asked = true;
+        if (skips)
+            left_out_warn(restore->console, part->entry->name, part->unsupported);
+        else
+            left_out_refuse(restore->console, part->entry->name, part->unsupported);
+    }
+    return skips;
+}
 
 static bool may_flush(struct restore *restore)
 {
@@ -314,7 +334,8 @@ static bool load_and_seal(struct restore *restore, struct restore_mark *mark)
     struct targets *targets = &restore->targets;
     if (!flush_all(restore) || !begin_parts(restore)) return false;
     if (!source_read(&restore->source, forward, restore) || !end_parts(restore)) return false;
-    if (restore->source.is_pipe && !accepts_gaps(restore)) return false;
+    if (restore->source.is_pipe && (!accepts_gaps(restore) || !accepts_types(restore)))
+        return false;
     if (!load_libraries(restore)) return false;
     *mark =
         (struct restore_mark){ RESTORE_LOADED, targets->run_id, source_digest(&restore->source) };
@@ -442,6 +463,7 @@ static bool run_restore(struct restore *restore)
     struct source *source = &restore->source;
     const struct cluster_options *options = restore->run->options;
     if (!source_open(source, restore->console, options->words[1])) return false;
+    source->survey->skips_unsupported = true; /* accepts_types decides */
     if (source->is_pipe && options->flush != NULL) {
         console_print(restore->console, CONSOLE_BAD,
                       "[ERR] --cluster-flush takes no pipe, which cannot be checked first.\n");
@@ -455,7 +477,7 @@ static bool run_restore(struct restore *restore)
     if (outlook > RESTORE_MAY_REPEAT && options->flush == NULL)
         return finish_earlier(restore, outlook);
     if (!may_flush(restore) || !has_databases(restore) || !has_memory(restore)) return false;
-    if (!has_rights(restore) || !takes_libraries(restore)) return false;
+    if (!has_rights(restore) || !takes_libraries(restore) || !accepts_types(restore)) return false;
 
     console_print(restore->console, CONSOLE_TITLE, ">>> Closing %s to clients, and loading\n",
                   restore->targets.is_cluster ? "the cluster" : "the server");

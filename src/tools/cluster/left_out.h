@@ -1,0 +1,21 @@
+/* Keys of types that Eir lacks, in an import or a restore: whether they may be left out, and what
+ * the user is told. The nodes decide, by their option skip-unsupported-keys. */
+#ifndef EIR_TOOLS_CLUSTER_LEFT_OUT_H
+#define EIR_TOOLS_CLUSTER_LEFT_OUT_H
+
+#include "persist/unsupported.h"
+#include "tools/cluster/server.h"
+
+enum skipping {
+    SKIPPING_UNKNOWN, /* the node lacks the option, or does not tell */
+    SKIPPING_OFF,
+    SKIPPING_ON,
+};
+
+enum skipping left_out_ask(struct server *server);
+/* `place` is where the keys are: a server or a file. */
+void left_out_refuse(struct console *console, const char *place,
+                     const struct unsupported_keys *keys);
+void left_out_warn(struct console *console, const char *place, const struct unsupported_keys *keys);
+
+#endif

@@ -1,0 +1,84 @@
+"""eir-cli brings data from Redis into Eir, and says what it leaves behind."""
+import subprocess
+import tempfile
+
+import eirtest
+import redis_data
+
+
+def place(server):
+    return f"127.0.0.1:{server.port}"
+
+
+def first_database(server):
+    """MIGRATE sends the time that is left, so only whether a key expires is the same afterwards."""
+    return {part: value > 0 if part[-1] == "expiry" else value
+            for part, value in redis_data.state_of(server).items() if part[0] == 0}
+
+
+@eirtest.needs_redis
+class FromRedis(eirtest.TestCase):
+    def subcommand(self, *words, status=0):
+        done = subprocess.run([eirtest.eir_cli(), "--cluster", *words], stdin=subprocess.DEVNULL,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                              errors="replace", timeout=200, check=False)
+        self.assertEqual(done.returncode, status, done.stdout)
+        return done.stdout
+
+    def one_node(self, program=None):
+        return self.start_cluster(shards=1, replicas=0, programs=[program],
+                                  form="commands" if program else "seeds",
+                                  repl_diskless_sync_delay=0).nodes[0]
+
+    def add_vector_set(self, redis):
+        if eirtest.redis_version() < (8, 0):
+            self.skipTest("this Redis has no vector sets")
+        redis.call("VADD", "vectors", "VALUES", 2, 1, 2, "element")
+
+    def test_an_import_names_the_databases_and_libraries_that_it_leaves(self):
+        redis, eir = self.start_redis(), self.one_node()
+        redis_data.Writer(redis.client(), 1).write(6)
+        wanted = first_database(redis)
+        out = self.subcommand("import", place(eir), "--cluster-from", place(redis))
+        self.assertEqual(redis_data.differences(wanted, first_database(eir)), [])
+        self.assertRegex(out, r"Not imported: keys outside DB 0 \(db15:keys=\d+\)")
+        self.assertNotIn("db0:", out)
+        self.assertIn("Not imported: function libraries (1)", out)
+
+    def test_an_import_of_unsupported_types_moves_nothing_unless_they_are_skipped(self):
+        redis, eir = self.start_redis(), self.one_node()
+        self.add_vector_set(redis)
+        redis.call("MSET", *range(200))
+        words = ["import", place(eir), "--cluster-from", place(redis)]
+        self.assertIn('1 vectorset ("vectors")', self.subcommand(*words, status=1))
+        self.assertEqual([redis.call("DBSIZE"), eir.call("DBSIZE")], [101, 0])
+
+        eir.call("CONFIG", "SET", "skip-unsupported-keys", "yes")
+        self.assertIn('1 of type vectorset ("vectors")', self.subcommand(*words))
+        self.assertEqual([redis.call("KEYS", "*"), eir.call("DBSIZE")], [[b"vectors"], 100])
+
+    def test_a_backup_of_a_redis_cluster_is_restored(self):
+        redis, eir = self.one_node(eirtest.redis()), self.one_node()
+        redis_data.Writer(redis.client(), 1, databases=(0,)).write(4)
+        with tempfile.TemporaryDirectory() as folder:
+            self.subcommand("backup", place(redis), folder)
+            self.subcommand("restore", place(eir), folder, "--cluster-yes")
+        self.assertEqual(redis_data.differences(*map(redis_data.state_of, (redis, eir))), [])
+
+    def test_a_restore_of_unsupported_types_flushes_nothing_unless_they_are_skipped(self):
+        redis, eir = self.start_redis(), self.start_server()
+        self.add_vector_set(redis)
+        redis.call("SET", "new", 1)
+        redis.call("SAVE")
+        eir.call("SET", "old", 1)
+        words = ["restore", place(eir), redis.folder + "/dump.rdb", "--cluster-flush", place(eir)]
+        self.assertIn('1 vectorset ("vectors")', self.subcommand(*words, status=1))
+        self.assertEqual(eir.call("KEYS", "*"), [b"old"])
+
+        eir.call("CONFIG", "SET", "skip-unsupported-keys", "yes")
+        self.assertIn('1 of type vectorset ("vectors")', self.subcommand(*words))
+        self.assertEqual(eir.call("KEYS", "*"), [b"new"])
+
+
+if __name__ == "__main__":
+    eirtest.main()
