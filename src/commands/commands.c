@@ -29,10 +29,12 @@ void commands_register(struct engine *engine)
     register_family(engine, hyperloglog_commands);
     register_family(engine, lcs_commands);
     register_family(engine, stream_commands);
+    register_family(engine, stream_delete_commands);
     register_family(engine, stream_group_commands);
     register_family(engine, stream_info_commands);
     register_family(engine, stream_pending_commands);
     register_family(engine, stream_read_commands);
+    register_replayed(engine, stream_replayed_commands);
     register_family(engine, key_commands);
     register_family(engine, expiry_commands);
     register_family(engine, dump_commands);

@@ -21,6 +21,8 @@ struct trim_options {
     int64_t limit;
     bool is_approximate;
     bool creates_nothing; /* NOMKSTREAM */
+    bool has_mode;        /* KEEPREF, DELREF or ACKED */
+    bool is_idempotent;   /* IDMP or IDMPAUTO */
 };
 
 static bool parse_threshold(struct call *call, uint32_t index, struct trim_options *options)
@@ -62,10 +64,12 @@ static bool parse_limit(struct call *call, uint32_t index, struct trim_options *
     return false;
 }
 
-/* What our primary sends says LIMIT beside the exact form that it made of an inexact one. */
-static bool may_limit_exact(const struct call *call)
+/* LIMIT beside "=" shows that a primary has rewritten "~": the threshold is what was left there.
+ * That is to be reached whatever the limit, because nodes may end elsewhere here. */
+static void reach_threshold(struct trim_options *options)
 {
-    return call->session->kind == SESSION_PRIMARY || call->session->kind == SESSION_LOADING;
+    options->trim.passes_nodes = options->kind == TRIM_LENGTH;
+    options->limit = LIMIT_NONE;
 }
 
 static bool check_limit(struct call *call, struct trim_options *options)
@@ -75,9 +79,13 @@ static bool check_limit(struct call *call, struct trim_options *options)
                           "strategy");
         return false;
     }
-    if (options->limit != LIMIT_NONE && !options->is_approximate && !may_limit_exact(call)) {
-        reply_error(call, "ERR syntax error, LIMIT cannot be used without the special ~ option");
-        return false;
+    if (options->limit != LIMIT_NONE && !options->is_approximate) {
+        if (!call_is_replayed(call)) {
+            reply_error(call,
+                        "ERR syntax error, LIMIT cannot be used without the special ~ option");
+            return false;
+        }
+        reach_threshold(options);
     }
     int64_t limit = MAX(options->limit, 0);
     if (options->is_approximate && options->limit == LIMIT_NONE) {
@@ -88,6 +96,24 @@ static bool check_limit(struct call *call, struct trim_options *options)
     }
     options->trim.limit = (uint64_t)limit;
     options->trim.is_exact = !options->is_approximate;
+    return true;
+}
+
+/* An option that only Redis has at `*index`, which comes to stand at its last argument; false when
+ * there is none. */
+static bool parse_redis_option(struct call *call, uint32_t *index, bool is_add,
+                               struct trim_options *options)
+{
+    if (!options->has_mode && call_arg_is_reference_mode(call, *index, &options->trim.mode)) {
+        options->has_mode = true;
+        call_note_redis_write(call);
+        return true;
+    }
+    uint32_t count = call_arg_is(call, *index, "idmp") ? 2 : call_arg_is(call, *index, "idmpauto");
+    if (!is_add || count == 0 || *index + count >= call->argc) return false;
+    options->is_idempotent = true;
+    call_note_idempotency_record(call);
+    *index += count;
     return true;
 }
 
@@ -106,6 +132,8 @@ static uint32_t parse_options(struct call *call, bool is_add, struct trim_option
             if (!parse_limit(call, ++i, options)) return 0;
         } else if (is_add && call_arg_is(call, i, "nomkstream")) {
             options->creates_nothing = true;
+        } else if (call_is_replayed(call) && parse_redis_option(call, &i, is_add, options)) {
+            continue;
         } else if (is_add) {
             break;
         } else {
@@ -139,6 +167,23 @@ static size_t exact_arguments(const struct stream *stream, const struct trim_opt
     return 2;
 }
 
+/* Redis replicates a trim in its exact form only, and no other is defined for DELREF and ACKED. */
+static bool check_mode(struct call *call, const struct trim_options *options)
+{
+    if (options->trim.mode == STREAM_KEEPREF || !options->is_approximate) return true;
+    reply_syntax_error(call);
+    return false;
+}
+
+static size_t trim(struct stream *stream, const struct trim_options *options)
+{
+    size_t count = stream_trim(stream, &options->trim);
+    if (count == 0 || options->trim.mode != STREAM_DELREF) return count;
+    for (size_t i = 0; i < stream_group_count(stream); i++)
+        stream_consumer_drop_released(stream_group_at(stream, i));
+    return count;
+}
+
 static void xtrim(struct call *call)
 {
     struct trim_options options;
@@ -146,9 +191,14 @@ static void xtrim(struct call *call)
     struct entry *entry;
     struct stream *stream;
     if (parse_options(call, false, &options) == 0 || !check_limit(call, &options)) return;
+    if (!check_mode(call, &options)) return;
+    if (options.kind == TRIM_NONE) {
+        reply_syntax_error(call);
+        return;
+    }
     if (!call_stream_for_write(call, &key, &entry, &stream)) return;
     size_t count = 0;
-    if (stream != NULL) count = stream_trim(stream, &options.trim);
+    if (stream != NULL) count = trim(stream, &options);
     if (count > 0) {
         struct stream_argument replaced[2];
         struct stream_id_text room;
@@ -219,7 +269,7 @@ static void finish_add(struct call *call, const struct key *key, struct stream *
     struct bytes id = stream_id_print(stream_figures(stream)->last_id, &room);
     call_notify(call, NOTIFY_STREAM, "xadd", key);
     reply_bytes(call, id);
-    if (options->kind != TRIM_NONE && stream_trim(stream, &options->trim) > 0)
+    if (options->kind != TRIM_NONE && trim(stream, options) > 0)
         call_notify(call, NOTIFY_STREAM, "xtrim", key);
     size_t count = exact_arguments(stream, options, replaced, &trim_room);
     if (new_id->is_free || new_id->is_seq_free)
@@ -242,6 +292,11 @@ static void xadd(struct call *call)
         reply_wrong_arity(call);
         return;
     }
+    if (options.is_idempotent && new_id.is_free) {
+        reply_null(call); /* a duplicate: Redis names the id of every entry that it adds */
+        return;
+    }
+    if (!check_mode(call, &options)) return;
     if (!new_id.is_free && !new_id.is_seq_free && stream_id_is_zero(new_id.id)) {
         reply_error(call, "ERR The ID specified in XADD must be greater than 0-0");
         return;

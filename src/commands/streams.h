@@ -4,7 +4,7 @@
 #define EIR_COMMANDS_STREAMS_H
 
 #include "engine/call.h"
-#include "types/stream_groups.h"
+#include "types/stream_references.h"
 
 /* ---- ids ---- */
 
@@ -33,6 +33,18 @@ bool call_stream_start(struct call *call, uint32_t index, struct stream_id *star
 
 void reply_stream_id(struct call *call, struct stream_id id);
 
+/* "IDS count id ...", as places among the arguments. */
+struct stream_id_list {
+    uint32_t first;
+    uint32_t count;
+};
+/* The list whose IDS stands at *index, which goes behind it; otherwise it was answered. */
+bool call_stream_id_list(struct call *call, uint32_t *index, struct stream_id_list *list);
+/* Whether all are ids; otherwise it was answered. After that each can be had by its number. */
+bool call_check_stream_ids(struct call *call, const struct stream_id_list *list);
+struct stream_id call_stream_id_at(const struct call *call, const struct stream_id_list *list,
+                                   uint32_t number);
+
 /* ---- entries ---- */
 
 /* The entry that the walk has found: its id and its pairs. */
@@ -54,7 +66,14 @@ struct stream_argument {
 };
 void call_propagate_with(struct call *call, const struct stream_argument *replaced, size_t count);
 
+/* Redis has sent a producer's idempotency record, which is not kept. */
+void call_note_idempotency_record(struct call *call);
+
 /* ---- groups ---- */
+
+/* KEEPREF, DELREF or ACKED. */
+bool call_arg_is_reference_mode(const struct call *call, uint32_t index,
+                                enum stream_reference_mode *mode);
 
 /* A group of a key's stream. */
 struct group_place {
@@ -75,6 +94,9 @@ struct stream_consumer *call_consumer(struct call *call, const struct group_plac
                                       struct bytes name, bool *is_new);
 /* What is pending was changed; watchers of the key are not concerned. */
 void call_group_changed(struct call *call);
+/* Entries were acknowledged or claimed: the consumer of released entries goes with its last one.
+ * Valkey would keep it, so that is propagated, behind the caller's own effects. */
+void call_drop_released_consumer(struct call *call, const struct group_place *place);
 
 /* Effects, as replicas get them. */
 void propagate_claim(struct call *call, const struct group_place *place,

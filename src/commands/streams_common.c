@@ -97,6 +97,40 @@ void reply_stream_id(struct call *call, struct stream_id id)
     reply_bytes(call, stream_id_print(id, &room));
 }
 
+bool call_stream_id_list(struct call *call, uint32_t *index, struct stream_id_list *list)
+{
+    int64_t count;
+    if (!number_parse(call_arg(call, *index + 1), &count) || count <= 0) {
+        reply_error(call, "ERR Number of IDs must be a positive integer");
+        return false;
+    }
+    list->first = *index + 2;
+    if (count > call->argc - list->first) {
+        reply_error(call, "ERR The `numids` parameter must match the number of arguments");
+        return false;
+    }
+    list->count = (uint32_t)count;
+    *index = list->first + list->count;
+    return true;
+}
+
+bool call_check_stream_ids(struct call *call, const struct stream_id_list *list)
+{
+    struct stream_id id;
+    for (uint32_t i = 0; i < list->count; i++)
+        if (!call_stream_id(call, list->first + i, 0, &id)) return false;
+    return true;
+}
+
+struct stream_id call_stream_id_at(const struct call *call, const struct stream_id_list *list,
+                                   uint32_t number)
+{
+    struct stream_id id;
+    bool is_id = stream_id_parse(call_arg(call, list->first + number), 0, &id);
+    ensure(is_id);
+    return id;
+}
+
 /* ---- entries ---- */
 
 static void reply_item(struct call *call, const struct listpack_item *item)
@@ -159,7 +193,27 @@ void call_propagate_with(struct call *call, const struct stream_argument *replac
     if (argv != few) memory_free(argv);
 }
 
+void call_note_idempotency_record(struct call *call)
+{
+    call_note_redis_write(call);
+    engine_counters(call->engine)->has_dropped_idempotency = true;
+}
+
 /* ---- groups ---- */
+
+bool call_arg_is_reference_mode(const struct call *call, uint32_t index,
+                                enum stream_reference_mode *mode)
+{
+    static const char *const words[] = {
+        [STREAM_KEEPREF] = "keepref", [STREAM_DELREF] = "delref", [STREAM_ACKED] = "acked"
+    };
+    for (size_t i = 0; i < COUNT_OF(words); i++) {
+        if (!call_arg_is(call, index, words[i])) continue;
+        *mode = (enum stream_reference_mode)i;
+        return true;
+    }
+    return false;
+}
 
 bool call_group_for_claims(struct call *call, struct group_place *place)
 {
@@ -194,6 +248,17 @@ struct stream_consumer *call_consumer(struct call *call, const struct group_plac
 void call_group_changed(struct call *call)
 {
     keyspace_dirty_add(call->keyspace, 1);
+}
+
+void call_drop_released_consumer(struct call *call, const struct group_place *place)
+{
+    if (!stream_consumer_drop_released(place->group)) return;
+    struct bytes argv[] = {
+        BYTES("XGROUP"), BYTES("DELCONSUMER"), place->key.bytes, place->group->name, BYTES(""),
+    };
+    if (!call->is_propagation_overridden) call_propagate(call, call->argc, call->argv);
+    call_propagate(call, COUNT_OF(argv), argv);
+    call_group_changed(call);
 }
 
 static struct bytes number_text(int64_t value, struct scratch *scratch)

@@ -130,6 +130,31 @@ static void xgroup_createconsumer(struct call *call)
     reply_integer(call, is_new);
 }
 
+/* Redis may have a consumer with the empty name, and deleting it leaves released entries pending.
+ * So a replayed DELCONSUMER spares them. A client's does not, as in Valkey, and replicas get an
+ * XACK for each. False: the consumer has to stay. */
+static bool clear_released(struct call *call, const struct group_place *place,
+                           struct stream_consumer *consumer)
+{
+    struct id_place at;
+    const struct stream_id *next = id_map_first(&consumer->pending, &at);
+    while (next != NULL) {
+        struct stream_id id = *next;
+        if (stream_pending_find(place->group, id)->delivered_ms != 0) {
+            stream_pending_remove(place->group, id);
+        } else if (!call_is_replayed(call)) {
+            struct stream_id_text room;
+            struct bytes argv[] = { BYTES("XACK"), place->key.bytes, place->group->name,
+                                    stream_id_print(id, &room) };
+            call_propagate(call, COUNT_OF(argv), argv);
+            stream_pending_remove(place->group, id);
+        }
+        next = stream_id_increase(&id) ? id_map_from(&consumer->pending, id, &at) : NULL;
+    }
+    if (call->is_propagation_overridden) call_propagate(call, call->argc, call->argv);
+    return consumer->pending.count == 0;
+}
+
 static void xgroup_delconsumer(struct call *call)
 {
     struct group_place place;
@@ -140,7 +165,10 @@ static void xgroup_delconsumer(struct call *call)
         return;
     }
     reply_integer(call, (int64_t)consumer->pending.count);
-    stream_consumer_destroy(place.group, consumer);
+    if (consumer->name.size > 0 || clear_released(call, &place, consumer))
+        stream_consumer_destroy(place.group, consumer);
+    else
+        consumer->seen_ms = 0; /* it goes with its last entry */
     call_group_changed(call);
     call_notify(call, NOTIFY_STREAM, "xgroup-delconsumer", &place.key);
 }
@@ -187,6 +215,7 @@ static void xack(struct call *call)
         count += is_right && stream_pending_remove(place.group, id);
     }
     if (count > 0) call_group_changed(call);
+    call_drop_released_consumer(call, &place);
     reply_integer(call, count);
 }
 

@@ -247,8 +247,8 @@ static bool claim_one(struct call *call, const struct group_place *place, const 
     pending->delivered_ms = claim->delivered_ms;
     if (claim->retry_count >= 0)
         pending->count = (uint64_t)claim->retry_count;
-    else
-        pending->count += !claim->is_id_only;
+    else if (!claim->is_id_only)
+        stream_pending_count(pending);
     reply_claimed(call, &walk, claim->is_id_only);
     consumer->active_ms = call->wall_ms;
     propagate_claim(call, place, pending);
@@ -279,6 +279,7 @@ static void xclaim(struct call *call)
         count += claim_one(call, &place, &claim, consumer, id, &is_told);
     }
     resp_end_array(call->writer, mark, count);
+    call_drop_released_consumer(call, &place);
     if (is_told) return;
     propagate_group_id(call, &place);
     call_group_changed(call);
@@ -326,7 +327,7 @@ static void autoclaim_one(struct call *call, const struct group_place *place,
 {
     stream_pending_move(pending, consumer);
     pending->delivered_ms = call->wall_ms;
-    pending->count += !claim->is_id_only;
+    if (!claim->is_id_only) stream_pending_count(pending);
     consumer->active_ms = call->wall_ms;
     reply_claimed(call, walk, claim->is_id_only);
     propagate_claim(call, place, pending);
@@ -400,6 +401,7 @@ static void xautoclaim(struct call *call)
     struct stream_id_text room;
     resp_insert_bulk(call->writer, mark, stream_id_print(next, &room));
     reply_gone(call, &gone);
+    call_drop_released_consumer(call, &place);
 }
 
 /* clang-format off */

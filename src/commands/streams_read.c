@@ -239,6 +239,7 @@ static void read_new(struct call *call, const struct reading *reading,
     if (!reading->needs_no_ack) consumer->active_ms = call->wall_ms;
     propagate_group_id(call, place);
     call_group_changed(call);
+    call_drop_released_consumer(call, place);
 }
 
 /* What the consumer was given and has not acknowledged; of deleted entries the id alone. That it
@@ -259,7 +260,7 @@ static void read_history(struct call *call, const struct reading *reading,
             struct stream_pending *pending = stream_pending_find(place->group, *id);
             reply_stream_entry(call, &walk);
             pending->delivered_ms = call->wall_ms;
-            pending->count++;
+            stream_pending_count(pending);
         } else {
             reply_array(call, 2);
             reply_stream_id(call, *id);

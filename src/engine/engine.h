@@ -240,6 +240,7 @@ struct engine_counters {
     uint64_t payloads_checked; /* by RESTORE */
     uint64_t redis_writes;     /* see call_note_redis_write; never reset */
     bool has_flushed_all;  /* since the node looked */
+    bool has_dropped_idempotency; /* a stream's idempotency record came from Redis; never reset */
     uint64_t read_errors;
     uint64_t queries_over_limit;   /* clients closed for it */
     uint64_t over_memory_ms;       /* in all, above maxmemory while evicting */

@@ -4,6 +4,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "types/stream_parts.h"
+#include "types/stream_references.h"
 
 #define ID_SIZE         16   /* bytes of a key of the radix tree that we do not have */
 #define RADIX_EXACT_MAX 1024 /* keys that are looked at to tell how many nodes it would have */
@@ -222,8 +223,19 @@ static bool node_is_trimmed(const struct stream *stream, const struct stream_tri
     return stream_id_compare(last.id, trim->id) < 0;
 }
 
+/* Deals with the references to an entry that is to go; false when it must stay. */
+static bool clear_references(struct stream_references *references, enum stream_reference_mode mode,
+                             struct stream_id id)
+{
+    size_t group_index;
+    if (mode == STREAM_ACKED) return !stream_references_exist(references, id);
+    while (stream_references_remove_one(references, id, &group_index)) continue;
+    return true;
+}
+
+/* `references` is NULL for KEEPREF. */
 static size_t node_trim(struct stream *stream, const struct stream_trim *trim,
-                        const struct stream_node_item *item)
+                        const struct stream_node_item *item, struct stream_references *references)
 {
     size_t count = 0;
     struct stream_entry entry;
@@ -231,17 +243,52 @@ static size_t node_trim(struct stream *stream, const struct stream_trim *trim,
         stream_node_read(item->node, item->id, at, &entry);
         if (!entry.is_deleted) {
             if (!is_trimmed(stream, trim, entry.id)) break;
-            stream_node_delete(item->node, at);
-            stream->length--;
-            count++;
+            if (references == NULL || clear_references(references, trim->mode, entry.id)) {
+                stream_node_delete(item->node, at);
+                stream->length--;
+                count++;
+            }
         }
         at = stream_node_after(item->node, &entry);
     }
     return count;
 }
 
+/* DELREF and ACKED look at each entry. As in Redis, the first node that could not go as a whole is
+ * the last one, even if entries that ACKED spared leave the stream longer than was asked for. */
+static size_t trim_with_references(struct stream *stream, const struct stream_trim *trim)
+{
+    ensure(trim->is_exact);
+    ensure(trim->limit == 0);
+    struct id_place place;
+    const struct stream_node_item *item = id_map_first(&stream->nodes, &place);
+    if (item == NULL) return 0;
+    if (item->node->live_count > 0 && !is_trimmed(stream, trim, stream->figures.first_id)) return 0;
+    size_t count = 0;
+    struct stream_references references;
+    stream_references_init(&references, stream);
+    while (item != NULL && (trim->is_by_id || stream->length > trim->length)) {
+        struct stream_id id = item->id;
+        bool is_unread = stream_id_compare(id, references.read_by_all) > 0;
+        if (trim->mode == STREAM_ACKED && is_unread && item->node->live_count > 0) break;
+        bool is_last = !trim->passes_nodes && !node_is_trimmed(stream, trim, item);
+        count += node_trim(stream, trim, item, &references);
+        if (is_last) break;
+        if (item->node->live_count > 0) {
+            item = id_map_next(&stream->nodes, &place);
+        } else {
+            node_remove(stream, place);
+            item = id_map_from(&stream->nodes, id, &place);
+        }
+    }
+    stream_references_fini(&references);
+    if (count > 0) find_first_id(stream);
+    return count;
+}
+
 size_t stream_trim(struct stream *stream, const struct stream_trim *trim)
 {
+    if (trim->mode != STREAM_KEEPREF) return trim_with_references(stream, trim);
     size_t count = 0;
     struct id_place place;
     const struct stream_node_item *item;
@@ -250,7 +297,7 @@ size_t stream_trim(struct stream *stream, const struct stream_trim *trim)
         if (!trim->is_by_id && stream->length <= trim->length) break;
         if (trim->limit > 0 && count + live_count > trim->limit) break;
         if (!node_is_trimmed(stream, trim, item)) {
-            if (trim->is_exact) count += node_trim(stream, trim, item);
+            if (trim->is_exact) count += node_trim(stream, trim, item, NULL);
             break;
         }
         node_remove(stream, place);

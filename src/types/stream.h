@@ -51,12 +51,21 @@ bool stream_append(struct stream *stream, const struct value_rules *rules, struc
 /* False when there is no such entry. */
 bool stream_delete(struct stream *stream, struct stream_id id);
 
+/* What deleting an entry does about the groups that refer to it (stream_references.h). */
+enum stream_reference_mode {
+    STREAM_KEEPREF, /* it stays pending */
+    STREAM_DELREF,  /* it is acknowledged in all of them */
+    STREAM_ACKED,   /* it is not deleted if there are any */
+};
+
 struct stream_trim {
     bool is_by_id;       /* MINID, or MAXLEN */
     bool is_exact;       /* or whole nodes only */
     uint64_t length;     /* to keep at most */
     struct stream_id id; /* the first one to keep */
     uint64_t limit;      /* of entries to drop; 0: none */
+    enum stream_reference_mode mode;
+    bool passes_nodes; /* ACKED goes on to `length`, whichever nodes that takes */
 };
 /* Returns how many entries are gone. */
 size_t stream_trim(struct stream *stream, const struct stream_trim *trim);

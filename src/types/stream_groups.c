@@ -231,6 +231,20 @@ struct stream_consumer *stream_consumer_for_released(struct stream_group *group)
     return consumer != NULL ? consumer : stream_consumer_create(group, BYTES(""), 0);
 }
 
+bool stream_consumer_drop_released(struct stream_group *group)
+{
+    struct stream_consumer *first = group->consumer_count > 0 ? group->consumers[0] : NULL;
+    if (first == NULL || first->name.size > 0) return false;
+    if (first->seen_ms != 0 || first->pending.count > 0) return false;
+    stream_consumer_destroy(group, first);
+    return true;
+}
+
+void stream_pending_count(struct stream_pending *pending)
+{
+    pending->count += pending->count != STREAM_DELIVERIES_MAX;
+}
+
 bool stream_pending_remove(struct stream_group *group, struct stream_id id)
 {
     struct id_place place;

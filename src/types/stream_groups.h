@@ -10,6 +10,8 @@
 
 #define STREAM_READ_UNKNOWN (-1) /* of entries_read */
 #define STREAM_NEVER_ACTIVE (-1)
+/* A count of deliveries stays here. Redis marks entries that cannot be processed by it. */
+#define STREAM_DELIVERIES_MAX INT64_MAX
 
 struct stream_consumer {
     struct bytes name; /* its bytes are owned */
@@ -61,6 +63,10 @@ void stream_pending_move(struct stream_pending *pending, struct stream_consumer 
 /* Redis can release a pending entry (XNACK), so that it has no consumer. Valkey's files cannot say
  * that, so such entries belong to the consumer with the empty name, which this finds or creates. */
 struct stream_consumer *stream_consumer_for_released(struct stream_group *group);
+/* Destroys that consumer if it has nothing left and no client has used it; false otherwise. */
+bool stream_consumer_drop_released(struct stream_group *group);
+/* Counts one more delivery. */
+void stream_pending_count(struct stream_pending *pending);
 /* False when it was not pending. */
 bool stream_pending_remove(struct stream_group *group, struct stream_id id);
 

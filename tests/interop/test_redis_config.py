@@ -4,7 +4,7 @@ import pathlib
 import eirtest
 
 NO_EFFECT = "is accepted but has no effect"
-PLANNED = ("delex", "increx", "xackdel", "xdelex")
+PLANNED = ("delex", "increx")
 
 
 class Files(eirtest.TestCase):

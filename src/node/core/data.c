@@ -253,10 +253,18 @@ void data_note_load(struct node *node, const struct snapshot_result *result)
     node->data->expired_keys = result->keys_expired;
 }
 
+static void data_after_clients(struct node *node)
+{
+    data_sweep(node);
+    if (!engine_counters(node->engine)->has_dropped_idempotency) return;
+    if (!node->data->has_reported_idempotency) node_emit(node, EVENT_IDEMPOTENT_WRITES);
+    node->data->has_reported_idempotency = true;
+}
+
 const struct service data_service = {
     .name = "data",
     SERVICE_FIELD(data),
     .turn[PHASE_KEYSPACE] = data_expire,
-    .turn[PHASE_AFTER_CLIENTS] = data_sweep,
+    .turn[PHASE_AFTER_CLIENTS] = data_after_clients,
     .deadline = data_deadline,
 };

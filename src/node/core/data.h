@@ -16,6 +16,7 @@ struct data {
     time_ms region_until_ms;  /* a pre-faulted slab region is kept until then; 0: none */
     uint64_t loaded_keys;     /* keys loaded by the last snapshot load */
     uint64_t expired_keys;    /* expired keys that it skipped */
+    bool has_reported_idempotency;
 };
 
 struct keyspace *data_create_keyspace(struct node *node);

@@ -1,0 +1,90 @@
+/* References to a stream's entries: a merge of all groups' pending lists that skips ahead. */
+#include "types/stream_references.h"
+
+#include "base/ensure.h"
+#include "base/memory.h"
+#include "types/stream_parts.h"
+
+/* A place in a group's pending list. It is an id, because removals move the list's items. */
+struct stream_reference_cursor {
+    struct stream_id id;
+    size_t group_index;
+};
+
+static void sift_down(struct stream_references *references, size_t index)
+{
+    struct stream_reference_cursor *heap = references->heap;
+    for (size_t child; (child = 2 * index + 1) < references->count; index = child) {
+        if (child + 1 < references->count &&
+            stream_id_compare(heap[child + 1].id, heap[child].id) < 0)
+            child++;
+        if (stream_id_compare(heap[index].id, heap[child].id) <= 0) return;
+        struct stream_reference_cursor parent = heap[index];
+        heap[index] = heap[child];
+        heap[child] = parent;
+    }
+}
+
+void stream_references_init(struct stream_references *references, const struct stream *stream)
+{
+    size_t group_count = stream_group_count(stream);
+    *references = (struct stream_references){ .stream = stream, .read_by_all = STREAM_ID_MAX };
+    references->heap = memory_alloc(MAX(1, group_count) * sizeof(*references->heap));
+    for (size_t i = 0; i < group_count; i++) {
+        const struct stream_group *group = stream_group_at(stream, i);
+        struct id_place place;
+        const struct stream_pending *first = id_map_first(&group->pending, &place);
+        if (first != NULL)
+            references->heap[references->count++] =
+                (struct stream_reference_cursor){ first->id, i };
+        if (stream_id_compare(group->last_id, references->read_by_all) < 0)
+            references->read_by_all = group->last_id;
+    }
+    for (size_t i = references->count / 2; i-- > 0;) sift_down(references, i);
+}
+
+void stream_references_fini(struct stream_references *references)
+{
+    memory_free(references->heap);
+}
+
+/* Moves the lowest cursor to its group's first pending id that is not below this one. */
+static void advance_lowest(struct stream_references *references, struct stream_id id)
+{
+    struct stream_reference_cursor *lowest = &references->heap[0];
+    const struct stream_group *group = stream_group_at(references->stream, lowest->group_index);
+    struct id_place place;
+    const struct stream_pending *next = id_map_from(&group->pending, id, &place);
+    if (next != NULL)
+        lowest->id = next->id;
+    else
+        *lowest = references->heap[--references->count];
+    sift_down(references, 0);
+}
+
+/* If so, the lowest cursor stands at it. */
+static bool is_pending(struct stream_references *references, struct stream_id id)
+{
+    while (references->count > 0) {
+        int order = stream_id_compare(references->heap[0].id, id);
+        if (order >= 0) return order == 0;
+        advance_lowest(references, id);
+    }
+    return false;
+}
+
+bool stream_references_exist(struct stream_references *references, struct stream_id id)
+{
+    return stream_id_compare(id, references->read_by_all) > 0 || is_pending(references, id);
+}
+
+bool stream_references_remove_one(struct stream_references *references, struct stream_id id,
+                                  size_t *group_index)
+{
+    if (!is_pending(references, id)) return false;
+    *group_index = references->heap[0].group_index;
+    bool was_pending = stream_pending_remove(stream_group_at(references->stream, *group_index), id);
+    ensure(was_pending);
+    advance_lowest(references, id);
+    return true;
+}

@@ -1,0 +1,28 @@
+/* References to a stream's entries: the groups in which an entry is pending or still to be read.
+ *
+ * Asking every group about every id would cost groups times ids. So ids are asked for in rising
+ * order, and the groups stand in a heap by their next pending id: a group is looked at again only
+ * when that id is reached. */
+#ifndef EIR_TYPES_STREAM_REFERENCES_H
+#define EIR_TYPES_STREAM_REFERENCES_H
+
+#include "types/stream_groups.h"
+
+/* Until stream_references_fini, pending entries change only through these functions, and no id
+ * that they are given is below an earlier one. */
+struct stream_references {
+    const struct stream *stream;          /* borrowed */
+    struct stream_reference_cursor *heap; /* owned */
+    size_t count;
+    struct stream_id read_by_all; /* the lowest last id of a group */
+};
+void stream_references_init(struct stream_references *references, const struct stream *stream);
+void stream_references_fini(struct stream_references *references);
+
+/* Whether the id is pending in some group, or some group has not read so far. */
+bool stream_references_exist(struct stream_references *references, struct stream_id id);
+/* Acknowledges the id in one group, and tells its index; false when it is pending in none. */
+bool stream_references_remove_one(struct stream_references *references, struct stream_id id,
+                                  size_t *group_index);
+
+#endif
