@@ -172,10 +172,36 @@ static struct source *sources_read(struct call *call, uint32_t first, size_t *si
     return sources;
 }
 
+/* The operations that only Redis has. X is the first source, and U the OR of the others. */
+enum selection {
+    SELECT_NONE,
+    SELECT_DIFF,  /* X and not U */
+    SELECT_DIFF1, /* U and not X */
+    SELECT_ANDOR, /* X and U */
+    SELECT_ONE,   /* the bits that are set in exactly one source */
+};
+
 struct combination {
     enum simd_operation operation;
+    enum selection selection; /* if there is one, `operation` is unused */
     uint32_t source_count;
 };
+
+static bool selection_parse(struct call *call, struct combination *combination)
+{
+    static const char *const names[] = { [SELECT_DIFF] = "diff",
+                                         [SELECT_DIFF1] = "diff1",
+                                         [SELECT_ANDOR] = "andor",
+                                         [SELECT_ONE] = "one" };
+    for (size_t i = SELECT_DIFF; i < COUNT_OF(names); i++) {
+        if (!call_arg_is(call, 1, names[i])) continue;
+        combination->operation = SIMD_OR;
+        combination->selection = (enum selection)i;
+        call_note_redis_write(call);
+        return i == SELECT_ONE || combination->source_count >= 2;
+    }
+    return false;
+}
 
 static bool combination_parse(struct call *call, struct combination *combination)
 {
@@ -187,7 +213,36 @@ static bool combination_parse(struct call *call, struct combination *combination
         combination->operation = (enum simd_operation)i;
         if (call_arg_is(call, 1, names[i])) return true;
     }
-    return false;
+    return call_is_replayed(call) && selection_parse(call, combination);
+}
+
+/* Eight bytes from `at` on, with zeros behind the end. */
+static uint64_t word_at(struct bytes text, size_t at)
+{
+    uint64_t word = 0;
+    if (at + sizeof(word) <= text.size)
+        memcpy(&word, text.data + at, sizeof(word));
+    else if (at < text.size)
+        memcpy(&word, text.data + at, text.size - at);
+    return word;
+}
+
+static void select_all(char *into, size_t size, const struct source *sources,
+                       const struct combination *combination)
+{
+    for (size_t at = 0; at < size; at += sizeof(uint64_t)) {
+        uint64_t first = word_at(sources[0].text, at), others = 0, repeated = 0;
+        for (uint32_t i = 1; i < combination->source_count; i++) {
+            uint64_t word = word_at(sources[i].text, at);
+            repeated |= others & word;
+            others |= word;
+        }
+        const uint64_t results[] = { [SELECT_DIFF] = first & ~others,
+                                     [SELECT_DIFF1] = others & ~first,
+                                     [SELECT_ANDOR] = first & others,
+                                     [SELECT_ONE] = (first ^ others) & ~repeated };
+        memcpy(into + at, &results[combination->selection], MIN(size - at, sizeof(uint64_t)));
+    }
 }
 
 /* A piece that stays in the cache while all sources go over it. */
@@ -196,6 +251,10 @@ static bool combination_parse(struct call *call, struct combination *combination
 static void combine_all(char *into, size_t size, const struct source *sources, uint32_t longest,
                         const struct combination *combination)
 {
+    if (combination->selection != SELECT_NONE) {
+        select_all(into, size, sources, combination);
+        return;
+    }
     for (size_t at = 0; at < size; at += BITOP_PIECE) {
         size_t piece = MIN(size - at, BITOP_PIECE);
         struct bytes result = bytes_of(sources[longest].text.data + at, piece);

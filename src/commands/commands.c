@@ -1,6 +1,7 @@
 /* Putting the families together. */
 #include "commands/commands.h"
 #include "commands/rows.h"
+#include "commands/unsupported.h"
 #include "engine/engine.h"
 
 static size_t count_of(const struct command *rows)
@@ -35,10 +36,12 @@ void commands_register(struct engine *engine)
     register_family(engine, stream_pending_commands);
     register_family(engine, stream_read_commands);
     register_replayed(engine, stream_replayed_commands);
+    register_family(engine, increx_commands);
     register_family(engine, key_commands);
     register_family(engine, expiry_commands);
     register_family(engine, dump_commands);
     register_family(engine, scan_commands);
+    register_family(engine, module_commands);
     register_family(engine, object_commands);
     register_family(engine, server_commands);
     register_family(engine, set_commands);
@@ -58,5 +61,6 @@ void commands_register(struct engine *engine)
     register_family(engine, zset_combine_commands);
     register_family(engine, zset_pop_commands);
     register_family(engine, zset_range_commands);
-    register_replayed(engine, unsupported_commands);
+    register_replayed(engine, key_replayed_commands);
+    unsupported_register(engine);
 }

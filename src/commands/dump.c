@@ -5,6 +5,7 @@
 #include "commands/expiry.h"
 #include "commands/overwrite.h"
 #include "commands/rows.h"
+#include "commands/unsupported.h"
 
 static void dump(struct call *call)
 {
@@ -158,7 +159,12 @@ static void restore(struct call *call)
     struct put put = { .expiry_ms = restore.expiry_ms };
     bool is_over = overwrites_as_new(call, &key);
     engine_counters(call->engine)->payloads_checked++;
-    enum err err = dump_restore(call->keyspace, call->access, &key, payload, &put, NULL);
+    struct dump_outcome outcome = { 0 };
+    enum err err = dump_restore(call->keyspace, call->access, &key, payload, &put, &outcome);
+    if (err == ERR_UNSUPPORTED && outcome.unsupported_type[0] != '\0' && call_is_replayed(call)) {
+        unsupported_write(call, outcome.unsupported_type, &key);
+        return;
+    }
     if (err == ERR_UNSUPPORTED) {
         reply_error(call, "ERR This kind of value is not supported by this server");
         return;

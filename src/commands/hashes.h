@@ -72,6 +72,10 @@ uint32_t fields_word_find(const struct call *call, uint32_t at);
 bool field_words_parse(struct call *call, uint32_t at, uint32_t step, const char *error,
                        struct field_words *words);
 extern const char fields_error[];
+/* Redis also takes options behind the fields, and replicates them there. This runs such a replayed
+ * command with its options moved before FIELDS, and any other as it is. Options begin at `at`. */
+void fields_run_in_order(struct call *call, uint32_t at, uint32_t step,
+                         void (*run)(struct call *call));
 
 /* So many fields ended under this command: new ones took their places, or their time has passed. */
 void hash_edit_expired(struct call *call, const struct hash_edit *edit, uint64_t count);

@@ -1,5 +1,6 @@
 /* Editing a hash, and naming fields by FIELDS n field ..., for all commands that do so. */
 #include "base/memory.h"
+#include "base/number.h"
 #include "commands/hashes.h"
 #include "keyspace/inline.h"
 
@@ -81,6 +82,38 @@ bool field_words_parse(struct call *call, uint32_t at, uint32_t step, const char
     }
     *words = (struct field_words){ .at = at + 2, .count = (uint32_t)count, .step = step };
     return true;
+}
+
+/* The first argument behind the fields; argc if there is none, or if their number is wrong. */
+static uint32_t fields_end(const struct call *call, uint32_t word, uint32_t step)
+{
+    int64_t count;
+    if (word + 1 >= call->argc || !number_parse(call_arg(call, word + 1), &count))
+        return call->argc;
+    if (count <= 0 || count > (call->argc - word - 2) / step) return call->argc;
+    return word + 2 + (uint32_t)count * step;
+}
+
+void fields_run_in_order(struct call *call, uint32_t at, uint32_t step,
+                         void (*run)(struct call *call))
+{
+    uint32_t word = call_is_replayed(call) ? fields_word_find(call, at) : call->argc;
+    uint32_t end = fields_end(call, word, step);
+    if (end == call->argc) {
+        run(call);
+        return;
+    }
+    call_note_redis_write(call);
+    const struct bytes *sent = call->argv;
+    struct bytes *argv = memory_alloc(call->argc * sizeof(*argv));
+    uint32_t moved = call->argc - end;
+    memcpy(argv, sent, word * sizeof(*argv));
+    memcpy(argv + word, sent + end, moved * sizeof(*argv));
+    memcpy(argv + word + moved, sent + word, (end - word) * sizeof(*argv));
+    call->argv = argv;
+    run(call);
+    call->argv = sent;
+    memory_free(argv);
 }
 
 /* ---- what is propagated ---- */

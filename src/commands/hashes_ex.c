@@ -95,10 +95,21 @@ static bool time_parse(struct call *call, uint32_t at, uint32_t end, struct opti
     return true;
 }
 
+/* Valkey takes a key named "fields" for the word itself, and the number must follow it. Redis
+ * does not, and may replicate such a key. */
+static uint32_t options_end(struct call *call)
+{
+    int64_t count;
+    uint32_t end = fields_word_find(call, 1);
+    if (end > 1 || !call_is_replayed(call) || number_parse(call_arg(call, 2), &count)) return end;
+    call_note_redis_write(call);
+    return fields_word_find(call, 2);
+}
+
 static bool options_parse(struct call *call, unsigned allowed, uint32_t step,
                           struct options *options)
 {
-    uint32_t end = fields_word_find(call, 1); /* a key of that name stands for the word, too */
+    uint32_t end = options_end(call);
     *options = (struct options){ .expiry_ms = HASH_EXPIRY_NONE };
     if (end == call->argc) {
         reply_error(call, fields_error);
@@ -291,7 +302,7 @@ static void set_fields(struct call *call, struct hash_edit *edit, const struct o
     if (options->set & SETS_TIME) call_notify(call, NOTIFY_HASH, "hexpire", &edit->key);
 }
 
-static void hsetex(struct call *call)
+static void set_with_options(struct call *call)
 {
     struct hash_edit edit;
     struct options options;
@@ -310,6 +321,11 @@ static void hsetex(struct call *call)
     else
         set_fields(call, &edit, &options);
     reply_integer(call, 1);
+}
+
+static void hsetex(struct call *call)
+{
+    fields_run_in_order(call, 2, 2, set_with_options);
 }
 
 /* clang-format off */

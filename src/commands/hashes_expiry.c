@@ -150,9 +150,15 @@ static void hexpireat(struct call *call)
     expire_as(call, EXPIRY_AT_SECONDS);
 }
 
-static void hpexpireat(struct call *call)
+static void expire_at_ms(struct call *call)
 {
     expire_as(call, EXPIRY_AT_MS);
+}
+
+/* Redis replicates the whole family as this command. */
+static void hpexpireat(struct call *call)
+{
+    fields_run_in_order(call, 3, 1, expire_at_ms);
 }
 
 /* --- HPERSIST ---------------------------------------------------------------------------- */

@@ -1,6 +1,7 @@
 /* Keys whatever they hold: DEL, EXISTS, TYPE, RENAME, COPY, MOVE, RANDOMKEY. */
 #include "commands/overwrite.h"
 #include "commands/rows.h"
+#include "commands/unsupported.h"
 
 static void del(struct call *call)
 {
@@ -12,6 +13,13 @@ static void del(struct call *call)
         count++;
     }
     reply_integer(call, count);
+}
+
+/* Redis's DELEX without a condition. */
+static void delex(struct call *call)
+{
+    call_note_redis_write(call);
+    del(call);
 }
 
 static void exists(struct call *call)
@@ -45,10 +53,15 @@ static void type(struct call *call)
 
 /* --- moving ------------------------------------------------------------------------------ */
 
-static bool source_exists(struct call *call, const struct key *from)
+static bool source_exists(struct call *call, const struct key *from, const struct key *to)
 {
     if (keyspace_find_to_change(call->keyspace, call->access, from) != NULL) return true;
-    reply_error(call, "ERR no such key");
+    if (unsupported_was_skipped(call)) {
+        unsupported_overwrite(call, to);
+        reply_ok(call);
+    } else {
+        reply_error(call, "ERR no such key");
+    }
     return false;
 }
 
@@ -65,7 +78,7 @@ static void move_value(struct call *call, const struct key *from, const struct k
 static void rename_command(struct call *call)
 {
     struct key from = call_key(call, 1), to = call_key(call, 2);
-    if (!source_exists(call, &from)) return;
+    if (!source_exists(call, &from, &to)) return;
     if (!bytes_equal(from.bytes, to.bytes))
         move_value(call, &from, &to, "rename_from", "rename_to");
     reply_ok(call);
@@ -74,7 +87,7 @@ static void rename_command(struct call *call)
 static void renamenx(struct call *call)
 {
     struct key from = call_key(call, 1), to = call_key(call, 2);
-    if (!source_exists(call, &from)) return;
+    if (!source_exists(call, &from, &to)) return;
     if (keyspace_find_to_change(call->keyspace, call->access, &to) != NULL) {
         reply_integer(call, 0); /* also when both are the same */
         return;
@@ -107,8 +120,10 @@ static void copy(struct call *call)
         }
     }
     if (is_same_place(call, &from, &to)) return;
+    bool has_source = keyspace_find_for_read(call->keyspace, call->access, &from) != NULL;
+    if (!has_source && replaces && unsupported_was_skipped(call)) unsupported_overwrite(call, &to);
     bool is_possible =
-        keyspace_find_for_read(call->keyspace, call->access, &from) != NULL &&
+        has_source &&
         (replaces || keyspace_find_to_change(call->keyspace, call->access, &to) == NULL);
     if (is_possible) {
         bool is_over = overwrites_as_new(call, &to);
@@ -211,6 +226,12 @@ const struct command key_commands[] = {
       .group = GROUP_GENERIC, .since = "1.0.0", .complexity = "O(1)",
       .summary = "Returns a random key name from the database.",
       .tips = "request_policy:all_shards response_policy:special nondeterministic_output" },
+    { 0 },
+};
+
+const struct command key_replayed_commands[] = {
+    { .name = "delex", .run = delex, .arity = 2, .flags = CMD_WRITE, .keys = KEY_AT(1),
+      .key_flags = KEY_RM | KEY_DELETE },
     { 0 },
 };
 /* clang-format on */

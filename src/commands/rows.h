@@ -17,10 +17,12 @@ extern const struct command stream_info_commands[];
 extern const struct command stream_pending_commands[];
 extern const struct command stream_read_commands[];
 extern const struct command stream_replayed_commands[];
+extern const struct command increx_commands[];
 extern const struct command key_commands[];
 extern const struct command expiry_commands[];
 extern const struct command dump_commands[];
 extern const struct command scan_commands[];
+extern const struct command module_commands[];
 extern const struct command object_commands[];
 extern const struct command server_commands[];
 extern const struct command set_commands[];
@@ -42,6 +44,6 @@ extern const struct command zset_pop_commands[];
 extern const struct command zset_range_commands[];
 
 /* For engine_register_replayed. */
-extern const struct command unsupported_commands[];
+extern const struct command key_replayed_commands[];
 
 #endif

@@ -3,6 +3,7 @@
 #include "base/number.h"
 #include "commands/expiry.h"
 #include "commands/rows.h"
+#include "commands/unsupported.h"
 
 /* --- reading ----------------------------------------------------------------------------- */
 
@@ -59,9 +60,12 @@ static void getrange(struct call *call)
 
 /* --- SET --------------------------------------------------------------------------------- */
 
+enum comparison { COMPARE_NONE, COMPARE_EQUAL, COMPARE_UNEQUAL, COMPARE_DIGEST };
+
 struct set_options {
-    bool if_absent, if_present, if_equal;
-    struct bytes comparison;
+    bool if_absent, if_present;
+    enum comparison comparison;
+    uint32_t comparison_index; /* the argument that the value is compared with */
     bool wants_old;
     bool keeps_expiry;
     time_ms expiry_ms; /* EXPIRY_NONE: none was given */
@@ -71,25 +75,42 @@ struct set_options {
     bool persists; /* GETEX */
 };
 
-/* One of NX, XX, IFEQ; answers the arguments it took, 0: it is something else, or too much. */
+/* One of NX, XX; answers the arguments it took, 0: it is something else, or too much. */
 static uint32_t take_condition(struct call *call, uint32_t at, struct set_options *options)
 {
     bool is_nx = call_arg_is(call, at, "nx"), is_xx = call_arg_is(call, at, "xx");
-    if (is_nx && !options->if_present && !options->if_equal) {
+    if (is_nx && !options->if_present && options->comparison == COMPARE_NONE) {
         options->if_absent = true;
         return 1;
     }
-    if (is_xx && !options->if_absent && !options->if_equal) {
+    if (is_xx && !options->if_absent && options->comparison == COMPARE_NONE) {
         options->if_present = true;
         return 1;
     }
-    if (call_arg_is(call, at, "ifeq") && at + 1 < call->argc && !options->if_absent &&
-        !options->if_present && !options->if_equal) {
-        options->if_equal = true;
-        options->comparison = call_arg(call, at + 1);
-        return 2;
-    }
     return 0;
+}
+
+static enum comparison comparison_at(const struct call *call, uint32_t at)
+{
+    if (call_arg_is(call, at, "ifeq")) return COMPARE_EQUAL;
+    if (call_arg_is(call, at, "ifne")) return COMPARE_UNEQUAL;
+    bool is_digest = call_arg_is(call, at, "ifdeq") || call_arg_is(call, at, "ifdne");
+    return is_digest && call_is_replayed(call) ? COMPARE_DIGEST : COMPARE_NONE;
+}
+
+/* One of IFEQ, IFNE and, from Redis, IFDEQ and IFDNE; the same answers. Redis lets one be repeated,
+ * and the last counts. */
+static uint32_t take_comparison(struct call *call, uint32_t at, struct set_options *options)
+{
+    enum comparison comparison = comparison_at(call, at);
+    if (comparison == COMPARE_NONE || at + 1 >= call->argc) return 0;
+    if (options->if_absent || options->if_present) return 0;
+    bool is_repeated = options->comparison != COMPARE_NONE;
+    if (is_repeated && (comparison != options->comparison || !call_is_replayed(call))) return 0;
+    if (is_repeated || comparison != COMPARE_EQUAL) call_note_redis_write(call);
+    options->comparison = comparison;
+    options->comparison_index = at + 1;
+    return 2;
 }
 
 /* One of KEEPTTL, PERSIST, EX, PX, EXAT, PXAT; the same answers. Said again in the same unit, the
@@ -122,6 +143,7 @@ static bool set_parse(struct call *call, struct set_options *options)
             options->wants_old = true;
             taken = 1;
         }
+        if (taken == 0) taken = take_comparison(call, at, options);
         if (taken == 0 || options->persists) {
             reply_syntax_error(call);
             return false;
@@ -132,13 +154,21 @@ static bool set_parse(struct call *call, struct set_options *options)
     return expiry_parse(call, options->expiry_index, options->unit, &options->expiry_ms);
 }
 
-static bool set_is_wanted(const struct set_options *options, const struct entry *entry)
+static bool holds_value(const struct entry *entry, struct bytes value)
+{
+    struct scratch scratch;
+    return entry != NULL && bytes_equal(entry_string(entry, &scratch), value);
+}
+
+static bool set_is_wanted(struct call *call, const struct set_options *options,
+                          const struct entry *entry)
 {
     if (options->if_absent) return entry == NULL;
-    if (options->if_present) return entry != NULL;
-    if (!options->if_equal) return true;
-    struct scratch scratch;
-    return entry != NULL && bytes_equal(entry_string(entry, &scratch), options->comparison);
+    if (options->if_present) return entry != NULL || unsupported_was_skipped(call);
+    /* Redis replicates a SET only if its condition held, so no digest has to be computed. */
+    if (options->comparison == COMPARE_NONE || options->comparison == COMPARE_DIGEST) return true;
+    bool is_equal = holds_value(entry, call_arg(call, options->comparison_index));
+    return is_equal == (options->comparison == COMPARE_EQUAL);
 }
 
 static void propagate_set_at(struct call *call, struct bytes key, struct bytes value,
@@ -183,6 +213,9 @@ static void set_value(struct call *call, const struct key *key, struct bytes val
     keyspace_put_string(call->keyspace, call->access, key, value, &put);
     if (options->expiry_index > 0)
         propagate_set_at(call, key->bytes, value, options->expiry_ms);
+    else if (options->comparison == COMPARE_UNEQUAL) /* which Valkey 9.1 does not know */
+        call_propagate(call, options->keeps_expiry ? 4 : 3,
+                       (struct bytes[]){ BYTES("SET"), key->bytes, value, BYTES("KEEPTTL") });
     else if (options->wants_old)
         propagate_without_get(call);
     notify_set(call, key, options->expiry_index > 0);
@@ -203,12 +236,12 @@ static void set(struct call *call)
     struct entry *entry = NULL;
     if (options.wants_old) { /* which also reads it */
         if (!call_string_for_read(call, &key, &entry)) return;
-    } else if (options.if_equal) {
+    } else if (options.comparison != COMPARE_NONE) {
         if (!call_string_for_write(call, &key, &entry)) return;
     } else if (options.if_absent || options.if_present) {
         entry = keyspace_find_to_change(call->keyspace, call->access, &key);
     }
-    bool is_wanted = set_is_wanted(&options, entry);
+    bool is_wanted = set_is_wanted(call, &options, entry);
     if (options.wants_old) {
         if (entry == NULL)
             reply_null(call);
@@ -358,7 +391,7 @@ static bool msetex_parse(struct call *call, uint32_t *end, struct set_options *o
     for (uint32_t at = *end; at < call->argc;) {
         uint32_t taken = take_condition(call, at, options);
         if (taken == 0) taken = take_expiry(call, at, options);
-        if (taken == 0 || options->if_equal || options->persists) {
+        if (taken == 0 || options->persists) {
             reply_syntax_error(call);
             return false;
         }
@@ -374,7 +407,7 @@ static void msetex(struct call *call)
     uint32_t end;
     if (!msetex_parse(call, &end, &options)) return;
     if ((options.if_absent && any_exists(call, 2, end)) ||
-        (options.if_present && !all_exist(call, 2, end))) {
+        (options.if_present && !all_exist(call, 2, end) && !unsupported_was_skipped(call))) {
         reply_integer(call, 0);
         return;
     }
@@ -400,13 +433,14 @@ static void getdel(struct call *call)
     call_notify(call, NOTIFY_GENERIC, "del", &key);
 }
 
-static void delifeq(struct call *call)
+/* The value to compare with is the last argument. */
+static void delete_if(struct call *call, enum comparison comparison)
 {
     struct key key = call_key(call, 1);
     struct entry *entry;
-    struct scratch scratch;
     if (!call_string_for_write(call, &key, &entry)) return;
-    if (entry == NULL || !bytes_equal(entry_string(entry, &scratch), call_arg(call, 2))) {
+    bool is_equal = holds_value(entry, call_arg(call, call->argc - 1));
+    if (entry == NULL || is_equal != (comparison == COMPARE_EQUAL)) {
         reply_integer(call, 0);
         return;
     }
@@ -414,6 +448,22 @@ static void delifeq(struct call *call)
     propagate_removal(call, key.bytes, false);
     call_notify(call, NOTIFY_GENERIC, "del", &key);
     reply_integer(call, 1);
+}
+
+static void delifeq(struct call *call)
+{
+    delete_if(call, COMPARE_EQUAL);
+}
+
+/* Redis replicates a DELEX with a condition as DEL, so a digest never arrives here. */
+static void delex(struct call *call)
+{
+    enum comparison comparison = comparison_at(call, 2);
+    call_note_redis_write(call);
+    if (comparison == COMPARE_EQUAL || comparison == COMPARE_UNEQUAL)
+        delete_if(call, comparison);
+    else
+        reply_error(call, "ERR Invalid condition. Use IFEQ or IFNE");
 }
 
 static bool getex_parse(struct call *call, struct set_options *options)
@@ -552,6 +602,11 @@ const struct command string_commands[] = {
       .acl = ACL_STRING, .keys = KEY_AT(1), .key_flags = KEY_RM | KEY_DELETE,
       .group = GROUP_STRING, .args = "key value", .since = "9.0.0", .complexity = "O(1)",
       .summary = "Delete key if value matches string." },
+    { .name = "delex", .run = delex, .arity = 4, .flags = CMD_WRITE | CMD_FAST,
+      .acl = ACL_STRING, .keys = KEY_AT(1), .key_flags = KEY_RW | KEY_DELETE,
+      .group = GROUP_STRING, .args = "key condition(IFEQ=ifeq-value|IFNE=ifne-value)",
+      .since = "9.2.0", .complexity = "O(1)",
+      .summary = "Deletes a key if its string value equals, or differs from, a given one." },
     { .name = "getex", .run = getex, .arity = -2, .flags = CMD_WRITE | CMD_FAST, .acl = ACL_STRING,
       .keys = KEYS(SPEC_AT(1, .flags = KEY_RW | KEY_ACCESS | KEY_UPDATE,
                         .notes = "RW and UPDATE because it changes the TTL")),

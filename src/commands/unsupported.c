@@ -1,20 +1,91 @@
 /* Writes to keys of types that Redis has and Eir lacks, as they arrive from a primary or an AOF. */
-#include "commands/rows.h"
-#include "engine/call.h"
+#include "commands/unsupported.h"
 
-static void unsupported(struct call *call)
+#include "persist/aof/foreign.h"
+
+static bool skips(const struct call *call)
 {
-    call_note_redis_write(call);
-    if (engine_settings(call->engine)->skips_unsupported) {
-        reply_ok(call);
-        return;
-    }
-    reply_error(call, "ERR the type of this key is not supported; see skip-unsupported-keys");
+    return engine_settings(call->engine)->skips_unsupported;
 }
 
-/* clang-format off */
-const struct command unsupported_commands[] = {
-    { .name = "vadd", .run = unsupported, .arity = -2, .flags = CMD_WRITE, .keys = KEY_AT(1) },
-    { 0 },
+bool unsupported_was_skipped(struct call *call)
+{
+    if (!call_is_replayed(call) || !skips(call)) return false;
+    call_note_redis_write(call);
+    return true;
+}
+
+void unsupported_overwrite(struct call *call, const struct key *key)
+{
+    if (keyspace_delete(call->keyspace, call->access, key))
+        call_notify(call, NOTIFY_GENERIC, "del", key);
+}
+
+static void drop_key(struct call *call, const char *type, const struct key *key)
+{
+    call_note_unsupported(call, type, key);
+    if (skips(call)) unsupported_overwrite(call, key);
+}
+
+static void answer(struct call *call, const char *type)
+{
+    call_note_redis_write(call);
+    if (skips(call))
+        reply_ok(call);
+    else
+        reply_error_format(call,
+                           "ERR keys of type %s are not supported. To drop them, set "
+                           "skip-unsupported-keys yes",
+                           type);
+}
+
+void unsupported_write(struct call *call, const char *type, const struct key *key)
+{
+    ensure(call_is_replayed(call));
+    drop_key(call, type, key);
+    answer(call, type);
+}
+
+/* An unknown module may have changed that key, or may mean something else by the word. So neither
+ * keeping nor deleting it is known to be right. */
+static bool names_our_key(struct call *call)
+{
+    struct key key = call_key(call, 1);
+    return keyspace_find_to_change(call->keyspace, call->access, &key) != NULL;
+}
+
+static void run_foreign(struct call *call)
+{
+    struct foreign_write write;
+    bool is_found = aof_foreign_write(call->argv, call->argc, &write);
+    ensure(is_found);
+    if (write.kind == FOREIGN_INDEX) { /* dropped without the option, as in a snapshot */
+        call_note_redis_write(call);
+        call_note_unsupported(call, write.type, NULL);
+        reply_ok(call);
+    } else if (write.kind == FOREIGN_MODULE && skips(call) && names_our_key(call)) {
+        reply_error(call, "ERR a module may have changed a key of a supported type, which "
+                          "skip-unsupported-keys does not cover");
+    } else {
+        for (uint32_t at = 1; at < call->argc; at += write.key_step) {
+            struct key key = call_key(call, at);
+            drop_key(call, write.type, &key);
+        }
+        answer(call, write.type);
+    }
+}
+
+const struct command unsupported_command = {
+    .name = "unsupported", .run = run_foreign, .arity = -1, .flags = CMD_WRITE
 };
-/* clang-format on */
+
+static bool is_foreign(const struct bytes *argv, uint32_t argc)
+{
+    struct foreign_write write;
+    return aof_foreign_write(argv, argc, &write);
+}
+
+void unsupported_register(struct engine *engine)
+{
+    engine_register_fallback(engine, &unsupported_command, is_foreign);
+}

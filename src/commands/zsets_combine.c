@@ -25,6 +25,7 @@ struct combination {
     enum aggregate aggregate;
     bool is_store, is_count; /* ...STORE, ZINTERCARD */
     bool has_scores;
+    bool ignores_scores;    /* Redis's AGGREGATE COUNT: the sum of the weights */
     int64_t limit;          /* 0: none */
     struct source *sources; /* owned */
     uint32_t source_count;
@@ -64,9 +65,10 @@ static bool source_find(const struct source *source, struct bytes member, double
 }
 
 /* Infinities may give a NaN, which counts as nothing where it comes first or alone. */
-static double weighted(const struct source *source, double score)
+static double weighted(const struct combination *combination, const struct source *source,
+                       double score)
 {
-    double product = source->weight * score;
+    double product = combination->ignores_scores ? source->weight : source->weight * score;
     return isnan(product) ? 0 : product;
 }
 
@@ -114,7 +116,7 @@ static void unite(const struct combination *combination, const struct value_rule
         struct zset_place place;
         walk_begin(&walk, source);
         while (walk_next(&walk, &item)) {
-            double score = weighted(source, item.score);
+            double score = weighted(combination, source, item.score);
             if (zset_find(*result, item.member, &place))
                 score = aggregated(combination->aggregate, place.score, score);
             result_set(result, rules, &place, item.member, score);
@@ -129,6 +131,7 @@ static bool is_in_all(const struct combination *combination, struct bytes member
         const struct source *source = &combination->sources[i];
         double other;
         if (!source_find(source, member, &other)) return false;
+        if (combination->ignores_scores) other = 1;
         /* A product that is no number makes a sum nothing, and no minimum or maximum. */
         *score = aggregated(combination->aggregate, *score, source->weight * other);
     }
@@ -151,7 +154,7 @@ static void intersect(const struct combination *combination, const struct value_
     struct zset_item item;
     walk_begin(&walk, first);
     while (walk_next(&walk, &item)) {
-        double score = weighted(first, item.score);
+        double score = weighted(combination, first, item.score);
         if (is_in_all(combination, item.member, &score))
             result_add(result, rules, item.member, score);
     }
@@ -271,6 +274,12 @@ static bool weights_parse(struct call *call, uint32_t first, struct combination 
 static bool aggregate_parse(struct call *call, uint32_t index, struct combination *combination)
 {
     static const char *const words[] = { "sum", "min", "max" };
+    combination->ignores_scores = call_arg_is(call, index, "count") && call_is_replayed(call);
+    if (combination->ignores_scores) {
+        call_note_redis_write(call);
+        combination->aggregate = AGGREGATE_SUM;
+        return true;
+    }
     for (size_t i = 0; i < COUNT_OF(words); i++) {
         if (!call_arg_is(call, index, words[i])) continue;
         combination->aggregate = (enum aggregate)i;

@@ -219,6 +219,11 @@ void call_note_redis_write(struct call *call)
     if (call_is_replayed(call)) call->engine->counters.redis_writes++;
 }
 
+void call_note_unsupported(struct call *call, const char *type, const struct key *key)
+{
+    if (call->engine->on_unsupported != NULL) call->engine->on_unsupported(call, type, key);
+}
+
 bool call_sees_cluster(const struct call *call)
 {
     const struct permit *permit = &call->engine->permit;

@@ -113,6 +113,9 @@ bool call_is_replayed(const struct call *call);
  * only if it is replayed, because those bytes are passed on; a client's is propagated as its
  * effects. */
 void call_note_redis_write(struct call *call);
+/* Tells the node that a replayed command writes a key of a type that Eir lacks, whether that is
+ * skipped or fails. NULL: it writes a module's data that belong to no key. */
+void call_note_unsupported(struct call *call, const char *type, const struct key *key);
 
 /* The object that engine_options.host named, checked by its magic: for rows of the node. */
 void *call_host(const struct call *call);

@@ -26,6 +26,7 @@ struct engine *engine_create(const struct engine_options *options)
     engine->is_heard = options->is_heard;
     engine->is_member = options->is_member;
     engine->on_stream_error = options->on_stream_error;
+    engine->on_unsupported = options->on_unsupported;
     engine->keyspace = options->keyspace;
     engine->settings = options->settings;
     if (engine->settings.bulk_size_max == 0)
@@ -117,7 +118,23 @@ void engine_register(struct engine *engine, const struct command *rows, size_t c
 
 void engine_register_replayed(struct engine *engine, const struct command *rows, size_t count)
 {
-    for (size_t i = 0; i < count; i++) command_table_add(&engine->replayed_table, &rows[i]);
+    for (size_t i = 0; i < count; i++) {
+        struct bytes name = bytes_text(rows[i].name);
+        command_table_add(&engine->replayed_table, &rows[i]);
+        command_table_find(&engine->replayed_table, name)->is_found_by_name = false;
+        struct command_entry *ordinary = command_table_find(&engine->table, name);
+        if (ordinary != NULL) ordinary->is_found_by_name = false;
+    }
+}
+
+void engine_register_fallback(struct engine *engine, const struct command *row,
+                              bool (*takes)(const struct bytes *argv, uint32_t argc))
+{
+    struct command_table *table = &engine->replayed_table;
+    ensure(table->fallback == NULL);
+    engine_register_replayed(engine, row, 1);
+    table->fallback = command_table_find(table, bytes_text(row->name));
+    table->fallback_takes = takes;
 }
 
 enum err engine_rename(struct engine *engine, struct bytes from, struct bytes to)

@@ -22,6 +22,7 @@
 #include "keyspace/evict.h"
 #include "resp/run.h"
 
+struct key;
 struct engine;
 struct keyspace;
 struct scripts;
@@ -84,6 +85,8 @@ struct engine_options {
     enum member_proof (*is_member)(void *host, struct bytes ticket);
     /* A call of a primary's stream or of the AOF has failed with this error; may be NULL. */
     void (*on_stream_error)(const struct call *call, struct bytes error);
+    /* See call_note_unsupported; may be NULL. */
+    void (*on_unsupported)(const struct call *call, const char *type, const struct key *key);
 };
 
 struct engine *engine_create(const struct engine_options *options);
@@ -93,6 +96,9 @@ void engine_register(struct engine *engine, const struct command *rows, size_t c
 /* The same for commands that Redis replicates and clients do not get. Only a primary's stream and
  * an AOF find them, and only if no ordinary row takes the request. */
 void engine_register_replayed(struct engine *engine, const struct command *rows, size_t count);
+/* One more such row, for the unknown commands that `takes` accepts. */
+void engine_register_fallback(struct engine *engine, const struct command *row,
+                              bool (*takes)(const struct bytes *argv, uint32_t argc));
 
 /* rename-command, once all rows are registered; an empty `to` removes the command. ERR_NOT_FOUND:
  * no such command; ERR_EXISTS: there is one of the new name. */

@@ -90,8 +90,6 @@ static void refuse_unknown(struct call *call)
 {
     if (command_table_find(&call->engine->table, call->argv[0]) != NULL)
         reply_unknown_command(call);
-    else if (call_arg_is(call, 0, "module")) /* Valkey denies it to scripts too */
-        reply_error(call, not_allowed);
     else
         reply_error(call, "ERR Unknown command called from script");
 }

@@ -93,6 +93,7 @@ struct engine {
     bool (*is_heard)(void *host, uint64_t *offset); /* may be NULL */
     enum member_proof (*is_member)(void *host, struct bytes ticket); /* may be NULL */
     void (*on_stream_error)(const struct call *call, struct bytes error); /* may be NULL */
+    void (*on_unsupported)(const struct call *call, const char *type, const struct key *key);
     void *host;                                     /* borrowed */
     struct keyspace *keyspace;                      /* borrowed */
     struct scripts *scripts;                        /* borrowed; NULL: none */
@@ -106,7 +107,6 @@ struct engine {
     uint64_t begin_ticks;   /* when the clock was read: engine_begin */
     uint64_t request_ticks; /* when the request began that runs, a transaction as a whole */
     uint64_t stall_ns;      /* of the request that runs: see struct call */
-
     struct plain plain;
     struct access access;    /* of the command that runs */
     struct changes changes;  /* of the same */

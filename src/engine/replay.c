@@ -17,6 +17,7 @@ static bool belongs_in_aof(const struct command_entry *entry)
 static bool is_of_other_mode(const struct engine *engine, const struct command_entry *entry)
 {
     if (keyspace_is_clustered(engine->keyspace)) return strcmp(entry->name, "swapdb") == 0;
+    if (strcmp(entry->name, "trimslots") == 0) return true;
     return engine->permit.hides_cluster && strcmp(entry->name, "cluster|flushslot") == 0;
 }
 

@@ -16,8 +16,11 @@ struct command_entry *engine_find_streamed(const struct engine *engine, const st
 {
     struct command_entry *entry = command_table_find_streamed(&engine->table, argv[0]);
     if (entry == NULL || !command_takes(entry->command, argc)) {
-        struct command_entry *replayed = command_table_find(&engine->replayed_table, argv[0]);
-        if (replayed != NULL) return replayed;
+        const struct command_table *table = &engine->replayed_table;
+        struct command_entry *replayed = command_table_find(table, argv[0]);
+        if (replayed != NULL && replayed != table->fallback) return replayed;
+        if (entry == NULL && table->fallback != NULL && table->fallback_takes(argv, argc))
+            return table->fallback;
     }
     if (entry == NULL || entry->sub_count == 0 || argc < 2) return entry;
     return command_entry_find_sub(entry, argv[1]);

@@ -159,6 +159,7 @@ static void entry_init(struct command_entry *entry, const struct command *row,
     entry->word_size = size;
     derive_keys(entry);
     entry->is_plain = row_is_plain(entry);
+    entry->is_found_by_name = parent == NULL && row->subcommands == NULL;
 
     struct buffer name = { 0 };
     if (parent != NULL) buffer_printf(&name, "%s|", parent->name);

@@ -30,6 +30,8 @@ struct command_entry {
     uint32_t flags; /* the row's, and CMD_MOVABLE_KEYS */
     uint32_t acl;   /* the row's, and what the flags say */
     bool is_plain;  /* see engine_run_plain */
+    /* Its name alone leads to it, whoever asks and whatever follows; so it may be cached. */
+    bool is_found_by_name;
     uint8_t key_shape;
     int16_t key_first, key_last, key_step; /* as COMMAND INFO shows them */
     struct command_statistics statistics;
@@ -77,6 +79,8 @@ struct command_table {
     /* The reply to COMMAND in RESP2 and RESP3; one reference each. NULL: nobody has asked since the
      * table changed. */
     struct kept_reply *descriptions[2];
+    struct command_entry *fallback; /* borrowed; see engine_register_fallback; NULL: none */
+    bool (*fallback_takes)(const struct bytes *argv, uint32_t argc);
 };
 
 void command_statistics_reset(struct command_statistics *statistics);

@@ -214,8 +214,7 @@ static inline struct command_entry *find_entry(struct engine *engine, const stru
                                       ? engine_find_streamed(engine, argv, argc)
                                       : engine_find_entry(engine, argv, argc);
     *recent = (struct recent_command){ .size = 0 };
-    bool is_alone = entry != NULL && entry->parent == NULL && entry->sub_count == 0;
-    if (is_alone && name.size <= sizeof(recent->word))
+    if (entry != NULL && entry->is_found_by_name && name.size <= sizeof(recent->word))
         *recent = (struct recent_command){ word_read(name.data, name.size), name.size, entry };
     return entry;
 }

@@ -174,7 +174,8 @@ static void register_given(struct node *node, const struct node_rows *given)
         ensure(node->rows_alone == NULL);
         rows = node->rows_alone = given->create_alone();
     }
-    for (; rows->name != NULL; rows++) engine_register(node->engine, rows, 1);
+    for (; rows->name != NULL; rows++)
+        (given->is_replayed ? engine_register_replayed : engine_register)(node->engine, rows, 1);
 }
 
 static void register_rows(struct node *node)
@@ -202,6 +203,7 @@ static void create_engine(struct node *node)
         .is_heard = clients_are_heard,
         .is_member = login_take_ticket,
         .on_stream_error = stream_errors_note,
+        .on_unsupported = stream_errors_note_unsupported,
     };
     options_engine(node, &options.settings);
     node->engine = engine_create(&options);

@@ -48,6 +48,7 @@ EXCLUDED = {
     "client|tracking", "client|caching", "client|unblock", "client|unpause", "failover", "save",
     "bgsave", "bgrewriteaof", "config|set", "config|rewrite", "config|resetstat", "wait", "waitaof",
     "migrate", "module|load", "module|loadex", "module|unload", "pfdebug", "pfselftest", "auth",
+    "module|list", "module|help",  # Valkey lists its Lua engine, and can load others
     "multi",  # only as the beginning of a story: what is queued for long is never run
     "command", "command|docs", "command|info", "command|count", "command|list", "command|help",
     "memory|malloc-stats", "lolwut", "latency|doctor", "memory|doctor", "latency|histogram",

@@ -9,10 +9,7 @@
 
 /* Valkey commands that Eir does not have. ACL files name them, mostly to forbid them, and such a
  * file must load. The rule is kept and covers nothing. */
-static const char *const absent[] = {
-    "module",        "module|help",   "module|list",  "module|load",
-    "module|loadex", "module|unload", "script|debug",
-};
+static const char *const absent[] = { "script|debug" };
 
 /* What a rule names: a category, a command, or one first argument of a command. */
 struct subject {

@@ -50,6 +50,7 @@ struct aof {
     bool was_read, was_torn;   /* at startup */
     bool is_relied_on;         /* it has been AOF_ON, or was enabled at startup */
     struct aof_writer *writer; /* owned; used by the worker while a job runs */
+    struct aof_replay *replay; /* borrowed; set while its commands run, else NULL */
     struct aof_feed feed;
     struct group_commit group_commit;
     struct aof_rewrite rewrite;

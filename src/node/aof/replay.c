@@ -4,12 +4,16 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "commands/unsupported.h"
 #include "engine/replay.h"
+#include "node/aof/aof.h"
 #include "node/core/data.h"
+#include "node/core/reading.h"
 #include "node/core/state.h"
 #include "node/snapshot/snapshots.h"
 
 #define NAME_SHOWN_MAX 64
+#define SUMMARY_SIZE   640
 #define SLICE_NS       5000000 /* limits time too: a short command can be expensive */
 
 struct aof_location aof_location_of(const struct node *node)
@@ -78,8 +82,52 @@ void aof_replay_fini(struct aof_replay *replay, struct node *node)
     memory_free((char *)replay->location.stem);
     replay->location.directory = replay->location.stem = NULL;
     close_part(replay);
+    aof_foreign_keys_fini(&replay->unsupported);
     if (replay->session != NULL) session_destroy(node->engine, replay->session);
     replay->session = NULL;
+}
+
+/* ---- keys of unsupported types ------------------------------------------------------------ */
+
+void aof_replay_note_unsupported(struct aof_replay *replay, const char *type, const struct key *key)
+{
+    if (key == NULL)
+        replay->unsupported.index_writes++;
+    else
+        aof_foreign_keys_add(&replay->unsupported, type, key->db, key->bytes);
+}
+
+bool aof_replay_take_error(struct aof_replay *replay, const struct call *call, struct bytes error)
+{
+    if (!engine_settings(call->engine)->skips_unsupported)
+        return replay->unsupported.tally.count > 0;
+    if (call->command != &unsupported_command) return false;
+    if (replay->refusal.size > 0) return true;
+    buffer_printf(&replay->refusal,
+                  "%.*s. Let the server that wrote the AOF rewrite it "
+                  "(BGREWRITEAOF).",
+                  (int)error.size, error.data);
+    return true;
+}
+
+/* Decided after the last file, so that the numbers are complete. */
+static enum err judge_unsupported(struct aof_replay *replay, struct node *node)
+{
+    const struct aof_foreign_keys *keys = &replay->unsupported;
+    if (keys->tally.count > 0 && !node->config->skip_unsupported_keys) {
+        char summary[SUMMARY_SIZE];
+        unsupported_keys_summarize(&keys->tally, summary, sizeof(summary));
+        log_warning("Error reading the commands of the AOF %s: %s. Nothing was changed.",
+                    aof_manifest_path(&replay->location).text, summary);
+        return ERR_UNSUPPORTED;
+    }
+    reading_log_unsupported(node, &keys->tally, true);
+    if (keys->index_writes > 0)
+        log_warning("Skipped %llu commands of the AOF that define search indexes, which Eir does "
+                    "not support",
+                    (unsigned long long)keys->index_writes);
+    aof_foreign_keys_fini(&replay->unsupported);
+    return ERR_NONE;
 }
 
 /* ---- one file ----------------------------------------------------------------------------- */
@@ -161,7 +209,7 @@ static enum err read_preamble(struct aof_replay *replay, struct node *node)
     return ERR_NONE;
 }
 
-static enum err end_part(struct aof_replay *replay, const struct node *node)
+static enum err end_part(struct aof_replay *replay, struct node *node)
 {
     if (replay->refusal.size > 0) {
         log_warning("Error reading the append only file %s at offset %llu, error: %.*s",
@@ -177,6 +225,8 @@ static enum err end_part(struct aof_replay *replay, const struct node *node)
         log_notice("DB loaded from %s file %s: %.3f seconds", is_base ? "base" : "incr",
                    replay->part->name, (double)(node->clock.now_ms - replay->file_began_ms) / 1000);
     close_part(replay);
+    enum err err = is_in_last_part(replay) ? judge_unsupported(replay, node) : ERR_NONE;
+    if (err) return err;
     replay->is_done = is_in_last_part(replay);
     if (replay->is_done) replay->size = replay->size_before;
     return ERR_NONE;
@@ -223,6 +273,7 @@ static enum err handle_damage(struct aof_replay *replay, struct node *node)
                replay->part->name);
     close_part(replay);
     data_flush(node);
+    aof_foreign_keys_fini(&replay->unsupported);
     replay->part = NULL;
     replay->summary = (struct aof_summary){ 0 };
     replay->size_before = replay->loaded = 0;
@@ -311,7 +362,9 @@ enum err aof_replay_slice(struct aof_replay *replay, struct node *node)
     if (err) return err;
     if (replay->reader == NULL) return read_preamble(replay, node);
     engine_propagation_switch(node->engine, false); /* replayed scripts must not propagate */
+    node->aof->replay = replay;
     err = read_commands(replay, node);
+    node->aof->replay = NULL;
     engine_propagation_switch(node->engine, true);
     return err;
 }

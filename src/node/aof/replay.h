@@ -4,7 +4,11 @@
 #define EIR_NODE_AOF_REPLAY_H
 
 #include "node/snapshot/rdb_load.h"
+#include "persist/aof/foreign.h"
 #include "persist/aof/reader.h"
+
+struct call;
+struct key;
 
 struct aof_replay {
     /* Results. */
@@ -30,6 +34,7 @@ struct aof_replay {
     struct aof_reader *reader; /* owned */
     struct buffer refusal;     /* why the first command failed; no later one is run */
     uint64_t refused_at;
+    struct aof_foreign_keys unsupported; /* what the commands have written so far */
 };
 
 struct aof_location aof_location_of(const struct node *node);
@@ -38,5 +43,11 @@ NODISCARD enum err aof_replay_init(struct aof_replay *replay, struct node *node,
                                    const struct aof_manifest *manifest);
 void aof_replay_fini(struct aof_replay *replay, struct node *node);
 NODISCARD enum err aof_replay_slice(struct aof_replay *replay, struct node *node);
+
+/* For the engine's callbacks, while a command of the AOF runs (node->aof->replay). */
+void aof_replay_note_unsupported(struct aof_replay *replay, const char *type,
+                                 const struct key *key);
+/* True: the AOF is going to be refused, so the error needs no report of its own. */
+bool aof_replay_take_error(struct aof_replay *replay, const struct call *call, struct bytes error);
 
 #endif

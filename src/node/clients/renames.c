@@ -12,7 +12,7 @@
 #include <stdio.h>
 
 /* Commands of Valkey, and of Redis before it, that this server does not have. */
-static const char *const missing[] = { "module", "sentinel", "stralgo" };
+static const char *const missing[] = { "sentinel", "stralgo" };
 
 /* Only commands of modules have a dot in their names, and there are no modules. An earlier line may
  * have renamed a missing command. */

@@ -82,9 +82,10 @@ struct traffic {
     uint64_t net_repl_out; /* of net_out, to replicas */
     uint64_t net_slots_in; /* of slot migrations */
     uint64_t net_slots_out;
-    uint64_t reads;         /* completed reads */
-    uint64_t writes;        /* completed writes */
-    uint64_t stream_errors; /* see stream_errors.c */
+    uint64_t reads;               /* completed reads */
+    uint64_t writes;              /* completed writes */
+    uint64_t stream_errors;       /* see stream_errors.c */
+    uint64_t unsupported_skipped; /* likewise */
     uint64_t connections_received;
     uint64_t connections_rejected;
     uint64_t clients_over_output;   /* closed for client-output-buffer-limit */

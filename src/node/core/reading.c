@@ -18,7 +18,8 @@ struct snapshot_reader_options reading_options(const struct node *node, struct k
     };
 }
 
-static void log_unsupported(struct node *node, const struct unsupported_keys *keys, bool is_skipped)
+void reading_log_unsupported(struct node *node, const struct unsupported_keys *keys,
+                             bool is_skipped)
 {
     for (size_t i = 0; i < keys->type_count; i++) {
         const struct unsupported_type *type = &keys->types[i];
@@ -50,7 +51,7 @@ static void log_losses(struct node *node, const struct snapshot_losses *losses)
 
 void reading_log_skipped(struct node *node, const struct snapshot_result *result)
 {
-    log_unsupported(node, &result->unsupported, true);
+    reading_log_unsupported(node, &result->unsupported, true);
     log_losses(node, &result->losses);
 }
 
@@ -58,5 +59,5 @@ void reading_log_refused(struct node *node, const struct snapshot_reader *reader
 {
     const struct snapshot_result *result = snapshot_reader_result(reader);
     if (result->has_ended && snapshot_reader_is_refused(reader))
-        log_unsupported(node, &result->unsupported, false);
+        reading_log_unsupported(node, &result->unsupported, false);
 }

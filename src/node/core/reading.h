@@ -13,5 +13,8 @@ struct snapshot_reader_options reading_options(const struct node *node, struct k
 void reading_log_skipped(struct node *node, const struct snapshot_result *result);
 /* After the reader has failed: lists the unsupported keys, if they were the reason. */
 void reading_log_refused(struct node *node, const struct snapshot_reader *reader);
+/* One line for each type. */
+void reading_log_unsupported(struct node *node, const struct unsupported_keys *keys,
+                             bool is_skipped);
 
 #endif

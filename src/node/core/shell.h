@@ -144,6 +144,7 @@ struct node_rows {
     /* Creates the rows that replace them without a cluster; the node frees them. NULL: the same
      * rows serve there. */
     struct command *(*create_alone)(void);
+    bool is_replayed; /* see engine_register_replayed */
 };
 
 /* Open files other than connections: the log, AOF files, snapshots, listeners and the like. */

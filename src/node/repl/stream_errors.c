@@ -6,15 +6,19 @@
 #include "node/repl/stream_errors.h"
 
 #include "base/log.h"
+#include "commands/unsupported.h"
+#include "node/aof/aof.h"
+#include "node/aof/replay.h"
 #include "node/core/effects.h"
 #include "node/core/events.h"
 #include "node/core/state.h"
 #include "node/repl/follow.h"
 #include "repl/replica.h"
 
-#define LOG_PERIOD_MS  1000
-#define NAME_SHOWN_MAX 64
-#define TEXT_SHOWN_MAX 160
+#define LOG_PERIOD_MS      1000
+#define SKIP_LOG_PERIOD_MS 60000 /* skipping may go on for days */
+#define NAME_SHOWN_MAX     64
+#define TEXT_SHOWN_MAX     160
 
 /* An unknown command option has no error of its own: it may be reported as a bad number, a bad
  * stream id or a syntax error. So this lists the errors that depend on a key's content, as they
@@ -54,7 +58,8 @@ static bool is_not_understood(const struct call *call, struct bytes error)
 static void log_error(struct node *node, const struct call *call, struct bytes error)
 {
     if (call->entry == NULL) error = BYTES("ERR unknown command or subcommand");
-    struct bytes name = call->entry != NULL ? bytes_text(call->command->name) : call->argv[0];
+    bool has_row = call->entry != NULL && call->command != &unsupported_command;
+    struct bytes name = has_row ? bytes_text(call->command->name) : call->argv[0];
     struct buffer text = { 0 };
     buffer_append_quoted(&text, bytes_of(error.data, MIN(error.size, TEXT_SHOWN_MAX)));
     buffer_append_text(&text, " after processing the command ");
@@ -73,6 +78,8 @@ void stream_errors_note(const struct call *call, struct bytes error)
     bool is_of_primary = call->session == follow->stream_session;
     /* A slot import has such a session too, but an error there fails the import job. */
     if (!is_of_primary && call->session->kind != SESSION_LOADING) return;
+    struct aof_replay *replay = node->aof->replay;
+    if (replay != NULL && aof_replay_take_error(replay, call, error)) return;
     enum config_propagation behavior = node->config->propagation_error_behavior;
     bool panics =
         behavior == CONFIG_PROPAGATION_PANIC || (behavior == CONFIG_PROPAGATION_PANIC_ON_REPLICAS &&
@@ -89,4 +96,31 @@ void stream_errors_note(const struct call *call, struct bytes error)
     log_warning("Exiting after an error in a propagated command, as propagation-error-behavior "
                 "requires");
     node_add_effect(node, NODE_EXIT)->count = 1;
+}
+
+void stream_errors_note_unsupported(const struct call *call, const char *type,
+                                    const struct key *key)
+{
+    struct node *node = node_of(call);
+    bool is_skipped = key == NULL || node->config->skip_unsupported_keys;
+    if (is_skipped) node->traffic.unsupported_skipped++;
+    if (node->aof->replay != NULL) {
+        aof_replay_note_unsupported(node->aof->replay, type, key);
+        return;
+    }
+    if (!is_skipped || node->clock.now_ms < node->follow->log_skip_ms) return;
+    node->follow->log_skip_ms = node->clock.now_ms + SKIP_LOG_PERIOD_MS;
+    struct buffer text = { 0 };
+    if (key == NULL) {
+        buffer_append_text(&text, "a search index, which Eir does not support");
+    } else {
+        buffer_printf(&text, "the %s key ", type);
+        buffer_append_quoted(&text,
+                             bytes_of(key->bytes.data, MIN(key->bytes.size, NAME_SHOWN_MAX)));
+        buffer_append_text(&text, ", as skip-unsupported-keys allows");
+    }
+    log_warning("Skipped a write of the primary to %.*s. Such writes are logged once a minute, and "
+                "counted in eir_unsupported_writes_skipped: %llu so far",
+                (int)text.size, text.data, (unsigned long long)node->traffic.unsupported_skipped);
+    buffer_fini(&text);
 }

@@ -5,8 +5,12 @@
 #include "base/bytes.h"
 
 struct call;
+struct key;
 
 /* The engine's callback: such a call got this error, which no client will read. */
 void stream_errors_note(const struct call *call, struct bytes error);
+/* The engine's callback for call_note_unsupported. */
+void stream_errors_note_unsupported(const struct call *call, const char *type,
+                                    const struct key *key);
 
 #endif

@@ -23,9 +23,9 @@ class Files(eirtest.TestCase):
 
 class Renames(Files):
     def test_a_command_that_is_missing_here_is_switched_off_already(self):
-        server = self.start_with('rename-command MODULE ""\nrename-command Migrate move-away\n'
+        server = self.start_with('rename-command STRALGO ""\nrename-command Migrate move-away\n'
                                  'rename-command move-away ""\nrename-command FT.SEARCH ""\n')
-        self.assertIn("rename-command MODULE", server.log())
+        self.assertIn("rename-command STRALGO", server.log())
         self.assertEqual(server.client().ask("MOVE-AWAY").code, "ERR")
 
     def test_a_name_that_nobody_knows_may_be_a_slip(self):

@@ -31,6 +31,7 @@ static const char *const write_forms[] = {
     "INCRBYFLOAT %s 1", "MSET %s %v %s %n", "MSETEX 1 %s %v PX %n00", "MSETNX %s %v",
     "PSETEX %s %n00 %v", "SET %k %v", "SET %s %n", "SETBIT %s %n 1", "SETEX %s %n %v",
     "SETNX %s %n", "SETRANGE %s %n000 %v", "SETRANGE %s %n %v",
+    "DELEX %s IFNE %n", "INCREX %s BYINT %n PX %n00",
 
     "COPY %k %K REPLACE", "COPY %k %K DB %d", "DEL %k", "EXPIRE %k %n", "EXPIREAT %k %t",
     "MOVE %k %d", "PERSIST %k", "PEXPIRE %k %n0", "PEXPIREAT %k %T", "RENAME %k %K",

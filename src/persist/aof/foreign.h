@@ -1,0 +1,38 @@
+/* Commands in an AOF or a primary's stream that write what Eir cannot hold: Redis's arrays and
+ * vector sets, and the data of modules. They are known by their names alone. */
+#ifndef EIR_PERSIST_AOF_FOREIGN_H
+#define EIR_PERSIST_AOF_FOREIGN_H
+
+#include "persist/unsupported.h"
+
+struct set;
+
+enum foreign_kind {
+    FOREIGN_KEYS,   /* writes keys of a known type, and no others */
+    FOREIGN_MODULE, /* of an unknown module: the first argument is only presumed to be its key */
+    FOREIGN_INDEX,  /* defines a search index, and writes no key */
+};
+
+struct foreign_write {
+    enum foreign_kind kind;
+    const char *type;  /* static */
+    uint32_t key_step; /* the first argument is a key, and so is each so many later; 0: no keys */
+};
+
+/* False: it is no such command. */
+bool aof_foreign_write(const struct bytes *argv, uint32_t argc, struct foreign_write *write);
+
+/* The keys that such commands have written. Each counts once, however often it is written, and
+ * even if it is deleted later. All zero is empty. */
+struct aof_foreign_keys {
+    struct unsupported_keys tally;
+    struct set *seen;      /* owned: each database and key; NULL: none */
+    uint64_t index_writes; /* commands of FOREIGN_INDEX */
+};
+
+void aof_foreign_keys_add(struct aof_foreign_keys *keys, const char *type, uint32_t db,
+                          struct bytes key);
+/* Leaves it empty. */
+void aof_foreign_keys_fini(struct aof_foreign_keys *keys);
+
+#endif
