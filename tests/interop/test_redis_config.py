@@ -4,7 +4,6 @@ import pathlib
 import eirtest
 
 NO_EFFECT = "is accepted but has no effect"
-PLANNED = ("delex", "increx")
 
 
 class Files(eirtest.TestCase):
@@ -122,7 +121,6 @@ class WrittenByRedis(Files):
         redis = self.with_file("enable-debug-command yes", program=eirtest.redis()).start()
         client = redis.client()
         commands = sorted(name.decode() for name in client.call("COMMAND", "LIST"))
-        commands = [name for name in commands if name not in PLANNED]
         names = commands + ["@" + name.decode() for name in client.call("ACL", "CAT")]
         for number, name in enumerate(names):
             client.call("ACL", "SETUSER", f"deny{number}", "on", "+@all", "-" + name)
