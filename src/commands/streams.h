@@ -101,6 +101,7 @@ void call_drop_released_consumer(struct call *call, const struct group_place *pl
 /* Effects, as replicas get them. */
 void propagate_claim(struct call *call, const struct group_place *place,
                      const struct stream_pending *pending);
+void propagate_ack(struct call *call, const struct group_place *place, struct stream_id id);
 void propagate_group_id(struct call *call, const struct group_place *place);
 void propagate_consumer(struct call *call, const struct group_place *place, struct bytes name);
 

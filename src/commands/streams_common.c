@@ -283,6 +283,15 @@ void propagate_claim(struct call *call, const struct group_place *place,
     call_propagate(call, COUNT_OF(argv), argv);
 }
 
+void propagate_ack(struct call *call, const struct group_place *place, struct stream_id id)
+{
+    struct stream_id_text room;
+    struct bytes argv[] = {
+        BYTES("XACK"), place->key.bytes, place->group->name, stream_id_print(id, &room),
+    };
+    call_propagate(call, COUNT_OF(argv), argv);
+}
+
 void propagate_group_id(struct call *call, const struct group_place *place)
 {
     struct stream_id_text id;

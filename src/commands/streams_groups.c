@@ -143,10 +143,7 @@ static bool clear_released(struct call *call, const struct group_place *place,
         if (stream_pending_find(place->group, id)->delivered_ms != 0) {
             stream_pending_remove(place->group, id);
         } else if (!call_is_replayed(call)) {
-            struct stream_id_text room;
-            struct bytes argv[] = { BYTES("XACK"), place->key.bytes, place->group->name,
-                                    stream_id_print(id, &room) };
-            call_propagate(call, COUNT_OF(argv), argv);
+            propagate_ack(call, place, id);
             stream_pending_remove(place->group, id);
         }
         next = stream_id_increase(&id) ? id_map_from(&consumer->pending, id, &at) : NULL;

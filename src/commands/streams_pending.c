@@ -139,7 +139,11 @@ static bool is_idle(const struct call *call, const struct stream_pending *pendin
 static void drop_pending(struct call *call, const struct group_place *place,
                          const struct stream_pending *pending)
 {
-    propagate_claim(call, place, pending);
+    /* XCLAIM would make the consumer of released entries one that a client has used. */
+    if (stream_consumer_is_for_released(pending->consumer))
+        propagate_ack(call, place, pending->id);
+    else
+        propagate_claim(call, place, pending);
     stream_pending_remove(place->group, pending->id);
     call_group_changed(call);
 }

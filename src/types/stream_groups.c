@@ -231,11 +231,16 @@ struct stream_consumer *stream_consumer_for_released(struct stream_group *group)
     return consumer != NULL ? consumer : stream_consumer_create(group, BYTES(""), 0);
 }
 
+bool stream_consumer_is_for_released(const struct stream_consumer *consumer)
+{
+    return consumer->name.size == 0 && consumer->seen_ms == 0;
+}
+
 bool stream_consumer_drop_released(struct stream_group *group)
 {
     struct stream_consumer *first = group->consumer_count > 0 ? group->consumers[0] : NULL;
-    if (first == NULL || first->name.size > 0) return false;
-    if (first->seen_ms != 0 || first->pending.count > 0) return false;
+    if (first == NULL || !stream_consumer_is_for_released(first)) return false;
+    if (first->pending.count > 0) return false;
     stream_consumer_destroy(group, first);
     return true;
 }

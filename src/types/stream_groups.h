@@ -63,7 +63,9 @@ void stream_pending_move(struct stream_pending *pending, struct stream_consumer 
 /* Redis can release a pending entry (XNACK), so that it has no consumer. Valkey's files cannot say
  * that, so such entries belong to the consumer with the empty name, which this finds or creates. */
 struct stream_consumer *stream_consumer_for_released(struct stream_group *group);
-/* Destroys that consumer if it has nothing left and no client has used it; false otherwise. */
+/* Whether it is that consumer, and no client has used it. */
+bool stream_consumer_is_for_released(const struct stream_consumer *consumer);
+/* Destroys such a consumer if it has nothing left; false otherwise. */
 bool stream_consumer_drop_released(struct stream_group *group);
 /* Counts one more delivery. */
 void stream_pending_count(struct stream_pending *pending);

@@ -246,6 +246,15 @@ START_TEST(the_consumer_of_released_entries_goes_with_the_last_one)
 }
 END_TEST
 
+START_TEST(a_claim_drops_a_released_entry_that_is_gone_by_xack)
+{
+    replay("XNACK s h FAIL IDS 2 2 3");
+    replay("XDEL s 2");
+    EXPECT("XCLAIM s h b 0 2", "");
+    EXPECT_EFFECTS("0: XACK s h 2-0\n");
+}
+END_TEST
+
 START_TEST(only_a_client_deletes_released_entries_with_their_consumer)
 {
     replay("XNACK s h FAIL IDS 1 2");
@@ -304,6 +313,7 @@ int main(void)
         a_rewritten_trim_reaches_its_threshold_whatever_the_nodes,
         released_entries_stay_pending_with_their_counts,
         the_consumer_of_released_entries_goes_with_the_last_one,
+        a_claim_drops_a_released_entry_that_is_gone_by_xack,
         only_a_client_deletes_released_entries_with_their_consumer,
         many_groups_each_hold_their_own_entries,
     };

@@ -64,8 +64,8 @@ static const char *const write_forms[] = {
     "XGROUP CREATE %x g 0 MKSTREAM", "XGROUP CREATE %x h $", "XGROUP CREATECONSUMER %x g c%n",
     "XGROUP DELCONSUMER %x g c%n", "XGROUP DESTROY %x h", "XGROUP SETID %x g 1-%n",
     "XREADGROUP GROUP g c%n COUNT %n STREAMS %x >", "XREADGROUP GROUP g c%n STREAMS %x 0",
-    "XSETID %x 1-%n00", "XTRIM %x MINID 1-%n", "XACKDEL %x g ACKED IDS 2 1-%n 1-%n",
-    "XDELEX %x DELREF IDS 2 1-%n 1-%n",
+    "XSETID %x 1-%n00", "XTRIM %x MINID 1-%n", "XACKDEL %x g ACKED IDS 3 1-0 1-1 1-%n",
+    "XACKDEL %x g DELREF IDS 4 1-0 1-1 1-2 1-%n", "XDELEX %x DELREF IDS 2 1-1 1-%n",
 
     "PFADD %p %v", "PFCOUNT %p", "PFDEBUG TODENSE %p", "PFDEBUG GETREG %p", "PFMERGE %p %p",
     "GEOADD %g %n %n %v", "GEORADIUS %g 5 5 900 km STORE %g",
