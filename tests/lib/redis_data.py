@@ -151,7 +151,9 @@ class Writer:
         for value in self.elements()[:250]:
             ms += self.random.choice((0, 0, 1, 1000, 1 << 40))
             fields = ["f", value] if self.random.random() < 0.7 else [self.short(), 1, value, ""]
-            start = ["IDMPAUTO", "producer", "*"] if has_producers else [f"{ms}-*"]
+            # No duplicates: Redis may add one again when it loads its AOF, and is no model then.
+            start = ["IDMP", "producer", self.random.random(), "*"] if has_producers \
+                else [f"{ms}-*"]
             requests.append(("XADD", key, *start, *fields))
         for reply in self.client.pipeline(requests):
             assert isinstance(reply, bytes), reply
