@@ -58,10 +58,15 @@ void json_close(struct json *json, char bracket)
     json->needs_comma = true;
 }
 
-void json_text(struct json *json, const char *name, const char *value)
+void json_bytes(struct json *json, const char *name, struct bytes value)
 {
     begin(json, name);
-    json_append_string(&json->text, bytes_text(value));
+    json_append_string(&json->text, value);
+}
+
+void json_text(struct json *json, const char *name, const char *value)
+{
+    json_bytes(json, name, bytes_text(value));
 }
 
 void json_integer(struct json *json, const char *name, int64_t value)

@@ -14,6 +14,7 @@ void json_fini(struct json *json);
 void json_open(struct json *json, const char *name, char bracket); /* '{' or '[' */
 void json_close(struct json *json, char bracket);                  /* '}' or ']' */
 void json_text(struct json *json, const char *name, const char *value);
+void json_bytes(struct json *json, const char *name, struct bytes value);
 void json_integer(struct json *json, const char *name, int64_t value);
 void json_boolean(struct json *json, const char *name, bool value);
 void json_null(struct json *json, const char *name);

@@ -123,6 +123,14 @@ static void set_clock(struct call *call, const struct key *key, const struct res
         keyspace_set_frequency(call->keyspace, entry, (uint8_t)restore->frequency, call->wall_ms);
 }
 
+static void count_losses(struct call *call, const struct snapshot_losses *losses)
+{
+    struct engine_losses *sum = &engine_counters(call->engine)->losses;
+    sum->key_metadata += losses->key_metadata;
+    sum->idempotency_records += losses->idempotency_records;
+    sum->released_entries += losses->released_entries;
+}
+
 /* Its time has come already: nothing is put, and what was replaced is gone. */
 static void restore_nothing(struct call *call, const struct key *key)
 {
@@ -173,6 +181,7 @@ static void restore(struct call *call)
         reply_error(call, "ERR Bad data format");
         return;
     }
+    if (!dump_is_common(payload)) count_losses(call, &outcome.losses);
     set_clock(call, &key, &restore);
     propagate_restore(call, &restore, &key);
     if (is_over) call_notify(call, NOTIFY_NEW, "new", &key);

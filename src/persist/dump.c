@@ -63,7 +63,7 @@ static uint64_t little(struct bytes bytes)
     return value;
 }
 
-static int payload_version(struct bytes payload)
+int dump_version(struct bytes payload)
 {
     return (int)little(bytes_of(payload.data + payload.size - FOOTER_SIZE, 2));
 }
@@ -71,12 +71,12 @@ static int payload_version(struct bytes payload)
 enum err dump_verify(struct bytes payload, bool is_relaxed, enum dump_checksum checksum)
 {
     if (payload.size < FOOTER_SIZE) return ERR_CHECKSUM;
-    if (!rdb_version_is_readable(payload_version(payload), is_relaxed)) return ERR_CHECKSUM;
+    if (!rdb_version_is_readable(dump_version(payload), is_relaxed)) return ERR_CHECKSUM;
     if (checksum == DUMP_CHECKSUM_IGNORED) return ERR_NONE;
     size_t summed = payload.size - RDB_CHECKSUM_SIZE;
     uint64_t stored = little(bytes_from(payload, summed));
     if (stored == 0 && checksum == DUMP_CHECKSUM_OPTIONAL_IN_REDIS &&
-        snapshot_version_is_redis(payload_version(payload)))
+        snapshot_version_is_redis(dump_version(payload)))
         return ERR_NONE;
     return stored == crc64(0, bytes_of(payload.data, summed)) ? ERR_NONE : ERR_CHECKSUM;
 }
@@ -84,7 +84,7 @@ enum err dump_verify(struct bytes payload, bool is_relaxed, enum dump_checksum c
 bool dump_is_common(struct bytes payload)
 {
     ensure(payload.size >= FOOTER_SIZE);
-    int version = payload_version(payload);
+    int version = dump_version(payload);
     return version <= SNAPSHOT_VERSION_OLD || version == SNAPSHOT_VERSION;
 }
 
@@ -119,7 +119,7 @@ enum err dump_restore(struct keyspace *keyspace, const struct access *access, co
     bool has_metadata = false;
     if (outcome == NULL) outcome = &unwanted;
     *outcome = (struct dump_outcome){ 0 };
-    const struct rdb_codec *codec = take_type(&cursor, payload_version(payload), &has_metadata);
+    const struct rdb_codec *codec = take_type(&cursor, dump_version(payload), &has_metadata);
     if (codec == NULL) return ERR_MALFORMED;
     if (codec->step == NULL) {
         enum rdb_token named = rdb_take_unsupported_type(&cursor, codec, outcome->unsupported_type);

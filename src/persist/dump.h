@@ -34,6 +34,9 @@ static inline enum dump_checksum dump_checksum_rule(bool is_unchecked, bool is_r
  * wrong"). */
 NODISCARD enum err dump_verify(struct bytes payload, bool is_relaxed, enum dump_checksum checksum);
 
+/* Of a verified payload. */
+int dump_version(struct bytes payload);
+
 /* Any node of a cluster reads it, older ones too; false: only newer ones, or those that check
  * versions loosely. Of a verified payload. */
 bool dump_is_common(struct bytes payload);

@@ -110,7 +110,7 @@ void snapshot_forget(struct disk *disk, long process_id);
 struct snapshot_record {
     struct bytes key;
     time_ms expiry_ms; /* EXPIRY_NONE: none */
-    bool is_unsupported; /* its value was walked over; what follows says nothing */
+    const char *unsupported_type; /* not NULL: it was walked over; what follows says nothing */
     enum value_type type;
     struct bytes text;  /* of a string */
     const void *object; /* of all others; NULL: a collection without elements */
@@ -125,7 +125,6 @@ enum snapshot_sight {
     SNAPSHOT_SEES_LIBRARY,  /* of functions: value */
     SNAPSHOT_SEES_KEY,      /* name; its value follows */
     SNAPSHOT_SEES_RECORD,   /* record */
-    SNAPSHOT_SEES_OBSTACLE, /* why: sound, but a node of this build would refuse the file for it */
 };
 
 /* What was read, up to `offset`. All of it is borrowed for the call. */
@@ -136,7 +135,6 @@ struct snapshot_sighting {
     bool is_relaxed; /* a node reads that version with rdb-version-check relaxed only */
     struct bytes name;
     struct bytes value;
-    const char *why;
     const struct snapshot_record *record;
 };
 
@@ -170,6 +168,15 @@ struct snapshot_losses {
     uint64_t idempotency_records; /* of XADD IDMP */
     uint64_t released_entries;    /* of XNACK; see stream_consumer_for_released */
 };
+
+static inline void snapshot_losses_add(struct snapshot_losses *sum,
+                                       const struct snapshot_losses *more)
+{
+    sum->module_aux += more->module_aux;
+    sum->key_metadata += more->key_metadata;
+    sum->idempotency_records += more->idempotency_records;
+    sum->released_entries += more->released_entries;
+}
 
 struct snapshot_result {
     struct snapshot_lineage lineage;

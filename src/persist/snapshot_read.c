@@ -55,7 +55,8 @@ struct snapshot_reader {
     struct buffer key;
     struct buffer room;  /* of names in auxiliary fields */
     const struct rdb_codec *codec; /* of the key at hand */
-    bool has_metadata;   /* the next key has */
+    char unsupported_type[UNSUPPORTED_TYPE_SIZE]; /* its name, if the codec has no step */
+    bool has_metadata; /* the next key has */
     struct rdb_decoder decoder;
     struct rdb_skip skip;
 };
@@ -148,16 +149,6 @@ static enum rdb_token reader_refuse(struct snapshot_reader *reader, struct rdb_c
     return rdb_bad(cursor, err, reader->error.reason);
 }
 
-/* What is sound, but cannot be kept: no load goes on behind it. Who only looks hears of it. */
-static enum rdb_token reader_meets(struct snapshot_reader *reader, struct rdb_cursor *cursor,
-                                   const char *why)
-{
-    if (reader->options.visit == NULL) return rdb_bad(cursor, ERR_UNSUPPORTED, why);
-    reader_tell(reader, cursor,
-                (struct snapshot_sighting){ .sight = SNAPSHOT_SEES_OBSTACLE, .why = why });
-    return RDB_OK;
-}
-
 /* ---- header and end ---- */
 
 static bool digits_parse(struct bytes text, int *value)
@@ -208,8 +199,7 @@ static enum rdb_token step_header(struct snapshot_reader *reader, struct rdb_cur
 /* After a key that refuses the snapshot, the rest is walked only to count the others. */
 static bool is_only_counting(const struct snapshot_reader *reader)
 {
-    return reader->result.unsupported.count > 0 && !reader->options.skips_unsupported &&
-           reader->options.visit == NULL;
+    return reader->result.unsupported.count > 0 && !reader->options.skips_unsupported;
 }
 
 static enum rdb_token reader_complete(struct snapshot_reader *reader, struct rdb_cursor *cursor)
@@ -217,9 +207,8 @@ static enum rdb_token reader_complete(struct snapshot_reader *reader, struct rdb
     char why[SNAPSHOT_REASON_SIZE];
     reader->state = READER_COMPLETE;
     reader->result.has_ended = true;
-    if (reader->result.unsupported.count == 0 || reader->options.skips_unsupported) return RDB_OK;
+    if (!is_only_counting(reader)) return RDB_OK;
     unsupported_keys_summarize(&reader->result.unsupported, why, sizeof(why));
-    if (reader->options.visit != NULL) return reader_meets(reader, cursor, why);
     return reader_refuse(reader, cursor, ERR_INVALID, "%s", why);
 }
 
@@ -378,7 +367,6 @@ static enum rdb_token step_function(struct snapshot_reader *reader, struct rdb_c
         char why[SNAPSHOT_REASON_SIZE];
         (void)snprintf(why, sizeof(why), "a function library (%.*s) where none is expected",
                        (int)MIN(end < 0 ? text.size : (size_t)end, (size_t)80), text.data);
-        if (reader->options.visit != NULL) return reader_meets(reader, cursor, why);
         return reader_refuse(reader, cursor, ERR_UNSUPPORTED, "%s", why);
     }
     result->libraries =
@@ -468,10 +456,10 @@ static void tell_record(struct snapshot_reader *reader, const struct rdb_cursor 
     const struct rdb_value *value = &reader->decoder.value;
     struct snapshot_record record = { .key = buffer_bytes(&reader->key),
                                       .expiry_ms = reader->expiry_ms,
-                                      .is_unsupported = reader->codec->step == NULL,
                                       .type = value->type,
                                       .text = value->text,
                                       .object = value->object };
+    if (reader->codec->step == NULL) record.unsupported_type = reader->unsupported_type;
     if (reader->state == READER_SKIP) record.skipped_size = reader->skip.size;
     reader_tell(reader, cursor,
                 (struct snapshot_sighting){ .sight = SNAPSHOT_SEES_RECORD, .record = &record });
@@ -512,7 +500,7 @@ static void skip_value(struct snapshot_reader *reader)
 static enum rdb_token step_unsupported(struct snapshot_reader *reader, struct rdb_cursor *cursor,
                                        struct bytes key)
 {
-    char type[UNSUPPORTED_TYPE_SIZE];
+    char *type = reader->unsupported_type;
     enum rdb_token token = rdb_take_unsupported_type(cursor, reader->codec, type);
     if (token != RDB_OK) return token;
     begin_value(reader, cursor, key);

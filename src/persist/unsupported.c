@@ -18,7 +18,7 @@ static struct unsupported_type *type_find(struct unsupported_keys *keys, const c
     return type;
 }
 
-static struct bytes name_start(const struct unsupported_name *name)
+struct bytes unsupported_name_start(const struct unsupported_name *name)
 {
     return bytes_of(name->start, MIN(name->size, sizeof(name->start)));
 }
@@ -30,9 +30,10 @@ void unsupported_keys_add(struct unsupported_keys *keys, const char *type_name, 
     type->count++;
     if (type->example_count == UNSUPPORTED_NAMES_MAX) return;
     struct unsupported_name name = { .size = key.size };
-    if (key.size > 0) memcpy(name.start, key.data, name_start(&name).size);
+    if (key.size > 0) memcpy(name.start, key.data, unsupported_name_start(&name).size);
     for (size_t i = 0; i < type->example_count; i++)
-        if (bytes_equal(name_start(&type->examples[i]), name_start(&name))) return;
+        if (bytes_equal(unsupported_name_start(&type->examples[i]), unsupported_name_start(&name)))
+            return;
     type->examples[type->example_count++] = name;
 }
 
@@ -40,7 +41,7 @@ static void list_examples(const struct unsupported_type *type, size_t count, str
 {
     for (size_t i = 0; i < count; i++) {
         if (i > 0) buffer_append_text(into, ", ");
-        buffer_append_quoted(into, name_start(&type->examples[i]));
+        buffer_append_quoted(into, unsupported_name_start(&type->examples[i]));
         if (type->examples[i].size > UNSUPPORTED_NAME_SIZE) buffer_append_text(into, "...");
     }
     if (type->count > count) buffer_append_text(into, ", ...");

@@ -33,6 +33,8 @@ struct unsupported_keys {
 
 /* `type` is plain ASCII. */
 void unsupported_keys_add(struct unsupported_keys *keys, const char *type, struct bytes key);
+/* As much of the name as was kept. */
+struct bytes unsupported_name_start(const struct unsupported_name *name);
 /* Appends the examples, quoted and escaped: "a", "b", "c", ... */
 void unsupported_type_list(const struct unsupported_type *type, struct buffer *into);
 /* One line for a refusal: the total, the option, and as many counts and names as fit. */

@@ -180,6 +180,7 @@ eir_check = executable('eir-check',
     'check/repair.c',
     'check/report.c',
     'check/stats.c',
+    'check/support.c',
   ),
   include_directories: src_inc, dependencies: [persist_dep, cluster_dep, os_dep, base_dep],
   install: true)

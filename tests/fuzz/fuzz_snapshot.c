@@ -7,20 +7,23 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+enum skipping { SKIPS_NONE, SKIPS_UNSUPPORTED, SKIPS_ALL };
+
 static bool wants_no_key(void *context, struct bytes key)
 {
     return false;
 }
 
 static enum err load(struct bytes bytes, size_t step, struct keyspace *into, uint64_t *keys,
-                     bool skips)
+                     enum skipping skips)
 {
     struct snapshot_reader_options options = { .keyspace = into,
-                                               .wants_key = skips ? wants_no_key : NULL,
+                                               .skips_unsupported = skips != SKIPS_NONE,
                                                .wall_ms = 1900000000000,
                                                .is_relaxed = true,
                                                .ignores_checksum = true,
                                                .keeps_libraries = true };
+    if (skips == SKIPS_ALL) options.wants_key = wants_no_key;
     struct snapshot_reader *reader = snapshot_reader_create(&options);
     enum err err = ERR_NONE;
     for (size_t at = 0; at < bytes.size && !err; at += step) {
@@ -32,6 +35,7 @@ static enum err load(struct bytes bytes, size_t step, struct keyspace *into, uin
     }
     if (!err) err = snapshot_reader_end(reader);
     ensure(err == ERR_NONE || snapshot_reader_error(reader)->reason[0] != '\0');
+    ensure(err || skips != SKIPS_NONE || snapshot_reader_result(reader)->unsupported.count == 0);
     *keys = snapshot_reader_result(reader)->keys_loaded;
     snapshot_reader_destroy(reader);
     return err;
@@ -79,7 +83,7 @@ static void round_trip(struct keyspace *keyspace, uint64_t keys)
     ensure(err == ERR_NONE);
     struct keyspace *again = keyspace_new();
     uint64_t keys_again;
-    err = load(buffer_bytes(&sink.buffer), SIZE_MAX / 2, again, &keys_again, false);
+    err = load(buffer_bytes(&sink.buffer), SIZE_MAX / 2, again, &keys_again, SKIPS_NONE);
     ensure(err == ERR_NONE);
     ensure(keys_again == keys);
     keyspace_destroy(again);
@@ -105,16 +109,23 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct keyspace *pieces = keyspace_new();
     uint64_t keys_whole;
     uint64_t keys_pieces;
-    enum err err_whole = load(bytes, SIZE_MAX / 2, whole, &keys_whole, false);
-    enum err err_pieces = load(bytes, (size_t)data[0] + 1, pieces, &keys_pieces, false);
+    enum err err_whole = load(bytes, SIZE_MAX / 2, whole, &keys_whole, SKIPS_UNSUPPORTED);
+    size_t step = (size_t)data[0] + 1;
+    enum err err_pieces = load(bytes, step, pieces, &keys_pieces, SKIPS_UNSUPPORTED);
     ensure(err_whole == err_pieces);
     ensure(keys_whole == keys_pieces);
     if (err_whole == ERR_NONE) round_trip(whole, keys_whole);
     /* Stepping over the values finds the end of whatever can be loaded. */
-    enum err err_skipped = load(bytes, (size_t)data[0] + 1, pieces, &keys_pieces, true);
+    enum err err_skipped = load(bytes, step, pieces, &keys_pieces, SKIPS_ALL);
     ensure(err_whole != ERR_NONE || err_skipped == ERR_NONE);
     keyspace_destroy(whole);
     keyspace_destroy(pieces);
+    /* Without the option it is loaded alike, or refused. */
+    struct keyspace *strict = keyspace_new();
+    enum err err_strict = load(bytes, step, strict, &keys_pieces, SKIPS_NONE);
+    ensure(err_strict != ERR_NONE || (err_whole == ERR_NONE && keys_pieces == keys_whole));
+    ensure(err_whole != ERR_NONE || err_strict == ERR_NONE || err_strict == ERR_INVALID);
+    keyspace_destroy(strict);
     restore(bytes);
     return 0;
 }

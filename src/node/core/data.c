@@ -8,6 +8,7 @@
 #include "node/core/effects.h"
 #include "node/core/events.h"
 #include "node/core/options.h"
+#include "node/core/reading.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
 #include "persist/snapshot.h"
@@ -166,7 +167,6 @@ void data_drop_slots(struct node *node, const struct slot_set *slots)
     data_sweep(node);
 }
 
-/* What a snapshot holds for modules cannot be kept: the next one that we write will lack it. */
 void data_adopt(struct node *node, struct keyspace *keyspace)
 {
     struct access access = data_access(node, NULL);
@@ -234,7 +234,7 @@ void data_expire_loaded(struct node *node)
     node->data->expired_keys += expired;
 }
 
-static time_ms data_deadline(const struct node *node)
+static time_ms work_deadline(const struct node *node)
 {
     if (node->data->has_returned_memory || node->data->is_behind_expiry)
         return node->clock.now_ms + 1;
@@ -247,16 +247,42 @@ static time_ms data_deadline(const struct node *node)
     return node->clock.now_ms + wait_ms;
 }
 
+static time_ms data_deadline(const struct node *node)
+{
+    time_ms deadline_ms = work_deadline(node);
+    return node->data->has_losses ? MIN(deadline_ms, node->data->log_losses_ms) : deadline_ms;
+}
+
 void data_note_load(struct node *node, const struct snapshot_result *result)
 {
     node->data->loaded_keys = result->keys_loaded;
     node->data->expired_keys = result->keys_expired;
 }
 
+/* An import may restore millions of keys, so their losses are summed up for so long. */
+#define LOSSES_PERIOD_MS 10000
+
+static void log_losses(struct node *node, struct engine_losses *losses)
+{
+    struct data *data = node->data;
+    data->has_losses =
+        (losses->key_metadata | losses->idempotency_records | losses->released_entries) != 0;
+    if (!data->has_losses || node->clock.now_ms < data->log_losses_ms) return;
+    struct snapshot_losses sum = { .key_metadata = losses->key_metadata,
+                                   .idempotency_records = losses->idempotency_records,
+                                   .released_entries = losses->released_entries };
+    reading_log_losses(node, &sum);
+    *losses = (struct engine_losses){ 0 };
+    data->has_losses = false;
+    data->log_losses_ms = node->clock.now_ms + LOSSES_PERIOD_MS;
+}
+
 static void data_after_clients(struct node *node)
 {
     data_sweep(node);
-    if (!engine_counters(node->engine)->has_dropped_idempotency) return;
+    struct engine_counters *counters = engine_counters(node->engine);
+    log_losses(node, &counters->losses);
+    if (!counters->has_dropped_idempotency) return;
     if (!node->data->has_reported_idempotency) node_emit(node, EVENT_IDEMPOTENT_WRITES);
     node->data->has_reported_idempotency = true;
 }

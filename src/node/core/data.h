@@ -17,6 +17,8 @@ struct data {
     uint64_t loaded_keys;     /* keys loaded by the last snapshot load */
     uint64_t expired_keys;    /* expired keys that it skipped */
     bool has_reported_idempotency;
+    bool has_losses;       /* of RESTORE, which wait for their log lines, */
+    time_ms log_losses_ms; /* until then */
 };
 
 struct keyspace *data_create_keyspace(struct node *node);

@@ -35,7 +35,7 @@ void reading_log_unsupported(struct node *node, const struct unsupported_keys *k
     }
 }
 
-static void log_losses(struct node *node, const struct snapshot_losses *losses)
+void reading_log_losses(struct node *node, const struct snapshot_losses *losses)
 {
     if (losses->module_aux > 0)
         node_emit(node, EVENT_MODULE_DATA_SKIPPED, .count = (int64_t)losses->module_aux);
@@ -52,7 +52,7 @@ static void log_losses(struct node *node, const struct snapshot_losses *losses)
 void reading_log_skipped(struct node *node, const struct snapshot_result *result)
 {
     reading_log_unsupported(node, &result->unsupported, true);
-    log_losses(node, &result->losses);
+    reading_log_losses(node, &result->losses);
 }
 
 void reading_log_refused(struct node *node, const struct snapshot_reader *reader)

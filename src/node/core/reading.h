@@ -11,6 +11,8 @@ struct node;
 struct snapshot_reader_options reading_options(const struct node *node, struct keyspace *keyspace);
 /* After the snapshot was loaded. */
 void reading_log_skipped(struct node *node, const struct snapshot_result *result);
+/* A part of that, which payloads need too. */
+void reading_log_losses(struct node *node, const struct snapshot_losses *losses);
 /* After the reader has failed: lists the unsupported keys, if they were the reason. */
 void reading_log_refused(struct node *node, const struct snapshot_reader *reader);
 /* One line for each type. */

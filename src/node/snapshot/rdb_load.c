@@ -99,6 +99,7 @@ enum err rdb_load_peek(struct node *node, const char *name, int64_t *created_s,
                                                .visit = watch_for_keys,
                                                .visit_context = &has_keys,
                                                .is_relaxed = true,
+                                               .skips_unsupported = true,
                                                .ignores_checksum = true,
                                                .keeps_libraries = true };
     struct rdb_load rdb_load = { .reader = snapshot_reader_create(&options) };

@@ -76,7 +76,7 @@ static void see_library(struct survey *survey, struct bytes code)
 static void see_record(struct part_survey *part, const struct snapshot_record *record)
 {
     struct survey *survey = part->survey;
-    if (record->is_unsupported) return;
+    if (record->unsupported_type != NULL) return;
     unsigned slot = key_slot(record->key);
     if (!slot_set_has(&part->entry->slots, slot) && !slot_set_has(&part->entry->importing, slot)) {
         survey->stray_count++;
@@ -96,7 +96,6 @@ static void see(void *context, const struct snapshot_sighting *sighting)
     struct survey *survey = part->survey;
     if (sighting->sight == SNAPSHOT_SEES_RECORD) see_record(part, sighting->record);
     if (sighting->sight == SNAPSHOT_SEES_LIBRARY) see_library(survey, sighting->value);
-    if (sighting->sight == SNAPSHOT_SEES_OBSTACLE) fail(survey, sighting->why);
     if (sighting->sight == SNAPSHOT_SEES_DATABASE)
         survey->last_database = MAX(survey->last_database, sighting->number);
 }

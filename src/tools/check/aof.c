@@ -1,6 +1,7 @@
 /* Checking an AOF. The output matches valkey-check-aof wherever the meaning is the same, because
  * scripts parse it. Files are read, and damage is classified, by the server's own loading code.
- * Commands are not executed, so an unknown command passes. */
+ * Commands are not executed, so an unknown command passes, unless it is one of a type that Eir
+ * lacks. */
 #include "tools/check/aof.h"
 
 #include "os/terminal.h"
@@ -17,6 +18,7 @@ struct examination {
     struct disk *disk;
     const struct check_options *options;
     struct aof_summary summary;
+    struct check_support support;
     uint64_t lines;
     struct json json;
     bool is_torn; /* the only damage is a torn tail, which the server truncates itself */
@@ -52,6 +54,19 @@ static uint64_t lines_of(const struct aof_reader *reader, enum aof_step step)
     return lines;
 }
 
+static void survey_commands(struct examination *exam, const struct aof_reader *reader,
+                            enum aof_step step)
+{
+    const struct request_run *run = &reader->run;
+    uint32_t db = (uint32_t)run->db;
+    if (step == AOF_READ_COMMAND)
+        check_support_add_command(&exam->support, db, reader->record.argv, reader->record.argc);
+    if (step != AOF_READ_RUN) return;
+    const struct bytes *argv = run->argv;
+    for (uint32_t i = 0; i < run->count; argv += run->argc[i++])
+        check_support_add_command(&exam->support, db, argv, run->argc[i]);
+}
+
 /* Reads up to a final step, or up to the timestamp to truncate at (AOF_READ_ANNOTATION). */
 static enum aof_step read_through(struct examination *exam, struct aof_reader *reader)
 {
@@ -60,6 +75,7 @@ static enum aof_step read_through(struct examination *exam, struct aof_reader *r
         enum aof_step step = aof_reader_next(reader);
         if (step >= AOF_READ_END) return step;
         exam->lines += lines_of(reader, step);
+        survey_commands(exam, reader, step);
         bool is_time =
             step == AOF_READ_ANNOTATION && reader->annotation.kind == AOF_ANNOTATION_TIME;
         if (is_time && exam->options->action == CHECK_TRUNCATE &&
@@ -166,11 +182,12 @@ static bool check_commands(struct examination *exam, const struct subject *subje
 static bool check_preamble(struct examination *exam, const struct subject *subject, uint64_t *size)
 {
     struct check_outcome outcome =
-        check_rdb_preamble(subject->file, subject->path, exam->options->is_json);
+        check_rdb_preamble(subject->file, subject->path, exam->options, &exam->support);
     *size = outcome.size;
     aof_summary_set_time(&exam->summary, outcome.created_s);
     if (outcome.err) {
         json_text(&exam->json, "error", outcome.error.reason);
+        if (exam->support.has_unknown_type) return false;
         PRINT(exam, "RDB preamble of AOF file is not sane, aborting.\n"
                     "'eir-check --rdb --fix' on that file recovers the keys before the damage.\n");
         return false;
@@ -288,6 +305,28 @@ bool check_is_aof(struct disk *disk, const char *path)
            begins_with(disk, path, BYTES("*")) || begins_with(disk, path, BYTES("#"));
 }
 
+struct manifest_search {
+    const char *directory;
+    char *path;
+    size_t count;
+};
+
+static void see_name(void *context, const char *name)
+{
+    struct manifest_search *search = context;
+    /* The other is what a crash has left of a manifest that was being replaced. */
+    if (!has_ending(name, ".manifest") || bytes_starts_with(bytes_text(name), BYTES("temp-")))
+        return;
+    int size = snprintf(search->path, AOF_PATH_SIZE, "%s/%s", search->directory, name);
+    search->count += size > 0 && size < AOF_PATH_SIZE ? 1 : 2;
+}
+
+bool check_find_manifest(struct disk *disk, const char *directory, char path[AOF_PATH_SIZE])
+{
+    struct manifest_search search = { .directory = directory, .path = path };
+    return disk_list(disk, directory, see_name, &search) == ERR_NONE && search.count == 1;
+}
+
 static bool check_all(struct examination *exam)
 {
     const char *file = exam->options->file;
@@ -311,13 +350,18 @@ static bool check_all(struct examination *exam)
 
 bool check_aof(struct disk *disk, const struct check_options *options)
 {
-    struct examination exam = { .disk = disk, .options = options };
+    struct examination exam = { .disk = disk, .options = options, .support.is_aof = true };
     struct json *json = &exam.json;
     json_open(json, NULL, '{');
     json_text(json, "file", options->file);
     bool is_good = check_all(&exam);
     const char *failure = exam.is_torn ? "torn" : "broken";
-    json_text(json, "verdict", is_good ? "good" : failure);
+    bool is_refused = check_support_is_refused(&exam.support);
+    /* The server would cut a torn tail, and refuse the AOF all the same. */
+    bool is_readable = is_good || exam.is_torn || exam.support.has_unknown_type;
+    json_text(json, "verdict", is_readable && is_refused ? "refused" : is_good ? "good" : failure);
+    check_support_json(&exam.support, json);
+    if (!options->is_json) check_support_print(&exam.support);
     json_integer(json, "commands", (int64_t)exam.summary.commands);
     if (exam.summary.is_dated) json_integer(json, "written", exam.summary.written_s);
     if (is_good && exam.summary.lineage.is_known) {
@@ -329,5 +373,6 @@ bool check_aof(struct disk *disk, const struct check_options *options)
     json_close(json, '}');
     if (options->is_json) json_print(json);
     json_fini(json);
-    return is_good;
+    check_support_fini(&exam.support);
+    return is_good && (!is_refused || options->is_valkey_check);
 }

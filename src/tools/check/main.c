@@ -20,7 +20,7 @@ static int print_usage(FILE *stream, int code)
         "Usage: eir-check <rdb-file-name> [--format table|info|csv] [--stats] [--output <file>]\n"
         "                 [--json|--fix]\n"
         "       eir-check [--json|--fix|--truncate-to-timestamp <seconds>|--accept-edits]\n"
-        "                 <file.manifest|file.aof>\n"
+        "                 <file.manifest|file.aof|directory>\n"
         "       eir-check [--json] <nodes.conf.meta>\n"
         "\n"
         "  --stats          print statistics per type and database of a snapshot\n"
@@ -37,7 +37,7 @@ static int print_usage(FILE *stream, int code)
         "  -v, --version    print the version\n"
         "\n"
         "The file name - reads a snapshot from standard input. The exit code is 0 if the file\n"
-        "is valid or was repaired.\n");
+        "is valid or was repaired, and eir-server would load it at its default options.\n");
     return code;
 }
 
@@ -119,6 +119,7 @@ int main(int count, char **words)
         printf("eir-check %s\n", EIR_VERSION);
         return 0;
     }
+    options.is_valkey_check = kind != FILE_ANY;
     if (!options_parse(&options, &kind, count, words)) return print_usage(stderr, 1);
     if (pipe_file_is_pipe(options.file)) {
         fprintf(stderr, "'%s' is a pipe, which cannot be read twice: save it to a file first\n",
@@ -126,6 +127,8 @@ int main(int count, char **words)
         return 1;
     }
     struct disk *disk = os_disk_create();
+    char manifest[AOF_PATH_SIZE];
+    if (check_find_manifest(disk, options.file, manifest)) options.file = manifest;
     bool is_good = run(disk, &options, kind);
     os_disk_destroy(disk);
     return is_good && fflush(stdout) == 0 ? 0 : 1;

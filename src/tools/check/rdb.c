@@ -68,6 +68,15 @@ static struct keyspace *keyspace_new(void)
         &(struct keyspace_options){ .database_count = 1, .values = value_rules_preset });
 }
 
+static struct check_report report_new(const struct check_options *options,
+                                      struct check_support *support)
+{
+    return (struct check_report){ .is_json = options->is_json,
+                                  .is_valkey_check = options->is_valkey_check,
+                                  .wall_ms = clock_wall_ms(),
+                                  .support = support };
+}
+
 /* If `name` is NULL, no result is printed. */
 static struct check_outcome check(struct source *source, const char *name,
                                   struct check_report *report)
@@ -80,11 +89,15 @@ static struct check_outcome check(struct source *source, const char *name,
                                                .visit_context = report,
                                                .wall_ms = report->wall_ms,
                                                .keeps_libraries = true,
+                                               .skips_unsupported = true,
                                                .is_relaxed = true };
     struct snapshot_reader *reader = snapshot_reader_create(&reading);
     enum err err = read_all(source, reader);
-    if (name != NULL) check_report_end(report, name, reader, err);
     const struct snapshot_result *result = snapshot_reader_result(reader);
+    struct check_support *support = report->support;
+    snapshot_losses_add(&support->losses, &result->losses);
+    support->has_unknown_type = err == ERR_UNSUPPORTED && support->later_version != 0;
+    if (name != NULL) check_report_end(report, name, reader, err);
     struct check_outcome outcome = { .err = err,
                                      .error = *snapshot_reader_error(reader),
                                      .size = result->bytes,
@@ -96,9 +109,12 @@ static struct check_outcome check(struct source *source, const char *name,
     return outcome;
 }
 
-struct check_outcome check_rdb_preamble(struct file *file, const char *name, bool is_quiet)
+struct check_outcome check_rdb_preamble(struct file *file, const char *name,
+                                        const struct check_options *options,
+                                        struct check_support *support)
 {
-    struct check_report report = { .is_json = is_quiet, .wall_ms = clock_wall_ms() };
+    bool is_quiet = options->is_json;
+    struct check_report report = report_new(options, support);
     if (!is_quiet) printf("[offset 0] Checking RDB file %s\n", name);
     return check(&(struct source){ .file = file }, is_quiet ? NULL : name, &report);
 }
@@ -107,6 +123,10 @@ struct check_outcome check_rdb_preamble(struct file *file, const char *name, boo
 static bool fix(struct disk *disk, const struct check_options *options,
                 const struct check_report *report, const struct check_outcome *outcome)
 {
+    if (report->support->has_unknown_type) {
+        printf("%s is of a later version, and may be intact: it is not cut\n", options->file);
+        return false;
+    }
     if (report->valid_size == 0) {
         printf("Nothing can be recovered from %s\n", options->file);
         return false;
@@ -139,7 +159,8 @@ static bool print_stats(struct disk *disk, const struct check_options *options,
 bool check_rdb(struct disk *disk, const struct check_options *options)
 {
     struct source source = { 0 };
-    struct check_report report = { .is_json = options->is_json, .wall_ms = clock_wall_ms() };
+    struct check_support support = { 0 };
+    struct check_report report = report_new(options, &support);
     bool is_input = strcmp(options->file, "-") == 0 || strcmp(options->file, "/dev/stdin") == 0;
     if (!options->is_json) printf("[offset 0] Checking RDB file %s\n", options->file);
     enum err err = is_input ? ERR_NONE : disk_open(disk, options->file, DISK_READ, &source.file);
@@ -156,6 +177,8 @@ bool check_rdb(struct disk *disk, const struct check_options *options)
         is_good = fix(disk, options, &report, &outcome);
     if (options->has_stats && !options->is_json)
         is_good = print_stats(disk, options, report.stats) && is_good;
+    if (check_support_is_refused(&support) && !options->is_valkey_check) is_good = false;
+    check_support_fini(&support);
     check_stats_destroy(report.stats);
     file_close(source.file);
     return is_good;

@@ -4,8 +4,9 @@
 
 #include "persist/snapshot.h"
 #include "tools/check/options.h"
+#include "tools/check/support.h"
 
-/* Returns true if the snapshot is valid or was repaired. */
+/* Returns true if the snapshot is valid or was repaired, and a server would load it. */
 bool check_rdb(struct disk *disk, const struct check_options *options);
 
 struct check_outcome {
@@ -15,6 +16,8 @@ struct check_outcome {
     int64_t created_s;
     int version;
 };
-struct check_outcome check_rdb_preamble(struct file *file, const char *name, bool is_quiet);
+struct check_outcome check_rdb_preamble(struct file *file, const char *name,
+                                        const struct check_options *options,
+                                        struct check_support *support);
 
 #endif

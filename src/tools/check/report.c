@@ -2,7 +2,7 @@
  * because scripts parse it.
  *
  * There are two additions. An error is followed by our reader's own explanation. And a valid file
- * may hold something that this build refuses to load, which an [info] line at the end reports. */
+ * may hold something that this build refuses to load, which [info] lines at the end report. */
 #include "tools/check/report.h"
 
 #include "base/ensure.h"
@@ -48,8 +48,7 @@ static void print_sighting(const struct snapshot_sighting *sighting)
         break;
     case SNAPSHOT_SEES_LIBRARY:
     case SNAPSHOT_SEES_KEY:
-    case SNAPSHOT_SEES_RECORD:
-    case SNAPSHOT_SEES_OBSTACLE: break;
+    case SNAPSHOT_SEES_RECORD: break;
     }
 }
 
@@ -59,6 +58,8 @@ static void take_record(struct check_report *report, const struct snapshot_recor
     if (record->expiry_ms != EXPIRY_NONE) report->expiring++;
     report->whole_keys++;
     if (is_expired) report->expired++;
+    if (record->unsupported_type != NULL)
+        check_support_add_key(report->support, record->unsupported_type, report->db, record->key);
     if (report->stats != NULL) check_stats_record(report->stats, record, is_expired);
 }
 
@@ -72,16 +73,15 @@ void check_report_visit(void *context, const struct snapshot_sighting *sighting)
         report->valid_size = sighting->offset;
     switch (sighting->sight) {
     case SNAPSHOT_SEES_DATABASE:
+        report->db = (uint32_t)sighting->number;
         if (report->stats != NULL) check_stats_select(report->stats, sighting->number);
         break;
     case SNAPSHOT_SEES_LIBRARY: report->libraries++; break;
     case SNAPSHOT_SEES_KEY: report->keys++; break;
     case SNAPSHOT_SEES_RECORD: take_record(report, sighting->record); break;
-    case SNAPSHOT_SEES_OBSTACLE:
-        if (report->obstacles++ == 0)
-            (void)snprintf(report->obstacle, sizeof(report->obstacle), "%s", sighting->why);
+    case SNAPSHOT_SEES_VERSION:
+        if (sighting->is_relaxed) report->support->later_version = (int)sighting->number;
         break;
-    case SNAPSHOT_SEES_VERSION: report->needs_relaxed = sighting->is_relaxed; break;
     case SNAPSHOT_SEES_FIELD:
     case SNAPSHOT_SEES_MODULE: break;
     }
@@ -146,7 +146,8 @@ static void print_error(const struct snapshot_reader *reader, enum err err)
         printf("'\n");
     }
     if (place.part == SNAPSHOT_VALUE || place.part == SNAPSHOT_KEY)
-        printf("[additional info] Reading type %d (%s)\n", place.type, type_name(place.type));
+        printf("[additional info] Reading type %d (%s)\n", place.type,
+               place.redis_type != NULL ? place.redis_type : type_name(place.type));
 }
 
 static void print_counts(const struct check_report *report)
@@ -156,11 +157,8 @@ static void print_counts(const struct check_report *report)
            "[info] %" PRIu64 " already expired\n"
            "[info] %" PRIu64 " functions\n",
            report->keys, report->expiring, report->expired, report->libraries);
-    if (report->obstacles == 0) return;
-    printf("[info] eir-server does not load this file: ");
-    print_text(bytes_text(report->obstacle));
-    if (report->obstacles > 1) printf(" (and %" PRIu64 " more)", report->obstacles - 1);
-    printf("\n");
+    /* Of an AOF, that is reported after its commands. */
+    if (!report->support->is_aof) check_support_print(report->support);
 }
 
 static void print_json(const struct check_report *report, const char *name,
@@ -170,15 +168,16 @@ static void print_json(const struct check_report *report, const char *name,
     struct json json = { 0 };
     json_open(&json, NULL, '{');
     json_text(&json, "file", name);
-    json_text(&json, "verdict", err ? "broken" : report->obstacles > 0 ? "refused" : "good");
+    bool is_broken = err && !report->support->has_unknown_type;
+    bool is_refused = check_support_is_refused(report->support);
+    json_text(&json, "verdict", is_broken ? "broken" : is_refused ? "refused" : "good");
     if (err) {
         struct snapshot_place place = snapshot_reader_place(reader);
         json_text(&json, "error", snapshot_reader_error(reader)->reason);
         json_integer(&json, "error_offset", (int64_t)place.offset);
         json_text(&json, "error_part", part_names[place.part]);
     }
-    if (report->obstacles > 0) json_text(&json, "obstacle", report->obstacle);
-    if (report->needs_relaxed) json_text(&json, "requires", "rdb-version-check relaxed");
+    check_support_json(report->support, &json);
     json_integer(&json, "version", result->version);
     json_text(&json, "written_by", result->server_version);
     json_integer(&json, "created", result->created_s);
@@ -191,6 +190,20 @@ static void print_json(const struct check_report *report, const char *name,
     json_close(&json, '}');
     json_print(&json);
     json_fini(&json);
+}
+
+static void print_valid(const struct check_report *report, uint64_t offset)
+{
+    if (check_support_is_refused(report->support) && !report->is_valkey_check) {
+        printf("[offset %" PRIu64 "] The RDB file is valid, but eir-server refuses it\n", offset);
+        return;
+    }
+    printf("[offset %" PRIu64 "] Check RDB returned error code 0 (0 means success)\n"
+           "[offset %" PRIu64 "] \\o/ RDB looks OK%s\n",
+           offset, offset,
+           report->support->later_version != 0
+               ? ", but loading requires config 'rdb-version-check relaxed'"
+               : "! \\o/");
 }
 
 void check_report_end(const struct check_report *report, const char *name,
@@ -214,10 +227,6 @@ void check_report_end(const struct check_report *report, const char *name,
         printf("[offset %" PRIu64
                "] RDB file was saved with checksum disabled: no check performed.\n",
                offset);
-    printf("[offset %" PRIu64 "] Check RDB returned error code 0 (0 means success)\n"
-           "[offset %" PRIu64 "] \\o/ RDB looks OK%s\n",
-           offset, offset,
-           report->needs_relaxed ? ", but loading requires config 'rdb-version-check relaxed'"
-                                 : "! \\o/");
+    print_valid(report, offset);
     print_counts(report);
 }

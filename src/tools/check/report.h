@@ -5,20 +5,21 @@
 
 #include "persist/snapshot.h"
 #include "tools/check/stats.h"
+#include "tools/check/support.h"
 
 struct check_report {
-    bool is_json;       /* nothing is printed before the end */
-    bool needs_relaxed; /* loading requires rdb-version-check relaxed */
+    bool is_json;         /* nothing is printed before the end */
+    bool is_valkey_check; /* see struct check_options */
     time_ms wall_ms;
-    struct check_stats *stats; /* borrowed; NULL without --stats */
+    struct check_stats *stats;     /* borrowed; NULL without --stats */
+    struct check_support *support; /* borrowed; filled in */
+    uint32_t db;
     uint64_t keys;
     uint64_t whole_keys; /* keys whose values were read completely */
     uint64_t valid_size; /* the last offset at which the snapshot could end */
     uint64_t expiring;
     uint64_t expired;
     uint64_t libraries;
-    uint64_t obstacles;
-    char obstacle[SNAPSHOT_REASON_SIZE]; /* the first reason why a server would refuse the file */
 };
 
 /* A snapshot_visit; the context is the report. */

@@ -168,7 +168,7 @@ static enum column column_of(const struct snapshot_record *record)
         [VALUE_STRING] = STRING, [VALUE_LIST] = LIST, [VALUE_SET] = SET,
         [VALUE_ZSET] = ZSET,     [VALUE_HASH] = HASH, [VALUE_STREAM] = STREAM,
     };
-    return record->is_unsupported ? MODULE : columns[record->type];
+    return record->unsupported_type != NULL ? MODULE : columns[record->type];
 }
 
 void check_stats_record(struct check_stats *stats, const struct snapshot_record *record,
@@ -187,7 +187,7 @@ void check_stats_record(struct check_stats *stats, const struct snapshot_record 
     counters->key_bytes += record->key.size;
     if (record->expiry_ms != EXPIRY_NONE) counters->expiring++;
     if (is_expired) counters->expired++;
-    if (record->is_unsupported) return;
+    if (record->unsupported_type != NULL) return;
 
     size_t members = value_read(counters, record);
     bool counts_scores =

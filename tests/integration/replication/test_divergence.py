@@ -6,10 +6,10 @@ import time
 
 import eirtest
 from eirtest import wait_until
+from mock_primary import STREAM_ID, MockPrimary
 from replication_stories import caught_up, info, is_following
 from resp_client import encode, key_in_slot
 
-STREAM_ID = b"1" * 40
 GOOD = encode("SELECT", 0) + encode("SET", "a", 1)
 LATER = encode("SET", "later", 1)
 GETACK = encode("REPLCONF", "GETACK", "*")
@@ -23,56 +23,6 @@ def has_diverged(replica):
 
 def error_count(replica):
     return int(replica.client().info("stats")["unexpected_error_replies"])
-
-
-class MockPrimary:
-    """A primary that knows more commands than its replica, and has no data."""
-
-    def __init__(self, snapshot):
-        self.snapshot = snapshot
-        self.listener = socket.create_server(("127.0.0.1", 0))
-        self.listener.settimeout(60)
-        self.address = self.listener.getsockname()
-        self.link = None
-
-    def close(self):
-        self.hang_up()
-        self.listener.close()
-
-    def hang_up(self):
-        if self.link:
-            self.link.close()
-
-    def read(self):
-        """A request; None at the end of the connection."""
-        line = b"\n"
-        while line == b"\n":
-            line = self.link.readline()
-        if not line:
-            return None
-        sizes = (int(self.link.readline()[1:]) for _ in range(int(line[1:])))
-        return [self.link.read(size + 2)[:-2] for size in sizes]
-
-    def send(self, data):
-        self.link.write(data)
-        self.link.flush()
-
-    def accept(self):
-        """The arguments of the replica's PSYNC."""
-        self.hang_up()
-        with self.listener.accept()[0] as connection:
-            connection.settimeout(60)
-            self.link = connection.makefile("rwb")
-        while (request := self.read())[0] != b"PSYNC":
-            self.send(b"+OK\r\n")
-        return request[1:]
-
-    def sync_in_full(self):
-        self.send(b"+FULLRESYNC %s 0\r\n$%d\r\n%s" % (STREAM_ID, len(self.snapshot), self.snapshot))
-        assert self.read()[:3] == [b"REPLCONF", b"ACK", b"0"]
-
-    def acknowledged_until_the_end(self):
-        return max(int(offset) for request in iter(self.read, None) for offset in request[2::2])
 
 
 class NewerPrimary(eirtest.TestCase):

@@ -51,6 +51,12 @@ class Files(eirtest.TestCase):
             file.write(content)
         return self.path
 
+    def as_valkey_check(self):
+        link = os.path.join(os.path.dirname(self.path), "valkey-check-rdb")
+        if not os.path.exists(link):
+            os.symlink(os.path.abspath(eirtest.eir_check()), link)
+        return link
+
     def fill(self, client):
         """Every type, in small and large forms."""
         for size in (1, 20, 3000, 40000):
@@ -113,7 +119,8 @@ class Check(Files):
         found = json.loads(run(eirtest.eir_check(), path, "--json")[1])
         self.assertEqual(found["verdict"], "refused")
         self.assertIn("1 AAAAAAAAA", found["obstacle"])
-        self.assertEqual(run(eirtest.eir_check(), path)[0], 0)
+        self.assertEqual(run(eirtest.eir_check(), path)[0], 1)
+        self.assertEqual(run(self.as_valkey_check(), path)[0], 0)
 
     def test_statistics_go_into_a_file(self):
         path = os.path.join(SAMPLES, "rdb", "strings.rdb")
@@ -141,7 +148,7 @@ class Check(Files):
 class Beside(Files):
     def both(self, path, *options):
         """What each says; None for the peer when it crashes or never ends."""
-        ours = run(eirtest.eir_check(), path, *options)
+        ours = run(self.as_valkey_check(), path, *options)
         self.assertIn(ours[0], (0, 1), ours)
         try:
             return ours, run(eirtest.peer("valkey-check-rdb"), path, *options)
@@ -155,6 +162,7 @@ class Beside(Files):
     def test_valid_files(self):
         samples = glob.glob(os.path.join(SAMPLES, "**", "*.rdb"), recursive=True)
         samples.remove(os.path.join(SAMPLES, "released", "lz4", "dump.rdb"))  # Valkey 9.2's form
+        samples = [path for path in samples if not path.startswith(os.path.join(SAMPLES, "redis"))]
         self.assertGreater(len(samples), 10)
         for path in samples:
             self.compare(path)

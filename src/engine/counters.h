@@ -1,0 +1,51 @@
+/* What the engine counts for INFO and the log. Counters of keys are the keyspace's. */
+#ifndef EIR_ENGINE_COUNTERS_H
+#define EIR_ENGINE_COUNTERS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+/* What RESTORE could not keep of Redis's payloads, since the node last logged it. */
+struct engine_losses {
+    uint64_t key_metadata, idempotency_records, released_entries;
+};
+
+struct engine_counters {
+    uint64_t commands;
+    uint64_t command_ns; /* that they took in all */
+    uint64_t longest_ns; /* of the longest one since the node looked */
+    const char *longest_name;
+    uint64_t error_replies;
+    uint64_t bytes_in;
+    uint64_t connections;
+    uint64_t rejected_calls;
+    uint64_t clients_blocked;
+    uint64_t clients_timed;    /* those of them that wait for so long only */
+    uint64_t clients_watching; /* WATCH, whatever happened to the keys */
+    uint64_t clients_pubsub;
+    uint64_t clients_tracking;
+    uint64_t keys_tracked;
+    uint64_t items_tracked; /* pairs of key and client */
+    uint64_t prefixes_tracked;
+    uint64_t keys_awaited;      /* by blocked clients */
+    uint64_t keys_awaited_gone; /* those whose deletion wakes one */
+    uint64_t channels;
+    uint64_t patterns;
+    uint64_t shard_channels;
+    uint64_t freed_aside;      /* keys and large values that were given to the background */
+    uint64_t flushed_sync;     /* keys of those that are on their way, but were not asked for so */
+    uint64_t expire_ns;        /* of the cycles that remove expired keys */
+    uint64_t expire_cut;       /* those of them that left keys which were due */
+    uint64_t own_keys;         /* with a time, written by clients of this replica */
+    uint64_t payloads_checked; /* by RESTORE */
+    uint64_t redis_writes;     /* see call_note_redis_write; never reset */
+    bool has_flushed_all;      /* since the node looked */
+    bool has_dropped_idempotency; /* a stream's idempotency record came from Redis; never reset */
+    struct engine_losses losses;
+    uint64_t read_errors;
+    uint64_t queries_over_limit; /* clients closed for it */
+    uint64_t over_memory_ms;     /* in all, above maxmemory while evicting */
+    uint64_t over_memory_now_ms; /* the present time of it; 0: enough room */
+};
+
+#endif

@@ -1,0 +1,31 @@
+/* What valid files hold that Eir does not support: whether eir-server would refuse them at its
+ * default options, and what it would leave out. */
+#ifndef EIR_TOOLS_CHECK_SUPPORT_H
+#define EIR_TOOLS_CHECK_SUPPORT_H
+
+#include "base/json.h"
+#include "persist/aof/foreign.h"
+#include "persist/snapshot.h"
+
+/* Start with all zero, and set `is_aof`. */
+struct check_support {
+    bool is_aof; /* a key may be met many times, so the names of unsupported ones are remembered */
+    struct aof_foreign_keys keys;
+    struct snapshot_losses losses;
+    int later_version;        /* needs rdb-version-check relaxed; 0: none was met */
+    bool has_unknown_type;    /* of that version: not even the relaxed check loads it */
+    struct keyspace *scratch; /* owned: for decoding payloads; NULL before the first */
+};
+
+void check_support_fini(struct check_support *support);
+void check_support_add_key(struct check_support *support, const char *type, uint32_t db,
+                           struct bytes key);
+void check_support_add_command(struct check_support *support, uint32_t db, const struct bytes *argv,
+                               uint32_t argc);
+bool check_support_is_refused(const struct check_support *support);
+/* Lines that begin with "[info] eir-server". */
+void check_support_print(const struct check_support *support);
+/* Members of the open object. */
+void check_support_json(const struct check_support *support, struct json *json);
+
+#endif
