@@ -234,22 +234,25 @@ static bool is_broadcast_for(const struct cluster *cluster, struct peer *peer)
 void gossip_broadcast_pong(struct cluster *cluster)
 {
     if (lineage_is_mute(cluster)) return;
-    struct cluster_message *with = NULL, *without = NULL;
+    struct cluster_message *with = NULL, *without = NULL, *for_redis = NULL;
     PEERS_EACH(cluster, peer)
     {
         if (peer == cluster->me || !peer_is_connected(peer)) continue;
         if (peer->flags & NODE_HANDSHAKE) continue;
         if (!is_broadcast_for(cluster, peer)) continue;
         bool reads = reads_extensions(peer, peer->outbound) && extensions_are_read(cluster, peer);
-        struct cluster_message **shared = reads ? &with : &without;
-        if (*shared == NULL) *shared = packet(cluster, MESSAGE_PONG, NULL, false, GOSSIP_BRIEF);
+        bool spares_redis = extensions_harm_redis(cluster) && may_be_redis(peer, peer->outbound);
+        struct cluster_message **shared = !reads ? &without : spares_redis ? &for_redis : &with;
+        if (*shared == NULL) *shared = packet(cluster, MESSAGE_PONG, NULL, NULL, GOSSIP_BRIEF);
         if (reads && (*shared)->extensions == NULL)
-            (*shared)->extensions = extensions_for_packet(cluster);
+            (*shared)->extensions =
+                spares_redis ? extensions_for_redis(cluster) : extensions_for_packet(cluster);
         ensure((*shared)->type == MESSAGE_PONG);
         send_to_peer(cluster, peer, message_share(*shared));
     }
     message_destroy(with);
     message_destroy(without);
+    message_destroy(for_redis);
 }
 
 /* --- receiving --- */
