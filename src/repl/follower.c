@@ -196,6 +196,12 @@ void follower_offer_libraries(struct follower *follower, bool can_load)
     follower->misses_libraries = follower->capabilities & CAPABILITY_NO_LIBRARIES;
 }
 
+void follower_offer_field_expiry(struct follower *follower, bool is_used)
+{
+    ensure(follower->magic == FOLLOWER_MAGIC);
+    follower->needs_field_expiry = is_used;
+}
+
 void follower_look(const struct follower *follower, time_ms now_ms, struct follower_view *view)
 {
     ensure(follower->magic == FOLLOWER_MAGIC);

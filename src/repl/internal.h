@@ -73,6 +73,7 @@ struct follower {
     uint32_t standalone_databases; /* see CAPABILITY_STANDALONE; 0: not said */
     bool refuses_libraries; /* see follower_offer_libraries */
     bool misses_libraries;
+    bool needs_field_expiry; /* see follower_offer_field_expiry */
     uint32_t version; /* 9.1.2 is 0x090102; 0: not told */
     bool is_rdb_only;
     bool is_filtered; /* rdb-filter-only was given: only what it names */
@@ -173,6 +174,8 @@ void older_replicas_review(struct primary *primary, time_ms now_ms, struct repl_
 
 /* ---- snapshot.c ---- */
 
+/* Whether it may be Redis, and the only version that Redis reads cannot hold the data. */
+bool snapshot_would_fail(const struct primary *primary, const struct follower *follower);
 /* Starts a snapshot if somebody waits and the rules for waiting allow it. */
 void snapshot_consider(struct primary *primary, time_ms now_ms, struct repl_effects *effects);
 /* When they will; TIME_NEVER if nobody waits. */

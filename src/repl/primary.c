@@ -174,6 +174,19 @@ static void sync_in_part(struct primary *primary, struct follower *follower, int
     repl_effect_add(effects, REPL_CHANGED);
 }
 
+/* After a transfer that fails, Redis asks again at once, hundreds of times a second. After this
+ * answer it keeps its data, logs the reason, and waits for a second. */
+static enum psync_result answer_in_full(struct primary *primary, struct follower *follower,
+                                        enum event_kind kind, const char *why, time_ms now_ms,
+                                        struct repl_effects *effects)
+{
+    if (snapshot_would_fail(primary, follower))
+        return refuse(follower, "NOMASTERLINK Can't SYNC: you need a full sync, and Eir cannot "
+                                "write expiring hash fields in a format that Redis reads");
+    sync_in_full(primary, follower, kind, why, now_ms, effects);
+    return PSYNC_TAKEN;
+}
+
 enum psync_result primary_psync(struct primary *primary, struct follower *follower, size_t argc,
                                 const struct bytes *argv, time_ms now_ms,
                                 struct repl_effects *effects)
@@ -196,11 +209,9 @@ enum psync_result primary_psync(struct primary *primary, struct follower *follow
     if (!number_parse(argv[2], &offset))
         return refuse(follower, "ERR value is not an integer or out of range");
 
-    if (bytes_equal(id, BYTES("?")) || follower->is_rdb_only) {
-        sync_in_full(primary, follower, EVENT_FULL_SYNC_REQUESTED, "it has no replication history",
-                     now_ms, effects);
-        return PSYNC_TAKEN;
-    }
+    if (bytes_equal(id, BYTES("?")) || follower->is_rdb_only)
+        return answer_in_full(primary, follower, EVENT_FULL_SYNC_REQUESTED,
+                              "it has no replication history", now_ms, effects);
     if (follower->misses_libraries) {
         sync_in_full(primary, follower, EVENT_PARTIAL_SYNC_REFUSED,
                      "it lacks the function libraries", now_ms, effects);
@@ -214,8 +225,7 @@ enum psync_result primary_psync(struct primary *primary, struct follower *follow
     primary->counts.sync_partial_err++;
     const char *why = verdict == BACKLOG_CONTINUES ? "it may have skipped writes of Redis"
                                                    : backlog_verdict_text(verdict);
-    sync_in_full(primary, follower, EVENT_PARTIAL_SYNC_REFUSED, why, now_ms, effects);
-    return PSYNC_TAKEN;
+    return answer_in_full(primary, follower, EVENT_PARTIAL_SYNC_REFUSED, why, now_ms, effects);
 }
 
 enum psync_result primary_sync(struct primary *primary, struct follower *follower, time_ms now_ms,

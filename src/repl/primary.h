@@ -167,6 +167,8 @@ bool follower_is_replica(const struct follower *follower); /* WAITING and above 
 /* Before PSYNC, if the data hold libraries. Who cannot load them gets snapshots without; who can,
  * and says that it has none, gets a full sync. */
 void follower_offer_libraries(struct follower *follower, bool can_load);
+/* Before PSYNC: whether the data hold hash fields that expire, which RDB version 11 cannot. */
+void follower_offer_field_expiry(struct follower *follower, bool is_used);
 const char *follower_state_text(enum follower_state state);
 /* Everybody that is a replica, in the order of their coming. */
 void primary_each(const struct primary *primary, time_ms now_ms,

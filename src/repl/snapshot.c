@@ -85,6 +85,14 @@ static struct repl_snapshot snapshot_for(const struct primary *primary,
     };
 }
 
+bool snapshot_would_fail(const struct primary *primary, const struct follower *follower)
+{
+    if (!follower->needs_field_expiry || follower->version != 0 || follower->is_rdb_only)
+        return false;
+    struct repl_snapshot snapshot = snapshot_for(primary, follower);
+    return snapshot.has_keys && snapshot.rdb_version == REPL_RDB_VERSION_OLD;
+}
+
 void snapshot_consider(struct primary *primary, time_ms now_ms, struct repl_effects *effects)
 {
     if (snapshot_due_ms(primary) > now_ms) return;

@@ -44,6 +44,16 @@ static bool may_serve_psync(struct node *node, struct call *call)
     return true;
 }
 
+static bool has_expiring_fields(const struct node *node)
+{
+    for (uint32_t db = 0; db < keyspace_database_count(node->keyspace); db++) {
+        struct keyspace_database_stats stats;
+        keyspace_database_stats_read(node->keyspace, db, node->clock.wall_ms, &stats);
+        if (stats.keys_with_items > 0) return true;
+    }
+    return false;
+}
+
 static void run_psync(struct call *call)
 {
     struct node *node = node_of(call);
@@ -68,6 +78,7 @@ static void run_psync(struct call *call)
         return;
     }
     compat_offer_libraries(node, follower);
+    follower_offer_field_expiry(follower, has_expiring_fields(node));
     uint32_t argc = call->argc;
     enum psync_result result =
         primary_psync(node->primary, follower, argc, call->argv, call->now_ms, node->repl_effects);

@@ -924,6 +924,24 @@ START_TEST(redis_gets_a_snapshot_that_it_can_read)
 }
 END_TEST
 
+START_TEST(redis_is_refused_a_full_sync_that_would_fail)
+{
+    backlog_start(backlog);
+    struct player *redis = join();
+    replconf(redis, OF_REDIS_7);
+    drop_output(redis);
+    follower_offer_field_expiry(redis->follower, true);
+    ck_assert_int_eq(psync(redis, _i == 0 ? "PSYNC ? -1" : "PSYNC " REDIS_ID " 1"), PSYNC_REFUSED);
+    expect(redis, "-NOMASTERLINK Can't SYNC: you need a full sync, and Eir cannot write expiring "
+                  "hash fields in a format that Redis reads\r\n");
+    ck_assert_int_eq(psync(redis, text_of("PSYNC %s 1", id())), PSYNC_TAKEN);
+
+    struct player *valkey = join_modern();
+    follower_offer_field_expiry(valkey->follower, true);
+    ck_assert_int_eq(psync(valkey, "PSYNC ? -1"), PSYNC_TAKEN);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("repl/primary");
@@ -962,6 +980,7 @@ int main(void)
     tcase_add_test(tcase, an_older_replica_is_continued_again_after_its_full_sync);
     tcase_add_loop_test(tcase, an_older_replica_never_gets_a_write_of_redis, 0, 2);
     tcase_add_test(tcase, redis_gets_a_snapshot_that_it_can_read);
+    tcase_add_loop_test(tcase, redis_is_refused_a_full_sync_that_would_fail, 0, 2);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
