@@ -6,6 +6,7 @@
 #include "client.h"
 #include "commits.h"
 #include "copies.h"
+#include "from_redis.h"
 #include "linear.h"
 #include "look.h"
 #include "operator.h"
@@ -229,8 +230,8 @@ static void play(struct deep *deep, struct episode *episode, bool reshapes)
 
 void history_run(const struct history_plan *plan, struct history_result *result)
 {
-    if (plan->moves_in) {
-        way_in_run(plan, result);
+    if (plan->moves_in || plan->is_from_redis) {
+        (plan->moves_in ? way_in_run : from_redis_run)(plan, result);
         return;
     }
     struct prng prng;

@@ -21,7 +21,8 @@ struct history_plan {
     bool has_sync_clients;
     bool stays_asynchronous;
     bool restores;
-    bool moves_in; /* a history of way_in.c, to which only the seed and the trace apply */
+    bool moves_in;      /* a history of way_in.c, to which only the seed and the trace apply */
+    bool is_from_redis; /* likewise, of from_redis.c */
     bool shares;
     bool snapshot_iterators_miss;
     bool keeps_id;

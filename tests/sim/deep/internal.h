@@ -136,6 +136,8 @@ struct deep {
     /* Called between any two steps of the world, unless NULL. It must not run the world. */
     void (*watch)(struct deep *deep, void *context);
     void *watch_context;
+    /* May change the bytes that one end sends to another, unless NULL. */
+    void (*edit_bytes)(unsigned from, unsigned to, struct buffer *bytes);
     uint8_t cut[DEEP_NODES_MAX][DEEP_NODES_MAX]; /* enum deep_cut */
     time_ms lag_ms; /* between nodes, beyond the usual: up to so much */
     uint64_t digest;

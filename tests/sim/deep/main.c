@@ -30,6 +30,7 @@ static const char usage[] =
     "  --shared          in consensus mode: change shared users, functions and options\n"
     "  --restore         backups are restored during the faults, in place of the clients\n"
     "  --way-in          a standalone server's data move into one shard, with faults of its own\n"
+    "  --from-redis      a replica of Redis takes over, with faults of its own\n"
     "  --standalone      one shard in consensus mode, with cluster-client-mode standalone\n"
     "  --sync            in consensus mode, with synchronous clients: they must be linearizable\n"
     "  --repeat          run each history twice: the runs must be equal\n"
@@ -237,6 +238,8 @@ static bool parse(int count, char **words, struct run *run)
             run->plan.restores = true;
         else if (strcmp(words[i], "--way-in") == 0)
             run->plan.moves_in = true;
+        else if (strcmp(words[i], "--from-redis") == 0)
+            run->plan.is_from_redis = true;
         else if (strcmp(words[i], "--standalone") == 0)
             run->plan.hides_cluster = true;
         else if (strcmp(words[i], "--sync") == 0)
@@ -282,6 +285,8 @@ static void run_history(struct run *run, struct history_result *result)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --restore");
     if (run->plan.moves_in)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --way-in");
+    if (run->plan.is_from_redis)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --from-redis");
     if (run->plan.mode != HISTORY_ANY_MODE)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --mode %s",
                          mode_names[run->plan.mode]);

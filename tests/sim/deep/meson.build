@@ -1,10 +1,10 @@
 # The deep simulation: whole nodes. `deep --help` lists its options and the kinds of fault.
 deep_program = executable('deep',
   files('audit.c', 'backup.c', 'client.c', 'commits.c', 'copies.c', 'doubt.c', 'faults.c',
-    'fences.c', 'group.c', 'harm.c', 'history.c', 'ledger.c', 'linear.c', 'look.c', 'main.c',
-    'members.c', 'moves.c', 'node.c', 'operator.c', 'reshape.c', 'restarts.c', 'restoring.c',
-    'sharing.c', 'storm.c', 'sync_client.c', 'syncs.c', 'trace.c', 'trap.c', 'way_in.c', 'wire.c',
-    'world.c'),
+    'fences.c', 'from_redis.c', 'group.c', 'harm.c', 'history.c', 'ledger.c', 'linear.c', 'look.c',
+    'main.c', 'members.c', 'moves.c', 'node.c', 'operator.c', 'reshape.c', 'restarts.c',
+    'restoring.c', 'sharing.c', 'storm.c', 'sync_client.c', 'syncs.c', 'trace.c', 'trap.c',
+    'way_in.c', 'wire.c', 'world.c'),
   include_directories: [src_inc, tests_inc],
   dependencies: [hooks_deps['node'], hooks_deps['cluster'], hooks_deps['keyspace'],
     admin_dep, os_dep, test_lib_dep, base_dep])
@@ -38,6 +38,7 @@ deep_runs = {
   # The primary stops cleanly while its only replica, which is in the set, waits for a full sync.
   'synchronous history 1798296884579': ['--sync', '--mode', 'consensus', '--seed', '1798296884579'],
   'the way in': ['--way-in', '--histories', '20'],
+  'from Redis': ['--from-redis', '--histories', '40'],
   'a source and a torn AOF': ['--way-in', '--seed', '766'],
   'standalone client mode': ['--standalone', '--backup', '--histories', '12'],
   'restores': ['--restore', '--histories', '12'],

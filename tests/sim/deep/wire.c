@@ -154,6 +154,8 @@ void wire_send(struct deep *deep, struct wire *wire, int from_side, struct bytes
     }
     struct deep_event *event = schedule_at_end(deep, wire, to, DEEP_BYTES);
     buffer_append(&event->bytes, bytes);
+    if (deep->edit_bytes != NULL)
+        deep->edit_bytes(wire->ends[from_side].who, wire->ends[to].who, &event->bytes);
     if (!end_is_node(&wire->ends[to])) event->author = look_author(deep, wire->ends[from_side].who);
 }
 
