@@ -1,0 +1,141 @@
+"""Eir takes over from a Redis server: who goes on by partial sync, and what becomes of the AOF."""
+import os
+import shutil
+
+import eirtest
+from eirtest import wait_until
+
+QUICK = {"repl_diskless_sync_delay": 0}
+
+
+def info(server, field):
+    with server.client() as client:
+        return client.info("everything")[field]
+
+
+def follow(replica, primary):
+    replica.call("REPLICAOF", "127.0.0.1", primary.port)
+
+
+def wait_synced(replica, primary):
+    wait_until(lambda: info(replica, "master_link_status") == "up"
+               and all(info(replica, field) == info(primary, field)
+                       for field in ("master_replid", "master_repl_offset")),
+               what="%s has all of %s" % (replica.name, primary.name))
+
+
+def wait_rewritten(server):
+    def is_done():
+        with server.client() as client:
+            fields = client.info("persistence")
+        return fields["aof_rewrite_in_progress"] == fields["aof_rewrite_scheduled"] == "0"
+    wait_until(is_done, what="%s has rewritten its AOF" % server.name)
+
+
+def write_as_redis(redis, key):
+    """Every version of Redis replicates its own payload, which Valkey refuses."""
+    redis.call("RPUSH", "template", key)
+    redis.call("RESTORE", key, 0, redis.call("DUMP", "template"))
+    redis.call("DEL", "template")
+
+
+@eirtest.needs_redis
+@eirtest.needs_peer
+class Takeover(eirtest.TestCase):
+    def start_replica(self, primary, program=None, **options):
+        replica = self.start_server(program=program, replicaof=("127.0.0.1", primary.port),
+                                    **QUICK, **options)
+        wait_synced(replica, primary)
+        return replica
+
+    def assert_valkey_loads(self, server, keys):
+        wait_rewritten(server)
+        valkey = self.new_server(program=eirtest.peer("valkey-server"), appendonly="yes")
+        wait_until(lambda: shutil.copytree(os.path.join(server.folder, "appendonlydir"),
+                                           os.path.join(valkey.folder, "appendonlydir"),
+                                           dirs_exist_ok=True))
+        self.assertEqual(sorted(valkey.start().call("KEYS", "*")), keys)
+
+    def test_redis_and_eir_are_continued_after_failover(self):
+        redis = self.start_redis(**QUICK)
+        heir = self.start_replica(redis, appendonly="yes")
+        sibling = self.start_replica(redis, appendonly="yes")
+        chained = self.start_replica(heir, appendonly="yes")
+        redis.call("HSET", "hash", "field", "value")
+        redis.call("HEXPIRE", "hash", 1000, "FIELDS", 1, "field")  # no snapshot of Eir would do
+        write_as_redis(redis, "a")
+        wait_synced(sibling, redis)
+        redis.call("FAILOVER", "TO", "127.0.0.1", heir.port)
+        wait_until(lambda: info(heir, "role") == "master")
+        follow(sibling, heir)
+        heir.call("SET", "b", 1)
+        for replica in redis, sibling, chained:
+            wait_synced(replica, heir)
+            self.assertEqual(replica.call("GET", "b"), b"1")
+        self.assertEqual(info(heir, "sync_full"), "1")  # the first of `chained`
+        self.assertEqual(info(heir, "redis_version"), "7.2.4")
+        for server in heir, sibling, chained:
+            self.assert_valkey_loads(server, [b"a", b"b", b"hash"])
+
+    def check_older_replica(self, program, **options):
+        redis = self.start_redis(**QUICK)
+        older = self.start_replica(redis, program, rdb_version_check="relaxed")
+        redis.call("SET", "a", 1)
+        wait_synced(older, redis)
+        # As if it had skipped that write.
+        older.call("CONFIG", "SET", "replica-read-only", "no")
+        older.call("DEL", "a")
+        heir = self.start_replica(redis, **options)
+        redis.call("CLIENT", "PAUSE", 600000, "WRITE")  # no more PINGs
+        wait_synced(heir, redis)
+        wait_synced(older, redis)
+        redis.kill()
+        wait_rewritten(heir)
+        heir.restart()
+        self.assertEqual(info(heir, "master_replid"), info(older, "master_replid"))
+        heir.call("REPLICAOF", "NO", "ONE")
+        follow(older, heir)
+        wait_synced(older, heir)
+        self.assertEqual(older.call("GET", "a"), b"1")
+        self.assertIn("it may have skipped writes of Redis", heir.log())
+
+        heir.call("CLIENT", "KILL", "TYPE", "replica")
+        wait_until(lambda: info(heir, "sync_partial_ok") == "1")
+        self.assertEqual(info(heir, "sync_full"), "1")
+
+    def test_valkey_gets_a_full_sync_after_a_restart_from_the_snapshot(self):
+        self.check_older_replica(eirtest.peer("valkey-server"), save=(3600, 1))
+
+    @eirtest.needs_released
+    def test_a_release_gets_a_full_sync_after_a_restart_from_the_aof(self):
+        self.check_older_replica(eirtest.released_server(2), appendonly="yes",
+                                 aof_use_rdb_preamble="no")
+
+    def test_valkey_below_a_replica_of_redis_does_not_diverge(self):
+        redis = self.start_redis(**QUICK)
+        middle = self.start_replica(redis)
+        valkey = self.start_replica(middle, eirtest.peer("valkey-server"))
+        write_as_redis(redis, "a")
+        wait_synced(valkey, redis)
+        self.assertEqual(valkey.call("LRANGE", "a", 0, -1), [b"a"])
+        self.assertEqual(info(valkey, "unexpected_error_replies"), "0")
+
+    def test_redis_is_told_why_it_gets_no_full_sync(self):
+        server = self.start_server(repl_diskless_sync="no")
+        server.call("HSETEX", "hash", "EX", 1000, "FIELDS", 1, "field", "value")
+        redis = self.start_redis(replicaof=("127.0.0.1", server.port))
+        wait_until(lambda: "cannot write expiring hash fields" in redis.log())
+        self.assertEqual(info(server, "sync_full"), "0")
+        server.call("HPERSIST", "hash", "FIELDS", 1, "field")
+        wait_synced(redis, server)
+        self.assertEqual(redis.call("HGET", "hash", "field"), b"value")
+
+    def test_an_aof_of_redis_is_rewritten_at_the_start(self):
+        redis = self.start_redis(appendonly="yes")
+        redis.call("SET", "a", 1)
+        redis.stop()
+        self.assert_valkey_loads(self.start_server(folder=redis.folder, appendonly="yes"), [b"a"])
+
+
+if __name__ == "__main__":
+    eirtest.main()
