@@ -434,25 +434,25 @@ static void getdel(struct call *call)
 }
 
 /* The value to compare with is the last argument. */
-static void delete_if(struct call *call, enum comparison comparison)
+static void delete_if(struct call *call, const struct key *key, const struct entry *entry,
+                      enum comparison comparison)
 {
-    struct key key = call_key(call, 1);
-    struct entry *entry;
-    if (!call_string_for_write(call, &key, &entry)) return;
     bool is_equal = holds_value(entry, call_arg(call, call->argc - 1));
     if (entry == NULL || is_equal != (comparison == COMPARE_EQUAL)) {
         reply_integer(call, 0);
         return;
     }
-    keyspace_delete(call->keyspace, call->access, &key);
-    propagate_removal(call, key.bytes, false);
-    call_notify(call, NOTIFY_GENERIC, "del", &key);
+    keyspace_delete(call->keyspace, call->access, key);
+    propagate_removal(call, key->bytes, false);
+    call_notify(call, NOTIFY_GENERIC, "del", key);
     reply_integer(call, 1);
 }
 
 static void delifeq(struct call *call)
 {
-    delete_if(call, COMPARE_EQUAL);
+    struct key key = call_key(call, 1);
+    struct entry *entry;
+    if (call_string_for_write(call, &key, &entry)) delete_if(call, &key, entry, COMPARE_EQUAL);
 }
 
 /* Redis replicates a DELEX with a condition as DEL, so a digest never arrives here. */
@@ -460,10 +460,16 @@ static void delex(struct call *call)
 {
     enum comparison comparison = comparison_at(call, 2);
     call_note_redis_write(call);
-    if (comparison == COMPARE_EQUAL || comparison == COMPARE_UNEQUAL)
-        delete_if(call, comparison);
-    else
+    if (comparison != COMPARE_EQUAL && comparison != COMPARE_UNEQUAL) {
         reply_error(call, "ERR Invalid condition. Use IFEQ or IFNE");
+        return;
+    }
+    struct key key = call_key(call, 1);
+    const struct entry *entry = keyspace_find_for_write(call->keyspace, call->access, &key);
+    if (entry != NULL && entry_type(entry) != VALUE_STRING)
+        reply_error(call, "ERR Key should be of string type if conditions are specified");
+    else
+        delete_if(call, &key, entry, comparison);
 }
 
 static bool getex_parse(struct call *call, struct set_options *options)

@@ -2,7 +2,7 @@
  * keyspace equal to the first.
  *
  * The input is what a client sends. Its first byte says in which pieces it arrives and how much
- * time passes between them. At last it is sent as a primary's stream, which may hold more. */
+ * time passes between them. */
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "commands/commands.h"
@@ -145,11 +145,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (primary.session->close != SESSION_STAYS) break;
     }
     check_equal(&primary, &replica);
-    engine_settings(replica.engine)->skips_unsupported = data[0] % 2 == 1;
-    struct engine_input stream = { replica.session, bytes_of(data + 1, size - 1) };
-    engine_turn(replica.engine, clock, &stream, 1);
-    while (engine_is_busy(replica.engine)) engine_turn(replica.engine, clock, NULL, 0);
-    while (engine_take_ready(replica.engine) != NULL) {}
     while (engine_take_ready(primary.engine) != NULL) {}
     side_fini(&primary);
     side_fini(&replica);

@@ -11,7 +11,7 @@ SHORT_MS = 3  # every expiry is either this near, or far away
 
 # (a|b) is one of them, [a] may be left out. A lower-case letter behind $ is a key that is meant for
 # one type ($k: any), a capital is a value of VALUES. BITFIELD has no OVERFLOW FAIL, with which
-# Redis grows a string and replicates nothing.
+# Redis grows a string and replicates nothing. HSETEX names no field twice, which can crash 8.6.
 FORMS = """
 SET $k $V [(NX|XX|IFEQ $V|IFNE $V|IFDEQ $D|IFDNE $D)] [GET] [($E|KEEPTTL)]
 SET $s $V [($E|KEEPTTL)] [GET] (IFEQ $V|IFNE $V|IFDEQ $D|IFDNE $D)
@@ -49,8 +49,8 @@ HPEXPIRE $h (0|1|3|9000000) [(NX|XX|GT|LT)] FIELDS (1 $M|3 $M $M $M)
 HPEXPIREAT $h $T [(NX|XX|GT|LT)] FIELDS (1 $M|3 $M $M $M)
 (HEXPIRE $h 9000|HEXPIREAT $h 4102444800|HPEXPIREAT $h $T) FIELDS (1 $M|2 $M $M) (NX|XX|GT|LT)
 (HPERSIST|HGETDEL) $h FIELDS (1 $M|2 $M $M)
-HSETEX $h [(FNX|FXX)] [($E|KEEPTTL)] FIELDS (1 $M $V|2 $M $V $M $V)
-HSETEX $h [(FNX|FXX)] FIELDS (1 $M $V|2 $M $V $M $V) [($E|KEEPTTL)] [(FNX|FXX)]
+HSETEX $h [(FNX|FXX)] [($E|KEEPTTL)] FIELDS (1 $M $V|2 (a|nx) $V (b|fields) $V)
+HSETEX $h [(FNX|FXX)] FIELDS (1 $M $V|2 (a|nx) $V (b|fields) $V) [($E|KEEPTTL)] [(FNX|FXX)]
 HGETEX $h [($E|PERSIST)] FIELDS (1 $M|2 $M $M) [($E|PERSIST)]
 (LPUSH|RPUSH|LPUSHX|RPUSHX) $l $V [$V] [$V]
 (LPOP|RPOP) $l [$P]

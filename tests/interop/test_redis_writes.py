@@ -74,7 +74,7 @@ class RandomWrites(Following):
 
     def test_increx_answers_as_in_redis(self):
         if eirtest.redis_version() < (8, 8):
-            return
+            self.skipTest("skipped: this Redis has no INCREX")
         form = ("(SET $s ($V|$X)|INCREX $s [(BYINT ($N|$X|$V)|BYFLOAT ($F|$S|$V))] [(EX (0|9000)|"
                 "PERSIST|PXAT 1)] [ENX] [LBOUND ($N|$X|$S)] [UBOUND ($N|$X|$S)] [SATURATE] [$V])"
                 .replace("$X", "(9223372036854775807|-9223372036854775808)"))

@@ -85,7 +85,7 @@ START_TEST(delex_is_propagated_as_del)
     expect_write("DELEX k IFNE b", ":1\r\n", "0: DEL k\n");
     expect_write("DELEX j IFEQ 12", ":1\r\n", "0: DEL j\n");
     expect("RPUSH l a", ":1\r\n");
-    expect("DELEX l IFNE a", WRONG_TYPE);
+    expect("DELEX l IFNE a", "-ERR Key should be of string type if conditions are specified\r\n");
 }
 END_TEST
 
