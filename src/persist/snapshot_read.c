@@ -67,6 +67,7 @@ struct snapshot_reader *snapshot_reader_create(const struct snapshot_reader_opti
     ensure(options->keyspace != NULL);
     reader->options = *options;
     reader->unpacker = unpacker_create(PACKED_SNAPSHOT);
+    (void)buffer_reserve(&reader->key, 1); /* an empty key must not be a null pointer */
     reader->state = READER_HEADER;
     reader->needed = RDB_HEADER_SIZE;
     reader->expiry_ms = EXPIRY_NONE;
