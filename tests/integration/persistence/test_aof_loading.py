@@ -77,7 +77,7 @@ class Loading(aof_files.TestCase):
         self.refused("checksum")
 
     def test_what_cannot_be_run_is_refused_with_its_place(self):
-        for line, text in (("JSON.SET k v", "unknown command 'JSON.SET'"), ("SET k", "arguments")):
+        for line, text in (("NOSUCH k v", "unknown command 'NOSUCH'"), ("SET k", "arguments")):
             self.put_log(SET + records(line))
             self.refused(text, "1.incr.aof at offset %d" % len(SET))
         self.put_log(records("SELECT 16", "SET k v"))
