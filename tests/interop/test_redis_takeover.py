@@ -121,7 +121,8 @@ class Takeover(eirtest.TestCase):
         self.assertEqual(info(valkey, "unexpected_error_replies"), "0")
 
     def test_redis_is_told_why_it_gets_no_full_sync(self):
-        server = self.start_server(repl_diskless_sync="no")
+        is_known = eirtest.redis_version() >= (8, 0)  # by its handshake, so it gets no file
+        server = self.start_server(repl_diskless_sync="no" if is_known else "yes", **QUICK)
         server.call("HSETEX", "hash", "EX", 1000, "FIELDS", 1, "field", "value")
         redis = self.start_redis(replicaof=("127.0.0.1", server.port))
         wait_until(lambda: "cannot write expiring hash fields" in redis.log())
