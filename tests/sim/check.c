@@ -117,16 +117,18 @@ static void check_fail(struct sim *sim, struct sim_node *from,
     }
 }
 
+void check_entered_group(struct sim *sim, struct sim_node *node)
+{
+    record_of(sim, &node->id)->config_epoch = 0;
+}
+
 static void check_epoch_shown(struct sim *sim, struct sim_node *from,
                               const struct cluster_message *message)
 {
     if (!(message->flags & NODE_PRIMARY)) return;
     struct id_record *record = record_of(sim, &message->sender);
     if (record->is_void) return;
-    if (from->group.mode != MODE_CLASSIC) { /* the metadata keep it, not nodes.conf */
-        record->config_epoch = 0;
-        return;
-    }
+    if (from->group.mode != MODE_CLASSIC) return;
     if (message->config_epoch < record->config_epoch)
         sim_fail(sim, "epochs-never-fall", "node %u: its config epoch falls from %llu to %llu",
                  from->index, (unsigned long long)record->config_epoch,

@@ -144,6 +144,8 @@ foreach history : [
   ['--consensus', '22482733'], # SETSLOT NODE waits for the owner when consensus mode ends
   ['--consensus', '40233471'], # a wiped member has met a spare, and nobody else
   ['--consensus', '30702897'], # one shard, and only a Valkey replica has the data
+  ['--consensus', '7866429'], # a spare sends nothing between switching on and off
+  ['--consensus', '66175450'], # a voter abandons the group after it has accepted a value
   ['--sync', '1566'], # no rescue is possible, and with copies only an operator abandons the group
   ['--names', '4810905'], # as 4073892, with a spare
 ]

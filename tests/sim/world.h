@@ -94,6 +94,8 @@ void check_sent(struct sim *sim, struct sim_node *from, struct sim_node *to,
                 const struct cluster_message *message);
 void check_saved(struct sim *sim, struct sim_node *node);
 void check_started(struct sim *sim, struct sim_node *node);
+/* From now on the metadata keep its config epoch, not nodes.conf; without slots it becomes 0. */
+void check_entered_group(struct sim *sim, struct sim_node *node);
 void check_wiped(struct sim *sim, struct sim_node *node);
 void check_forgiven(struct sim *sim, struct sim_node *node); /* its disk or id is gone */
 void check_write(struct sim *sim, struct sim_node *node, unsigned sample, uint64_t epoch);

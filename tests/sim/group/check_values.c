@@ -133,8 +133,9 @@ static bool has_on_disk(const struct sim_node *node, const struct consensus_valu
     return has;
 }
 
-/* A voter that has lost its store may have had the value. The founder's save commits the first
- * value, and the leader's any that follows one with one or two voters. */
+/* A voter that has lost its store, or has left the group since its answer, may have had the value.
+ * The founder's save commits the first value, and the leader's any that follows one with one or two
+ * voters. */
 static void check_on_disk(struct sim *sim, const struct group_record *record,
                           const struct sim_node *node, const struct consensus_value *value)
 {
@@ -144,7 +145,8 @@ static void check_on_disk(struct sim *sim, const struct group_record *record,
     unsigned holders = 0;
     for (unsigned i = 0; i < value->config.count; i++) {
         const struct sim_node *voter = group_node_of(sim, &value->config.voters[i]);
-        holders += voter == NULL || has_on_disk(voter, value);
+        holders += voter == NULL || voter->group.left_number == record->group.number ||
+                   has_on_disk(voter, value);
     }
     if (holders >= voter_config_majority(&value->config)) return;
     for (uint32_t i = 0; i < sim->node_count && !needs_majority; i++)
@@ -294,6 +296,7 @@ void check_group_step(struct sim *sim, struct sim_node *node)
     if (view.mode == MODE_PREPARING) seen->left_number = 0;
     if (is_new && view.mode == MODE_CONSENSUS && seen->mode != MODE_CONSENSUS)
         for (uint32_t i = 0; i < sim->node_count; i++) check_stays(sim, &sim->nodes[i]);
+    if (seen->mode == MODE_CLASSIC && view.mode != MODE_CLASSIC) check_entered_group(sim, node);
     seen->mode = view.mode;
     if (view.group_number != 0 || view.mode == MODE_CLASSIC) seen->group_number = view.group_number;
     seen->version = view.version;
