@@ -146,6 +146,9 @@ foreach history : [
   ['--consensus', '30702897'], # one shard, and only a Valkey replica has the data
   ['--consensus', '7866429'], # a spare sends nothing between switching on and off
   ['--consensus', '66175450'], # a voter abandons the group after it has accepted a value
+  ['--consensus', '59538298'], # the successor of a planned failover dies before its first sync
+  ['--consensus', '68198495'], # a downgraded primary has written more, and lacks a synchronous write
+  ['--consensus', '9471785'], # the Valkey replica for which a primary stays silent is upgraded
   ['--sync', '1566'], # no rescue is possible, and with copies only an operator abandons the group
   ['--names', '4810905'], # as 4073892, with a spare
 ]

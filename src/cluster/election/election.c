@@ -83,14 +83,15 @@ static const char *why_not(const struct cluster *cluster, enum election_kind kin
 {
     const struct cluster_options *options = &cluster->options;
     const struct cluster_facts *facts = &cluster->facts;
+    time_ms current_ms = MAX(facts->link_active_ms, cluster->positions.handed_over_ms);
     struct candidate candidate = { .is_manual = kind != ELECTION_FAILURE,
                                    .is_forced = kind == ELECTION_FORCED,
                                    .has_nofailover = options->replica_no_failover,
                                    .is_stopping = facts->is_stopping,
                                    .has_synced = position_exists(cluster),
-                                   .has_age = facts->link_active_ms > 0,
+                                   .has_age = current_ms > 0,
                                    .age_max_ms = TIME_NEVER };
-    candidate.age_ms = MAX(cluster->now_ms - facts->link_active_ms, 0);
+    candidate.age_ms = MAX(cluster->now_ms - current_ms, 0);
     /* A primary is silent for a node timeout before it fails: that is not the replica's fault. */
     if (candidate.age_ms > options->node_timeout_ms) candidate.age_ms -= options->node_timeout_ms;
     bool is_bound = peer_needs_in_sync(cluster->me);

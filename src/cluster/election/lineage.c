@@ -387,6 +387,7 @@ static void look_for_heir(struct cluster *cluster)
     }
     bool may_ask = are_all_in && cluster->now_ms - lineage->asked_ms >= ASK_MS;
     if (heirs.best != NULL) {
+        cluster->shown.is_mute = false; /* it has been upgraded, and needs to hear this node */
         if (may_ask) ask(cluster, heirs.best);
         return;
     }

@@ -146,17 +146,24 @@ static void keep_best(const struct cluster *cluster, const struct copy_report **
     if (order > 0) *best = report;
 }
 
+/* In a group every restart of a primary brings a new config epoch. So a later history within one
+ * config epoch was begun in classic mode, after a downgrade, and need not continue the earlier. */
+static bool has_forked(const struct copy_report *report, const struct copy_report *complete)
+{
+    if (complete == NULL || report->is_complete) return false;
+    const struct data_epoch *its = &report->position.epoch, *known = &complete->position.epoch;
+    return its->config_epoch == known->config_epoch && its->restart_ms > known->restart_ms;
+}
+
 static void add_report(const struct cluster *cluster, struct copies *copies,
                        const struct peer *peer, const struct copy_report *report)
 {
-    if (report->is_complete &&
-        (copies->complete == NULL || compare(cluster, report, copies->complete) < 0))
-        copies->complete = report;
-    if (!report->position.has_diverged) keep_best(cluster, &copies->newest, report);
+    bool has_diverged = report->position.has_diverged || has_forked(report, copies->complete);
+    if (!has_diverged) keep_best(cluster, &copies->newest, report);
     keep_best(cluster, &copies->best, report);
     if (!report->may_stand) return;
     keep_best(cluster, &copies->any, report);
-    if (report->position.has_diverged) return;
+    if (has_diverged) return;
     keep_best(cluster, &copies->heir, report);
     if (peer->in_sync_incarnation == 0) return;
     keep_best(cluster, &copies->node, report);
@@ -180,10 +187,26 @@ static void add_silence(const struct cluster *cluster, struct copies *copies,
     copies->awaits_process |= peer_is_in_sync(cluster, peer);
 }
 
+static const struct copy_report *find_complete(const struct cluster *cluster,
+                                               const struct metadata_shard *shard,
+                                               const struct copy_report *mine)
+{
+    const struct copy_report *lowest = NULL;
+    PEERS_EACH(cluster, peer)
+    {
+        if (!is_in_shard(cluster, peer)) continue;
+        const struct copy_report *report =
+            peer == cluster->me ? mine : find_report(cluster, peer, shard);
+        if (report == NULL || !report->is_complete) continue;
+        if (lowest == NULL || compare(cluster, report, lowest) < 0) lowest = report;
+    }
+    return lowest;
+}
+
 static struct copies find_copies(const struct cluster *cluster, const struct metadata_shard *shard,
                                  const struct copy_report *mine)
 {
-    struct copies copies = { .best = mine };
+    struct copies copies = { .best = mine, .complete = find_complete(cluster, shard, mine) };
     PEERS_EACH(cluster, peer)
     {
         if (!is_in_shard(cluster, peer)) continue;
@@ -255,7 +278,10 @@ static void recover(struct cluster *cluster, const struct copies *copies,
         return;
     }
     if (copies->newest != mine || compare(cluster, mine, copies->complete) < 0) return;
-    if (of_primary == NULL || compare(cluster, of_primary, copies->complete) >= 0) return;
+    if (of_primary == NULL) return;
+    bool lacks_writes = has_forked(of_primary, copies->complete) ||
+                        compare(cluster, of_primary, copies->complete) < 0;
+    if (!lacks_writes) return;
     if (!cluster->facts.is_stopping && group_has_quorum(cluster) && !is_yielding(cluster))
         want(cluster, PROMOTION_RECOVERY);
 }

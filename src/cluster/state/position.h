@@ -37,6 +37,9 @@ struct positions {
     bool has_facts;                  /* loading has finished, so the facts are valid */
     struct position_report *reports; /* owned */
     uint32_t report_count;
+    /* When this node, paused, gave its slots to its present primary; else 0. It then had all that
+     * the shard had, like a replica whose link broke at that moment. */
+    time_ms handed_over_ms;
 };
 
 /* Positive if `a` holds more than `b`, 0 if they hold the same. */
