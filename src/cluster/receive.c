@@ -129,8 +129,12 @@ static void accept_missed_promotion(struct cluster *cluster, struct peer *sender
     if (!node_id_equal(&message->primary_id, &me->id)) return;
     if (message->config_epoch <= me->config_epoch) return;
     const struct slot_set *slots = slot_map_set(message->slots);
-    if (message->config_epoch < sender->config_epoch || slot_set_is_empty(slots)) return;
-    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+    if (message->config_epoch < sender->config_epoch) return;
+    /* A successor that was downgraded before it had saved its promotion is my replica again. As
+     * Valkey it has taken my slots from me, because I follow it, and shows none. */
+    bool shows_slots = !slot_set_is_empty(slots);
+    if (!shows_slots && message->eir.is_present) return;
+    for (unsigned slot = 0; slot < SLOT_COUNT && shows_slots; slot++)
         if (slot_owner(cluster, slot) == sender && !slot_set_has(slots, slot))
             slot_bind(cluster, slot, NULL);
     role_promote(cluster, message->config_epoch, "the voters had promoted it earlier");

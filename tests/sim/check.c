@@ -206,6 +206,8 @@ void check_promoted(struct sim *sim, struct sim_node *node, uint32_t old_primary
 {
     if (old_primary == NOBODY || node->is_classic || sim->options.classic > 0) return;
     if (sim->nodes[old_primary].state == NODE_RUNNING) return; /* handed over, or by force */
+    /* The same if it has restarted, and died again while its replica was taking over by force. */
+    if (sim->nodes[old_primary].process != node->data.source_process) return;
     if (!was_calm(sim, node) || sim->checker.lease_holds == false) return;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct sim_node *sibling = &sim->nodes[i];
@@ -247,7 +249,7 @@ static void keep_disturbed(struct sim *sim)
     }
 }
 
-/* When no seed is left that knows the cluster, named nodes may form an empty one. */
+/* When no seed is left that knows the cluster, the nodes may form an empty one. */
 void check_wiped(struct sim *sim, struct sim_node *node)
 {
     node->status.cluster_id = 0;

@@ -149,6 +149,9 @@ foreach history : [
   ['--consensus', '59538298'], # the successor of a planned failover dies before its first sync
   ['--consensus', '68198495'], # a downgraded primary has written more, and lacks a synchronous write
   ['--consensus', '9471785'], # the Valkey replica for which a primary stays silent is upgraded
+  ['--consensus', '73314095'], # a successor is downgraded before it has saved its promotion
+  ['--consensus', '61371703'], # both nodes lose their disks
+  ['--consensus', '32195871'], # only one replica hears a restarted primary before it dies again
   ['--sync', '1566'], # no rescue is possible, and with copies only an operator abandons the group
   ['--names', '4810905'], # as 4073892, with a spare
 ]

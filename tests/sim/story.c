@@ -51,8 +51,8 @@ void sim_restart(struct sim *sim, sim_who who, enum sim_restart how)
     if (how == RESTART_WIPED && sim->options.has_names) {
         node->group.mode = MODE_CLASSIC; /* it is another node, which has left no group */
         node->group.left_number = 0;
-        check_wiped(sim, node);
     }
+    if (how == RESTART_WIPED) check_wiped(sim, node);
     if (how == RESTART_WIPED) buffer_clear(&node->disk);
     if (how == RESTART_WIPED) disk_lose_metadata(sim, node, false);
     if (how == RESTART_ROLLED_BACK) disk_roll_back_metadata(sim, node);
