@@ -5,6 +5,7 @@ PYTHONPATH.
     NAME/restoring   a snapshot with the field eir-restore
     NAME/rescue      a member's files after a rescue, with eir-rescue in nodes.conf
     NAME/source      the files of a replica whose cluster has a source
+    NAME/redis       those of a replica of Redis: the field eir-redis, #R: and a command of Redis
 
 test_released_data.py and test_samples.py say what every later release must find. Samples of a
 released version never change.
@@ -17,6 +18,7 @@ import sys
 
 import backups
 import eirtest
+import mock_primary
 import one_shard
 import restores
 import voters
@@ -90,11 +92,32 @@ def make_source(stack: contextlib.ExitStack, folder: str) -> None:
     keep(replica, NODE_FILES, folder)
 
 
+def make_redis(stack: contextlib.ExitStack, folder: str) -> None:
+    snapshot = b"REDIS0014\xfe\x00\x00\x01a\x013\x00\x01b\x011\xff" + bytes(8)
+    primary = mock_primary.MockPrimary(snapshot)
+    node = eirtest.Server(appendonly="yes")
+    stack.callback(primary.close)
+    stack.callback(node.cleanup)
+    node.start().call("REPLICAOF", *primary.address)
+    primary.accept()
+    primary.sync_in_full()
+    eirtest.wait_until(lambda: node.client().info("persistence")["aof_rewrite_scheduled"] == "0"
+                       and node.client().info("persistence")["aof_rewrite_in_progress"] == "0")
+    primary.send(b"*5\r\n$5\r\nBITOP\r\n$4\r\nDIFF\r\n$1\r\nc\r\n$1\r\na\r\n$1\r\nb\r\n")
+    eirtest.wait_until(lambda: node.call("EXISTS", "c"))
+    node.call("SAVE")
+    node.stop()
+    os.makedirs(folder)
+    shutil.copy(os.path.join(node.folder, "dump.rdb"), folder)
+    shutil.copytree(pathlib.Path(node.folder, "appendonlydir"),
+                    pathlib.Path(folder, "appendonlydir"))
+
+
 def main() -> None:
     here = os.path.join(os.path.dirname(os.path.abspath(__file__)), sys.argv[1])
     os.mkdir(here)
     for name, make in (("open-slot", make_open_slot), ("restoring", make_restoring),
-                       ("rescue", make_rescue), ("source", make_source)):
+                       ("rescue", make_rescue), ("source", make_source), ("redis", make_redis)):
         with contextlib.ExitStack() as stack:
             make(stack, os.path.join(here, name))
 

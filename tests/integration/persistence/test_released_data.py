@@ -61,6 +61,21 @@ class Samples(eirtest.TestCase):
         server.call("LOADBACKUP", "OPEN", 7)
         self.assertEqual(server.call("GET", "k"), b"restored")
 
+    def test_the_files_of_a_replica_of_redis_tell_whose_history_they_hold(self):
+        """Valkey may have skipped the BITOP DIFF that made `c`, and Redis has not."""
+        for appendonly in ("no", "yes"):
+            server = self.new_server(appendonly=appendonly, repl_diskless_sync_delay=0)
+            self.copy_into(server, os.path.join(SAMPLES, "marks", "redis"))
+            if appendonly == "yes":
+                os.remove(os.path.join(server.folder, "dump.rdb"))
+            self.assertEqual(server.start().call("MGET", "a", "b", "c"), [b"3", b"1", b"\x02"])
+            with server.client() as redis, server.client() as valkey:
+                valkey.call("REPLCONF", "version", "9.1.2")
+                for replica in (redis, valkey):
+                    replica.send("PSYNC", "1" * 40, 47)
+                eirtest.wait_until(lambda: server.client().info("stats")["sync_full"] == "1")
+                eirtest.wait_until(lambda: server.client().info("stats")["sync_partial_ok"] == "1")
+
     def start_alone(self, sample, **options):
         """One member of a sample, whose peers are at ports that this test holds."""
         node = self.new_server(cluster_enabled="yes", **options)
