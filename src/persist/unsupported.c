@@ -58,7 +58,7 @@ static void summarize(const struct unsupported_keys *keys, size_t type_count, si
     buffer_clear(into);
     /* The names come last: an event's record keeps only what stands before the first. */
     buffer_printf(into,
-                  "Eir does not support the type of %" PRIu64
+                  "Eir does not support the type or module of %" PRIu64
                   " key%s, which 'skip-unsupported-keys yes' would drop:",
                   keys->count, keys->count == 1 ? "" : "s");
     for (size_t i = 0; i < type_count; i++) {

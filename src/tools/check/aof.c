@@ -357,6 +357,7 @@ bool check_aof(struct disk *disk, const struct check_options *options)
     bool is_good = check_all(&exam);
     const char *failure = exam.is_torn ? "torn" : "broken";
     bool is_refused = check_support_is_refused(&exam.support);
+    bool fails = check_support_fails(&exam.support);
     /* The server would cut a torn tail, and refuse the AOF all the same. */
     bool is_readable = is_good || exam.is_torn || exam.support.has_unknown_type;
     json_text(json, "verdict", is_readable && is_refused ? "refused" : is_good ? "good" : failure);
@@ -374,5 +375,5 @@ bool check_aof(struct disk *disk, const struct check_options *options)
     if (options->is_json) json_print(json);
     json_fini(json);
     check_support_fini(&exam.support);
-    return is_good && (!is_refused || options->is_valkey_check);
+    return is_good && !fails;
 }

@@ -37,7 +37,8 @@ static int print_usage(FILE *stream, int code)
         "  -v, --version    print the version\n"
         "\n"
         "The file name - reads a snapshot from standard input. The exit code is 0 if the file\n"
-        "is valid or was repaired, and eir-server would load it at its default options.\n");
+        "is valid or was repaired. For files of Redis 7.4 and later it is 1 if eir-server\n"
+        "would refuse them at its default options.\n");
     return code;
 }
 
@@ -119,7 +120,6 @@ int main(int count, char **words)
         printf("eir-check %s\n", EIR_VERSION);
         return 0;
     }
-    options.is_valkey_check = kind != FILE_ANY;
     if (!options_parse(&options, &kind, count, words)) return print_usage(stderr, 1);
     if (pipe_file_is_pipe(options.file)) {
         fprintf(stderr, "'%s' is a pipe, which cannot be read twice: save it to a file first\n",

@@ -15,8 +15,6 @@ struct check_options {
     bool has_stats;
     bool is_json;
     bool is_confirmed; /* --yes */
-    /* It runs as valkey-check-rdb or -aof, whose exit status says only whether a file is valid. */
-    bool is_valkey_check;
 };
 
 #endif

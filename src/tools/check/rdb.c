@@ -72,7 +72,6 @@ static struct check_report report_new(const struct check_options *options,
                                       struct check_support *support)
 {
     return (struct check_report){ .is_json = options->is_json,
-                                  .is_valkey_check = options->is_valkey_check,
                                   .wall_ms = clock_wall_ms(),
                                   .support = support };
 }
@@ -177,7 +176,7 @@ bool check_rdb(struct disk *disk, const struct check_options *options)
         is_good = fix(disk, options, &report, &outcome);
     if (options->has_stats && !options->is_json)
         is_good = print_stats(disk, options, report.stats) && is_good;
-    if (check_support_is_refused(&support) && !options->is_valkey_check) is_good = false;
+    if (check_support_fails(&support)) is_good = false;
     check_support_fini(&support);
     check_stats_destroy(report.stats);
     file_close(source.file);

@@ -6,7 +6,7 @@
 #include "tools/check/options.h"
 #include "tools/check/support.h"
 
-/* Returns true if the snapshot is valid or was repaired, and a server would load it. */
+/* Returns true if the snapshot is valid or was repaired, unless check_support_fails. */
 bool check_rdb(struct disk *disk, const struct check_options *options);
 
 struct check_outcome {

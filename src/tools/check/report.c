@@ -80,6 +80,7 @@ void check_report_visit(void *context, const struct snapshot_sighting *sighting)
     case SNAPSHOT_SEES_KEY: report->keys++; break;
     case SNAPSHOT_SEES_RECORD: take_record(report, sighting->record); break;
     case SNAPSHOT_SEES_VERSION:
+        report->support->is_of_redis |= snapshot_version_is_redis((int)sighting->number);
         if (sighting->is_relaxed) report->support->later_version = (int)sighting->number;
         break;
     case SNAPSHOT_SEES_FIELD:
@@ -194,7 +195,7 @@ static void print_json(const struct check_report *report, const char *name,
 
 static void print_valid(const struct check_report *report, uint64_t offset)
 {
-    if (check_support_is_refused(report->support) && !report->is_valkey_check) {
+    if (check_support_fails(report->support)) {
         printf("[offset %" PRIu64 "] The RDB file is valid, but eir-server refuses it\n", offset);
         return;
     }

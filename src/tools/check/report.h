@@ -8,8 +8,7 @@
 #include "tools/check/support.h"
 
 struct check_report {
-    bool is_json;         /* nothing is printed before the end */
-    bool is_valkey_check; /* see struct check_options */
+    bool is_json; /* nothing is printed before the end */
     time_ms wall_ms;
     struct check_stats *stats;     /* borrowed; NULL without --stats */
     struct check_support *support; /* borrowed; filled in */

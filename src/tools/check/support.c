@@ -28,6 +28,7 @@ static void add_payload(struct check_support *support, uint32_t db, struct bytes
                         struct bytes payload)
 {
     if (dump_verify(payload, true, DUMP_CHECKSUM_IGNORED)) return;
+    support->is_of_redis |= snapshot_version_is_redis(dump_version(payload));
     if (dump_verify(payload, false, DUMP_CHECKSUM_IGNORED))
         support->later_version = dump_version(payload);
     if (support->scratch == NULL)
@@ -65,6 +66,8 @@ void check_support_add_command(struct check_support *support, uint32_t db, const
     struct bytes name = argv[0];
     struct foreign_write write;
     if (aof_foreign_write(argv, argc, &write)) {
+        /* Only Redis 8 has commands of other types that are no module's. */
+        support->is_of_redis |= bytes_index_of(name, '.') < 0;
         support->keys.index_writes += write.kind == FOREIGN_INDEX;
         for (uint32_t at = 1; write.key_step > 0 && at < argc; at += write.key_step)
             check_support_add_key(support, write.type, db, argv[at]);
@@ -81,6 +84,11 @@ void check_support_add_command(struct check_support *support, uint32_t db, const
 bool check_support_is_refused(const struct check_support *support)
 {
     return support->later_version != 0 || support->keys.tally.count > 0;
+}
+
+bool check_support_fails(const struct check_support *support)
+{
+    return support->is_of_redis && check_support_is_refused(support);
 }
 
 /* The reason that the server meets first. */

@@ -10,6 +10,7 @@
 /* Start with all zero, and set `is_aof`. */
 struct check_support {
     bool is_aof; /* a key may be met many times, so the names of unsupported ones are remembered */
+    bool is_of_redis; /* Redis 7.4 or later has written it, or a part of it */
     struct aof_foreign_keys keys;
     struct snapshot_losses losses;
     int later_version;        /* needs rdb-version-check relaxed; 0: none was met */
@@ -23,6 +24,9 @@ void check_support_add_key(struct check_support *support, const char *type, uint
 void check_support_add_command(struct check_support *support, uint32_t db, const struct bytes *argv,
                                uint32_t argc);
 bool check_support_is_refused(const struct check_support *support);
+/* Whether that makes the exit status 1. For files of Valkey and older Redis it says only whether
+ * they are valid, as valkey-check-rdb's does. */
+bool check_support_fails(const struct check_support *support);
 /* Lines that begin with "[info] eir-server". */
 void check_support_print(const struct check_support *support);
 /* Members of the open object. */

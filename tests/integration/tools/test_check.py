@@ -51,12 +51,6 @@ class Files(eirtest.TestCase):
             file.write(content)
         return self.path
 
-    def as_valkey_check(self):
-        link = os.path.join(os.path.dirname(self.path), "valkey-check-rdb")
-        if not os.path.exists(link):
-            os.symlink(os.path.abspath(eirtest.eir_check()), link)
-        return link
-
     def fill(self, client):
         """Every type, in small and large forms."""
         for size in (1, 20, 3000, 40000):
@@ -118,9 +112,9 @@ class Check(Files):
             file.write(b"VALKEY080\x07\x01k\x81" + bytes(8) + b"\x00\xff" + bytes(8))
         found = json.loads(run(eirtest.eir_check(), path, "--json")[1])
         self.assertEqual(found["verdict"], "refused")
+        self.assertIn("module", found["obstacle"])
         self.assertIn("1 AAAAAAAAA", found["obstacle"])
-        self.assertEqual(run(eirtest.eir_check(), path)[0], 1)
-        self.assertEqual(run(self.as_valkey_check(), path)[0], 0)
+        self.assertEqual(run(eirtest.eir_check(), path)[0], 0)
 
     def test_statistics_go_into_a_file(self):
         path = os.path.join(SAMPLES, "rdb", "strings.rdb")
@@ -148,7 +142,7 @@ class Check(Files):
 class Beside(Files):
     def both(self, path, *options):
         """What each says; None for the peer when it crashes or never ends."""
-        ours = run(self.as_valkey_check(), path, *options)
+        ours = run(eirtest.eir_check(), path, *options)
         self.assertIn(ours[0], (0, 1), ours)
         try:
             return ours, run(eirtest.peer("valkey-check-rdb"), path, *options)
@@ -199,7 +193,7 @@ class Beside(Files):
         module = b"\x81" + struct.pack(">Q", 0x1234567890abcdef)
         for content in (
                 snapshot(record(0, b"k", string(b"v")), magic=b"REDIS0006"),
-                snapshot(record(0, b"k", string(b"v")), magic=b"REDIS0015"),
+                snapshot(record(0, b"k", string(b"v")), magic=b"VALKEY082"),
                 snapshot(b"\xfe\x40\x64", record(0, b"k", string(b"v"))),
                 snapshot(b"\xfd" + struct.pack("<i", 7), record(0, b"k", string(b"v"))),
                 snapshot(b"\xf8\x05", record(0, b"k", string(b"v"))),

@@ -246,7 +246,8 @@ START_TEST(unsupported_keys_refuse_the_snapshot_at_its_end_or_are_skipped)
     "\x01v\x1c\x01x\x01\x01\x09\x05\x03\x01v"                                                      \
     "\x07\x01j" JSON "\0"
     expect(BYTES(MIXED END), ERR_INVALID,
-           "Eir does not support the type of 3 keys, which 'skip-unsupported-keys yes' would drop: "
+           "Eir does not support the type or module of 3 keys, which 'skip-unsupported-keys yes' "
+           "would drop: "
            "2 ReJSON-RL (\"\\n\\\"\", \"j\"), 1 array (\"x\")");
     ck_assert(snapshot_reader_is_refused(reader) && !snapshot_reader_is_complete(reader));
     expect(BYTES(MIXED "\xffnonsense"), ERR_CHECKSUM, "differs");
