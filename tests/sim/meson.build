@@ -152,6 +152,8 @@ foreach history : [
   ['--consensus', '73314095'], # a successor is downgraded before it has saved its promotion
   ['--consensus', '61371703'], # both nodes lose their disks
   ['--consensus', '32195871'], # only one replica hears a restarted primary before it dies again
+  ['--consensus', '2976687'], # a replica stands against a new primary before voters know it has one
+  ['--consensus', '8402120'], # an upgraded member restarts before it could save that it is one
   ['--sync', '1566'], # no rescue is possible, and with copies only an operator abandons the group
   ['--names', '4810905'], # as 4073892, with a spare
 ]

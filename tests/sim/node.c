@@ -226,6 +226,9 @@ static bool node_save(struct sim *sim, struct sim_node *node)
     buffer_clear(&node->disk);
     cluster_conf_write(node->core, &node->disk);
     node_learn_id(node);
+    struct group_view view;
+    cluster_group_view(node->core, &view);
+    if (view.mode != MODE_CLASSIC) node->group.has_lost_group = false;
     check_saved(sim, node);
     return true;
 }

@@ -238,7 +238,10 @@ static struct vote_request request_facts(const struct cluster *cluster,
     struct vote_request facts = { .epoch = message->current_epoch,
                                   .is_connected = peer_is_connected(candidate) };
     const struct peer *primary = candidate->primary;
-    facts.is_replica = peer_is_replica(candidate) && primary != NULL;
+    /* It may stand against a new primary before its PONG has told of that. The failure of the one
+     * that it followed before says nothing about this one, which may hold a lease. */
+    facts.is_replica = peer_is_replica(candidate) && primary != NULL &&
+                       node_id_equal(&message->primary_id, &primary->id);
     if (!facts.is_replica) return facts;
     facts.has_newer_owner = slots_newer_owner(cluster, candidate, message) != NULL;
 

@@ -121,6 +121,7 @@ void disk_downgrade(struct sim *sim, struct sim_node *node)
     conf_fini(&conf);
     node->data.epoch = (struct data_epoch){ 0 };
     node->group.mode = MODE_CLASSIC;
+    node->group.has_lost_group = true;
     sim->group.valkey_us = sim->now_us;
     check_store_lost(sim, node);
 }
