@@ -89,12 +89,13 @@ static bool ttl_parse(struct call *call, struct restore *restore)
 }
 
 /* With a time to live the stream carries the absolute one. A payload that replicas might refuse,
- * as a newer server dumped it, goes as we would dump it. */
+ * as a newer server dumped it, is dumped again. Redis refuses ours too. */
 static void propagate_restore(struct call *call, const struct restore *restore,
                               const struct key *key)
 {
     bool is_relative = restore->ttl_ms != 0 && !restore->is_absolute;
-    bool is_common = dump_is_common(call_arg(call, 3));
+    bool is_for_redis = engine_counters(call->engine)->may_feed_redis;
+    bool is_common = dump_is_common(call_arg(call, 3)) && !is_for_redis;
     if (!is_relative && is_common) return;
     char text[NUMBER_TEXT_MAX];
     struct buffer payload = { 0 };
@@ -105,8 +106,11 @@ static void propagate_restore(struct call *call, const struct restore *restore,
         argv[call->argc] = BYTES("ABSTTL");
     }
     const struct entry *entry = keyspace_peek(call->keyspace, call->access, key);
-    if (!is_common && entry != NULL && dump_write(entry, false, &payload) == ERR_NONE)
-        argv[3] = buffer_bytes(&payload);
+    if (!is_common && entry != NULL) {
+        enum err err = is_for_redis ? dump_write_for_redis(entry, &payload)
+                                    : dump_write(entry, false, &payload);
+        if (!err) argv[3] = buffer_bytes(&payload);
+    }
     call_propagate(call, call->argc + is_relative, argv);
     buffer_fini(&payload);
     memory_free(argv);

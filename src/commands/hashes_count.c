@@ -5,23 +5,37 @@
 #include "commands/rows.h"
 #include <math.h>
 
+/* As Valkey does it, by HSETEX; but Redis 7.4 lacks that command, and would skip it. */
+static void propagate_with_expiry(struct call *call, struct bytes key, struct bytes sum,
+                                  time_ms expiry_ms)
+{
+    char text[NUMBER_TEXT_MAX];
+    struct bytes field = call_arg(call, 2), time = bytes_of(text, number_print(expiry_ms, text));
+    if (!engine_counters(call->engine)->may_feed_redis) {
+        call_propagate(call, 8,
+                       (struct bytes[]){ BYTES("HSETEX"), key, BYTES("PXAT"), time, BYTES("FIELDS"),
+                                         BYTES("1"), field, sum });
+        return;
+    }
+    call_propagate(call, 4, (struct bytes[]){ BYTES("HSET"), key, field, sum });
+    call_propagate(
+        call, 6,
+        (struct bytes[]){ BYTES("HPEXPIREAT"), key, time, BYTES("FIELDS"), BYTES("1"), field });
+}
+
 /* The sum takes the field's place and keeps its time, which a plain HSET at the other end would
  * take away. */
 static void put_sum(struct call *call, struct hash_edit *edit, struct bytes sum, time_ms expiry_ms,
                     bool is_told_as_sum)
 {
     struct bytes field = call_arg(call, 2);
-    char time[NUMBER_TEXT_MAX];
     bool has_times = hash_edit_has_times(edit);
     hash_edit_open(edit);
     enum hash_put_result result =
         hash_put(&edit->hash, edit->rules, field, sum, edit->now_ms, HASH_EXPIRY_KEEPS);
     hash_edit_told(call, edit);
     if (expiry_ms != HASH_EXPIRY_NONE)
-        call_propagate(call, 8,
-                       (struct bytes[]){ BYTES("HSETEX"), edit->key.bytes, BYTES("PXAT"),
-                                         bytes_of(time, number_print(expiry_ms, time)),
-                                         BYTES("FIELDS"), BYTES("1"), field, sum });
+        propagate_with_expiry(call, edit->key.bytes, sum, expiry_ms);
     else if (is_told_as_sum || has_times) /* what has ended here may not have ended there */
         call_propagate(call, 4, (struct bytes[]){ BYTES("HSET"), edit->key.bytes, field, sum });
     hash_edit_expired(call, edit, result == HASH_REVIVED);

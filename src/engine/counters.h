@@ -41,6 +41,8 @@ struct engine_counters {
     uint64_t redis_writes;     /* see call_note_redis_write; never reset */
     bool has_flushed_all;      /* since the node looked */
     bool has_dropped_idempotency; /* a stream's idempotency record came from Redis; never reset */
+    /* Set by the node, never reset: the data came from Redis, which may now be a replica. */
+    bool may_feed_redis;
     struct engine_losses losses;
     uint64_t read_errors;
     uint64_t queries_over_limit; /* clients closed for it */

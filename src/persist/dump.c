@@ -20,28 +20,40 @@ static enum err buffer_sink_write(struct sink *sink, struct bytes bytes)
     return ERR_NONE;
 }
 
-static void put_footer(struct rdb_writer *writer)
+static void put_footer(struct rdb_writer *writer, int version)
 {
-    rdb_put_little(writer, SNAPSHOT_VERSION, 2);
+    rdb_put_little(writer, (uint64_t)version, 2);
     rdb_flush(writer); /* what is summed ends here */
     rdb_put_little(writer, writer->crc, RDB_CHECKSUM_SIZE);
     rdb_flush(writer);
 }
 
-enum err dump_write(const struct entry *entry, bool is_compressed, struct buffer *into)
+static enum err write_in(int version, const struct entry *entry, bool is_compressed,
+                         struct buffer *into)
 {
     struct buffer_sink sink = { .sink = { .write = buffer_sink_write }, .buffer = into };
     struct rdb_writer writer;
     uint8_t number;
-    enum err err = rdb_entry_number(entry, SNAPSHOT_VERSION, &number);
+    enum err err = rdb_entry_number(entry, version, &number);
     if (err) return err;
     rdb_writer_init(&writer, &sink.sink, is_compressed, true);
     rdb_put_byte(&writer, number);
     rdb_put_value(&writer, entry);
-    put_footer(&writer);
+    put_footer(&writer, version);
     err = writer.err;
     rdb_writer_fini(&writer);
     return err;
+}
+
+enum err dump_write(const struct entry *entry, bool is_compressed, struct buffer *into)
+{
+    return write_in(SNAPSHOT_VERSION, entry, is_compressed, into);
+}
+
+enum err dump_write_for_redis(const struct entry *entry, struct buffer *into)
+{
+    enum err err = write_in(SNAPSHOT_VERSION_OLD, entry, false, into);
+    return err == ERR_UNSUPPORTED ? dump_write(entry, false, into) : err;
 }
 
 void dump_write_stream_groups(const struct entry *entry, struct buffer *into)
@@ -51,7 +63,7 @@ void dump_write_stream_groups(const struct entry *entry, struct buffer *into)
     rdb_writer_init(&writer, &sink.sink, false, true);
     rdb_put_byte(&writer, rdb_stream_number(entry));
     rdb_stream_put_groups(&writer, entry);
-    put_footer(&writer);
+    put_footer(&writer, SNAPSHOT_VERSION);
     ensure(writer.err == ERR_NONE);
     rdb_writer_fini(&writer);
 }
@@ -149,7 +161,7 @@ void dump_write_libraries(const struct bytes *codes, size_t count, bool is_compr
         rdb_put_byte(&writer, RDB_FUNCTION);
         rdb_put_string(&writer, codes[i]);
     }
-    put_footer(&writer);
+    put_footer(&writer, SNAPSHOT_VERSION);
     ensure(writer.err == ERR_NONE);
     rdb_writer_fini(&writer);
 }

@@ -13,6 +13,9 @@
 /* Appends the payload; ERR_UNSUPPORTED for a value that has no form yet. */
 NODISCARD enum err dump_write(const struct entry *entry, bool is_compressed, struct buffer *into);
 
+/* The same in version 11, which Redis reads too, unless it is a hash with expiring fields. */
+NODISCARD enum err dump_write_for_redis(const struct entry *entry, struct buffer *into);
+
 /* The payload of a stream without its entries, so that XADD can bring them in pieces. */
 void dump_write_stream_groups(const struct entry *entry, struct buffer *into);
 

@@ -32,6 +32,14 @@ def wait_rewritten(server):
     wait_until(is_done, what="%s has rewritten its AOF" % server.name)
 
 
+def fail_over(redis, heir):
+    """Redis calls a replica online only after its first acknowledgement."""
+    online = "port=%d,state=online" % heir.port
+    wait_until(lambda: online in str(redis.client().info("replication")))
+    redis.call("FAILOVER", "TO", "127.0.0.1", heir.port)
+    wait_until(lambda: info(heir, "role") == "master")
+
+
 def write_as_redis(redis, key):
     """Every version of Redis replicates its own payload, which Valkey refuses."""
     redis.call("RPUSH", "template", key)
@@ -65,8 +73,7 @@ class Takeover(eirtest.TestCase):
         redis.call("HEXPIRE", "hash", 1000, "FIELDS", 1, "field")  # no snapshot of Eir would do
         write_as_redis(redis, "a")
         wait_synced(sibling, redis)
-        redis.call("FAILOVER", "TO", "127.0.0.1", heir.port)
-        wait_until(lambda: info(heir, "role") == "master")
+        fail_over(redis, heir)
         follow(sibling, heir)
         heir.call("SET", "b", 1)
         for replica in redis, sibling, chained:
@@ -76,6 +83,24 @@ class Takeover(eirtest.TestCase):
         self.assertEqual(info(heir, "redis_version"), "7.2.4")
         for server in heir, sibling, chained:
             self.assert_valkey_loads(server, [b"a", b"b", b"hash"])
+
+    def test_redis_gets_the_writes_of_its_former_clients_in_forms_that_7_4_has(self):
+        redis = self.start_redis(**QUICK)
+        heir = self.start_replica(redis)
+        redis.call("HSET", "hash", "n", 1)
+        redis.call("HEXPIRE", "hash", 1000, "FIELDS", 1, "n")
+        redis.call("RPUSH", "list", "a")
+        payload = redis.call("DUMP", "list")
+        fail_over(redis, heir)
+        heir.call("HINCRBY", "hash", "n", 5)
+        heir.call("RESTORE", "theirs", 0, payload)
+        heir.call("RESTORE", "ours", 0, heir.call("DUMP", "list"))
+        wait_synced(redis, heir)
+        self.assertEqual(redis.call("HGET", "hash", "n"), b"6")
+        self.assertEqual(*(server.call("HPEXPIRETIME", "hash", "FIELDS", 1, "n")
+                           for server in (redis, heir)))
+        self.assertEqual(redis.call("EXISTS", "theirs", "ours"), 2)
+        self.assertNotIn("cmdstat_hsetex", redis.client().info("commandstats"))
 
     def check_older_replica(self, program, **options):
         redis = self.start_redis(**QUICK)
