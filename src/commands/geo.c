@@ -1,4 +1,5 @@
 /* Places on earth in sorted sets: GEOADD, GEOPOS, GEODIST, GEOHASH. */
+#include "commands/doubles.h"
 #include "commands/geo.h"
 #include "base/decimal.h"
 #include "base/memory.h"
@@ -9,8 +10,8 @@
 
 bool geo_point_parse(struct call *call, uint32_t index, struct geo_point *point)
 {
-    if (!number_parse_double(call_arg(call, index), &point->longitude) ||
-        !number_parse_double(call_arg(call, index + 1), &point->latitude)) {
+    if (!call_parse_double(call, call_arg(call, index), &point->longitude) ||
+        !call_parse_double(call, call_arg(call, index + 1), &point->latitude)) {
         reply_error(call, "ERR value is not a valid float");
         return false;
     }

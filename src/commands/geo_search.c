@@ -1,6 +1,7 @@
 /* Places within a shape: GEOSEARCH, GEOSEARCHSTORE, GEORADIUS and its relatives. */
 #include "base/memory.h"
 #include "base/number.h"
+#include "commands/doubles.h"
 #include "commands/geo.h"
 #include "commands/rows.h"
 #include "commands/zsets.h"
@@ -45,7 +46,7 @@ static bool syntax_error(struct call *call)
 /* A length that is no number has a message of its own. */
 static bool length_parse(struct call *call, uint32_t index, const char *error, double *length)
 {
-    if (number_parse_double(call_arg(call, index), length)) return true;
+    if (call_parse_double(call, call_arg(call, index), length)) return true;
     reply_error(call, error);
     return false;
 }

@@ -1,5 +1,6 @@
 /* SORT and SORT_RO: elements of a list, a set or a sorted set in the order of numbers or texts,
  * their own or those that keys made from them hold; answered or stored. */
+#include "commands/doubles.h"
 #include "commands/sort.h"
 
 #include "base/ensure.h"
@@ -245,7 +246,7 @@ static bool weigh_numbers(struct sort *sort, struct sort_items *items)
             *weight = 0;
             continue;
         }
-        if (!number_parse_double(text, weight)) return false;
+        if (!call_parse_double(sort->call, text, weight)) return false;
     }
     return true;
 }

@@ -1,4 +1,5 @@
 /* Sorted sets by member: ZADD, ZSCORE, ZRANK, ZREM, ZRANDMEMBER, ZSCAN. */
+#include "commands/doubles.h"
 #include "commands/zsets.h"
 
 #include "base/glob.h"
@@ -173,7 +174,7 @@ static bool add_is_consistent(struct call *call, const struct zset_add *add, uin
 
 static bool score_parse(struct call *call, uint32_t index, double *score)
 {
-    if (number_parse_double(call_arg(call, index), score)) return true;
+    if (call_parse_double(call, call_arg(call, index), score)) return true;
     reply_error(call, "ERR value is not a valid float");
     return false;
 }

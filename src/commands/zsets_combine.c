@@ -1,6 +1,7 @@
 /* ZUNION, ZINTER, ZDIFF: sorted sets, and sets whose members have the score 1. */
 #include "base/memory.h"
 #include "base/number.h"
+#include "commands/doubles.h"
 #include "commands/rows.h"
 #include "commands/zsets.h"
 #include "types/set.h"
@@ -264,7 +265,7 @@ static bool weights_parse(struct call *call, uint32_t first, struct combination 
 {
     for (uint32_t i = 0; i < combination->source_count; i++) {
         double *weight = &combination->sources[i].weight;
-        if (number_parse_double(call_arg(call, first + i), weight)) continue;
+        if (call_parse_double(call, call_arg(call, first + i), weight)) continue;
         reply_error(call, "ERR weight value is not a float");
         return false;
     }

@@ -1,6 +1,7 @@
 /* Sorted sets by order: ZRANGE in all its forms, ZCOUNT, ZREMRANGEBY... */
 #include "base/memory.h"
 #include "base/number.h"
+#include "commands/doubles.h"
 #include "commands/rows.h"
 #include "commands/zsets.h"
 
@@ -46,11 +47,13 @@ static bool bound_score_parse(struct bytes text, double *score)
 }
 
 /* "5", "(5": the elements of the score belong to the range or not. */
-static bool score_bound_parse(struct bytes text, bool is_first, struct btree_bound *bound)
+static bool score_bound_parse(struct call *call, struct bytes text, bool is_first,
+                              struct btree_bound *bound)
 {
     bool is_exclusive = text.size > 0 && text.data[0] == '(';
     bound->kind = is_first == is_exclusive ? BTREE_SCORE_BEHIND : BTREE_SCORE_FIRST;
-    return bound_score_parse(bytes_from(text, is_exclusive), &bound->score);
+    text = bytes_from(text, is_exclusive);
+    return bound_score_parse(text, &bound->score) || call_parse_double(call, text, &bound->score);
 }
 
 /* "[m", "(m", "-", "+". */
@@ -74,11 +77,12 @@ static bool bounds_parse(struct call *call, enum order order, uint32_t min, uint
                          struct bounds *bounds)
 {
     bool is_score = order == BY_SCORE;
-    bool (*parse)(struct bytes, bool, struct btree_bound *) =
-        is_score ? score_bound_parse : member_bound_parse;
-    if (parse(call_arg(call, min), true, &bounds->from) &&
-        parse(call_arg(call, max), false, &bounds->until))
-        return true;
+    struct bytes from = call_arg(call, min), until = call_arg(call, max);
+    bool is_read = is_score ? score_bound_parse(call, from, true, &bounds->from) &&
+                                  score_bound_parse(call, until, false, &bounds->until)
+                            : member_bound_parse(from, true, &bounds->from) &&
+                                  member_bound_parse(until, false, &bounds->until);
+    if (is_read) return true;
     reply_error(call, is_score ? "ERR min or max is not a float"
                                : "ERR min or max not valid string range item");
     return false;

@@ -72,6 +72,27 @@ class RandomWrites(Following):
         forms = [form.replace("|KEEPTTL", "") if "SET" in form else form for form in FORMS]
         self.check(forms + UNSUPPORTED_FORMS * 2, skip_unsupported_keys="yes")
 
+    def test_numbers_that_valkey_would_refuse(self):
+        primary = self.start_primary(appendonly="yes")
+        replica = self.follow(primary)
+        primary.call("ZADD", "z", "0x10", "m", 1, "a", 2, "b")
+        primary.call("ZREMRANGEBYSCORE", "z", " 1", "0x1")
+        primary.call("ZUNIONSTORE", "twice", 1, "z", "WEIGHTS", "0x2")
+        eirtest.wait_replicated(primary)
+        expected = data_of(primary.client())
+        self.assert_same(data_of(replica.client()), expected, "the replica")
+        self.assertIn("not a float", str(replica.client().ask("ZRANGEBYSCORE", "z", "0x1", 2)))
+        self.assert_same(data_of(self.server_on_aof_of(primary).start().client()), expected, "AOF")
+
+    def test_a_command_that_fails_only_here_refuses_the_aof(self):
+        primary = self.start_primary(appendonly="yes")
+        primary.call("RPUSH", "list", "a", "b")
+        server = self.server_on_aof_of(primary)
+        with open(os.path.join(server.folder, "appendonlydir", "appendonly.aof.1.incr.aof"),
+                  "ab") as file:
+            file.write(b"*4\r\n$4\r\nLSET\r\n$4\r\nlist\r\n$1\r\n7\r\n$1\r\nx\r\n")
+        self.assertIn("the command 'lset' fails in Eir", self.refuse_to_start(server))
+
     def test_increx_answers_as_in_redis(self):
         if eirtest.redis_version() < (8, 8):
             self.skipTest("skipped: this Redis has no INCREX")

@@ -12,9 +12,10 @@
 #include "node/core/state.h"
 #include "node/snapshot/snapshots.h"
 
-#define NAME_SHOWN_MAX 64
-#define SUMMARY_SIZE   640
-#define SLICE_NS       5000000 /* limits time too: a short command can be expensive */
+#define NAME_SHOWN_MAX  64
+#define ERROR_SHOWN_MAX 160
+#define SUMMARY_SIZE    640
+#define SLICE_NS        5000000 /* limits time too: a short command can be expensive */
 
 struct aof_location aof_location_of(const struct node *node)
 {
@@ -99,14 +100,17 @@ void aof_replay_note_unsupported(struct aof_replay *replay, const char *type, co
 
 bool aof_replay_take_error(struct aof_replay *replay, const struct call *call, struct bytes error)
 {
-    if (!engine_settings(call->engine)->skips_unsupported)
-        return replay->unsupported.tally.count > 0;
-    if (call->command != &unsupported_command) return false;
+    bool skips = engine_settings(call->engine)->skips_unsupported;
+    if (!skips && replay->unsupported.tally.count > 0) return true;
+    /* Valkey loads its own AOF past a command that fails. But one that Redis has run, and that
+     * fails here, shows a difference between the two, and its data would be missing. */
+    if (call->command != &unsupported_command && !replay->has_redis_base) return false;
     if (replay->refusal.size > 0) return true;
-    buffer_printf(&replay->refusal,
-                  "%.*s. Let the server that wrote the AOF rewrite it "
-                  "(BGREWRITEAOF).",
-                  (int)error.size, error.data);
+    if (call->command != &unsupported_command)
+        buffer_printf(&replay->refusal, "the command '%s' fails in Eir: ", call->command->name);
+    buffer_append_quoted(&replay->refusal, bytes_of(error.data, MIN(error.size, ERROR_SHOWN_MAX)));
+    buffer_append_text(&replay->refusal,
+                       ". Let the server that wrote the AOF rewrite it (BGREWRITEAOF).");
     return true;
 }
 

@@ -1,0 +1,11 @@
+/* Floating-point arguments: scores, weights, coordinates. */
+#ifndef EIR_COMMANDS_DOUBLES_H
+#define EIR_COMMANDS_DOUBLES_H
+
+#include "engine/call.h"
+
+/* As Valkey reads a number. Redis also takes hex, leading spaces and in places the empty text, and
+ * replicates them as they were sent; so a replayed command may have those. */
+bool call_parse_double(struct call *call, struct bytes text, double *value);
+
+#endif
