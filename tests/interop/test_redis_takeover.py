@@ -102,6 +102,15 @@ class Takeover(eirtest.TestCase):
         self.assertEqual(redis.call("EXISTS", "theirs", "ours"), 2)
         self.assertNotIn("cmdstat_hsetex", redis.client().info("commandstats"))
 
+    def test_the_data_are_on_disk_before_a_save_point_is_reached(self):
+        redis = self.start_redis(**QUICK)
+        redis.call("SET", "k", "v")
+        heir = self.start_replica(redis, save="3600 1")
+        wait_until(lambda: heir.client().info("persistence")["rdb_saves"] == "1")
+        heir.kill()
+        del heir.options["replicaof"]
+        self.assertEqual(heir.start().call("GET", "k"), b"v")
+
     def check_older_replica(self, program, **options):
         redis = self.start_redis(**QUICK)
         older = self.start_replica(redis, program, rdb_version_check="relaxed")

@@ -265,7 +265,7 @@ void snapshots_data_replaced(struct node *node, uint64_t key_count)
     keyspace_dirty_add(node->keyspace, MAX(key_count, (uint64_t)1));
     /* After a move from another server, which is then stopped, no disk would have the data until a
      * save point is reached. */
-    if (config_hides_cluster(node->config) && !node->config->appendonly) snapshots_renew(node);
+    if (!node->config->appendonly) snapshots_renew(node);
 }
 
 void snapshots_save_for_replicas(struct node *node, bool may_pack, snapshots_saved then)
