@@ -667,6 +667,8 @@ static bool has_settled(struct sim *sim)
     bool has_valkey = sim->options.classic > 0 || sim->group.valkey_us != 0;
     for (uint32_t i = 0; i < sim->member_count && has_valkey; i++) help_valkey_replicas(sim, i);
     if (sim->options.has_consensus) group_history_operate(sim);
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        if (sim->nodes[i].group.orders_pending > 0) return false; /* it may yet remove a node */
     return sim->members_may_change ? sim_agrees(sim) : sim_is_healthy(sim);
 }
 

@@ -154,6 +154,8 @@ foreach history : [
   ['--consensus', '32195871'], # only one replica hears a restarted primary before it dies again
   ['--consensus', '2976687'], # a replica stands against a new primary before voters know it has one
   ['--consensus', '8402120'], # an upgraded member restarts before it could save that it is one
+  ['--consensus', '17831113'], # TAKEOVER on a replica that is no member yet
+  ['--consensus', '29232429'], # a FORGET is committed only after the healing
   ['--sync', '1566'], # no rescue is possible, and with copies only an operator abandons the group
   ['--names', '4810905'], # as 4073892, with a spare
 ]

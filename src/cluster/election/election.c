@@ -158,7 +158,8 @@ static bool may_stand(const struct cluster *cluster, const struct peer *sibling)
 
 /* A rank is a head start of a quarter of a second, which a slow disk uses up. That costs the last
  * writes if both replicas were attached. If I was not, it may cost everything since the last
- * failover: so a sibling that was attached gets as long as promises may keep it from winning. */
+ * failover: so a sibling that was attached gets as long as promises may keep it from winning. So
+ * does one that I do not hear, until it is FAIL: I may just be back from a partition. */
 static bool leaves_it_to_sibling(const struct cluster *cluster)
 {
     if (IS_CLASSIC(cluster) || IS_PLANTED(cluster, PLANT_RANK_IGNORED)) return false;
@@ -166,8 +167,12 @@ static bool leaves_it_to_sibling(const struct cluster *cluster)
     if (cluster->now_ms - cluster->election.bound_ms >= cluster->options.node_timeout_ms * 5 / 4)
         return false;
     PEERS_EACH(cluster, peer) {
-        if (!is_sibling(cluster, peer) || !peer_is_connected(peer) || !peer_is_healthy(peer))
+        if (peer == cluster->me || peer == cluster->me->primary) continue;
+        if (!peer_is_connected(peer) || !peer_is_healthy(peer)) {
+            if (peers_share_shard(peer, cluster->me) && !peer_is_failed(peer)) return true;
             continue;
+        }
+        if (!is_sibling(cluster, peer)) continue;
         bool is_attached = position_of(cluster, peer).is_attached;
         if (is_attached && may_stand(cluster, peer) && is_better(cluster, peer)) return true;
     }

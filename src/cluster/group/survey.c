@@ -105,6 +105,21 @@ static void update_name(const struct cluster *cluster, struct draft *draft, cons
     draft->has_changed |= names_give(metadata, metadata_find_member(metadata, &peer->id), name);
 }
 
+/* A replica that was not admitted yet has taken its shard's slots by CLUSTER FAILOVER TAKEOVER. No
+ * member follows it, and it gives them back only to a higher config epoch. */
+static void outbid(struct draft *draft, const struct peer *peer)
+{
+    const struct metadata_shard *shard = metadata_find_shard(draft_read(draft), &peer->shard_id);
+    if (shard == NULL || shard->state != SHARD_SERVING || !peer_is_primary(peer)) return;
+    if (peer->config_epoch < shard->config_epoch || node_id_equal(&shard->primary.node, &peer->id))
+        return;
+    bool can_exceed = peer->config_epoch <= MIN(draft->context.current_epoch, STAMP_NUMBER_MAX - 2);
+    if (!can_exceed || !metadata_shard_has_slots(draft_read(draft), shard)) return;
+    struct metadata *metadata = draft_edit(draft);
+    metadata_raise_epoch(metadata, metadata_find_shard(metadata, &peer->shard_id), &draft->context);
+    draft->has_changed = true;
+}
+
 void survey_members(struct cluster *cluster, struct draft *draft)
 {
     update_name(cluster, draft, cluster->me);
@@ -118,6 +133,8 @@ void survey_members(struct cluster *cluster, struct draft *draft)
         if (peer->group.status_number == cluster->group->number &&
             peer->group.status.standing != STANDING_IN)
             continue;
+        if (member == NULL && !group_peer_says(cluster, peer, GROUP_IS_APPLICANT))
+            outbid(draft, peer);
         if (member == NULL)
             admit(cluster, draft, peer);
         else if (member->identity.store_id != peer->group.status.store_id)

@@ -50,6 +50,7 @@ deep_runs = {
   'a move in an abandoned group': ['--only', 'move-in-doubt', '--point', '5', '--histories', '3'],
   'a primary that is cut off during the switch': consensus + ['--shape', '--backup', '--seed',
     '1798281725023'],
+  'a deposed primary returns as its successor dies': ['--seed', '92103387'],
   'cuts of backups': ['--backup', '--histories', '10'],
   'finds an expired hold': ['--backup', '--histories', '10', '--plant', 'expired-hold'],
   'finds a kept replication id': classic + ['--only', 'aof-restarts', '--histories', '5',
