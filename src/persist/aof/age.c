@@ -16,7 +16,8 @@ void aof_summary_set_time(struct aof_summary *summary, int64_t wall_s)
 void aof_summary_set_id(struct aof_summary *summary, const char *id)
 {
     if (memcmp(summary->lineage.id, id, SNAPSHOT_ID_SIZE) == 0) return;
-    summary->former = summary->lineage;
+    memmove(summary->former + 1, summary->former, (AOF_FORMER_IDS - 1) * sizeof(*summary->former));
+    summary->former[0] = summary->lineage;
     memcpy(summary->lineage.id, id, SNAPSHOT_ID_SIZE);
 }
 
@@ -57,8 +58,9 @@ enum aof_age aof_age_compare(const struct aof_summary *aof, int64_t created_s,
      * killed process next to its own snapshot. An inexact offset is off by a SELECT or by what
      * another writer appended, and is too large in both cases. */
     if (has_same_id && lineage->offset <= aof->lineage.offset) return AOF_IS_NEWER;
-    if (is_one_stream(&aof->former, lineage) && lineage->offset <= aof->former.offset)
-        return AOF_IS_NEWER;
+    for (size_t i = 0; i < AOF_FORMER_IDS; i++)
+        if (is_one_stream(&aof->former[i], lineage) && lineage->offset <= aof->former[i].offset)
+            return AOF_IS_NEWER;
     return AOF_AGE_UNKNOWN;
 }
 

@@ -5,12 +5,16 @@
 
 #include "persist/snapshot.h"
 
+/* They matter only until the AOF has a later time than the snapshot, so a few suffice. */
+#define AOF_FORMER_IDS 8
+
 /* What has been learned from an AOF's annotations and records so far. All zero means nothing. */
 struct aof_summary {
     struct snapshot_lineage lineage;
-    struct snapshot_lineage former; /* where the previous replication id ended */
-    int64_t written_s;              /* the latest time annotated; 0: none */
-    bool is_dated;                  /* no record was written after that time */
+    /* Where the previous replication ids ended, the latest first. */
+    struct snapshot_lineage former[AOF_FORMER_IDS];
+    int64_t written_s; /* the latest time annotated; 0: none */
+    bool is_dated;     /* no record was written after that time */
     uint64_t commands;
 };
 

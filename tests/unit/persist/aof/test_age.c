@@ -40,6 +40,17 @@ START_TEST(a_snapshot_from_before_a_failover_is_older_also_within_one_second)
 }
 END_TEST
 
+START_TEST(a_snapshot_from_before_two_failovers_without_a_cluster_is_older_too)
+{
+    struct aof_summary aof = { .lineage = lineage_of('a', 500, 0), .written_s = WRITTEN_S };
+    aof_summary_set_id(&aof, lineage_of('b', 0, 0).id);
+    aof_summary_set_id(&aof, lineage_of('c', 0, 0).id);
+    struct snapshot_lineage before = lineage_of('a', 500, 0), beside = lineage_of('a', 501, 0);
+    ck_assert_int_eq(aof_age_compare(&aof, WRITTEN_S, &before), AOF_IS_NEWER);
+    ck_assert_int_eq(aof_age_compare(&aof, WRITTEN_S, &beside), AOF_AGE_UNKNOWN);
+}
+END_TEST
+
 START_TEST(a_later_snapshot_of_another_history_is_not_taken_for_a_descendant)
 {
     ck_assert_int_eq(compare(lineage_of('b', 600, 2), WRITTEN_S + 2), AOF_AGE_UNKNOWN);
@@ -97,6 +108,7 @@ int main(void)
     tcase_add_test(tests,
                    a_snapshot_from_after_a_promotion_continues_an_aof_that_had_fallen_behind);
     tcase_add_test(tests, a_snapshot_from_before_a_failover_is_older_also_within_one_second);
+    tcase_add_test(tests, a_snapshot_from_before_two_failovers_without_a_cluster_is_older_too);
     tcase_add_test(tests, a_later_snapshot_of_another_history_is_not_taken_for_a_descendant);
     tcase_add_loop_test(tests, of_two_shards_the_file_of_the_own_one_is_loaded, 0, 2);
     tcase_add_test(tests, of_two_histories_of_its_shard_only_a_replica_takes_the_later);
