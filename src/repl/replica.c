@@ -13,6 +13,7 @@
 #include "base/prng.h"
 #include "repl/attempt_log.h"
 #include "repl/internal.h"
+#include "repl/refusal.h"
 #include "repl/resync.h"
 #include "repl/stream.h"
 #include "repl/transfer.h"
@@ -557,15 +558,6 @@ static void tell_not_yet(struct replica *replica, struct bytes line, struct repl
         repl_emit(effects, EVENT_PRIMARY_NOT_READY, .node = event_primary(replica), .quote = line);
 }
 
-static const char *advice_for(struct bytes refusal)
-{
-    if (bytes_starts_with(refusal, BYTES("-NOAUTH")))
-        return " Set primaryauth to the primary's password";
-    if (bytes_starts_with(refusal, BYTES("-NOPERM")))
-        return ". Set primaryuser and primaryauth to a user that may replicate";
-    return "";
-}
-
 static void answered_psync(struct replica *replica, struct bytes line, time_ms now_ms,
                            struct repl_effects *effects)
 {
@@ -585,7 +577,7 @@ static void answered_psync(struct replica *replica, struct bytes line, time_ms n
     } else {
         tell_not_yet(replica, line, effects);
         (void)snprintf(why, sizeof(why), "PSYNC answered: %.*s%s", (int)MIN(line.size, (size_t)80),
-                       line.data, advice_for(line));
+                       line.data, refusal_advice(line));
         lose_link(replica, why, now_ms, effects);
     }
 }
@@ -613,9 +605,11 @@ static void answered_handshake(struct replica *replica, struct bytes line, time_
         reject_link(replica, "unexpected reply in the handshake", now_ms, effects);
         return;
     }
-    if (step == STEP_PING && !is_alive_answer(line)) {
-        char why[128];
-        (void)snprintf(why, sizeof(why), "PING answered: %.*s", shown, line.data);
+    if ((step == STEP_PING && !is_alive_answer(line)) || refusal_ends_handshake(line)) {
+        char why[192];
+        const char *request = step == STEP_PING ? "PING" : "REPLCONF";
+        (void)snprintf(why, sizeof(why), "%s answered: %.*s%s", request, shown, line.data,
+                       refusal_advice(line));
         lose_link(replica, why, now_ms, effects);
         return;
     }

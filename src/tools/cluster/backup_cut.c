@@ -65,7 +65,7 @@ static void judge_reply(struct attempt *attempt, const struct server *server,
     else if (resp_value_is_error(reply, "NOPERM"))
         spoil(attempt, CUT_IMPOSSIBLE, server, "this user may not hold writes");
     else if (resp_value_is_error(reply, "ERR") && strstr(reply->text.data, "unknown") != NULL)
-        spoil(attempt, CUT_IMPOSSIBLE, server, "it is Valkey, Redis or an older release of Eir");
+        spoil(attempt, CUT_IMPOSSIBLE, server, "it is Redis, Valkey or an older release of Eir");
     else if (reply->type == RESP_ERROR)
         spoil(attempt, resp_value_is_error(reply, "ERR") ? CUT_IMPOSSIBLE : CUT_FAILED, server,
               reply->text.data);

@@ -62,7 +62,7 @@ static struct bytes sample(const char *name)
 {
     char path[512];
     snprintf(path, sizeof(path), "%s/redis/%s", TESTS_DATA, name);
-    FILE *stream = fopen(path, "rb");
+    FILE *stream = fopen(path, "rbe");
     ck_assert_ptr_nonnull(stream);
     buffer_clear(&file);
     file.size = fread(buffer_reserve(&file, 64 * KIB), 1, 64 * KIB, stream);

@@ -1,0 +1,13 @@
+/* The errors with which a primary refuses a replica's handshake. */
+#ifndef EIR_REPL_REFUSAL_H
+#define EIR_REPL_REFUSAL_H
+
+#include "base/bytes.h"
+
+/* Before a login, a primary takes no request of more than ten words, as our REPLCONF capa can be.
+ * It then closes the connection, so no answer to PSYNC will give the reason. */
+bool refusal_ends_handshake(struct bytes line);
+/* What the operator can do about it, to be appended to the line; may be empty. */
+const char *refusal_advice(struct bytes line);
+
+#endif
