@@ -39,6 +39,7 @@ const char *vote_text(enum vote vote)
         [VOTE_PROMISED] = "the candidate's primary still holds a lease grant",
         [VOTE_NO_LINK] = "there is no link to answer on",
         [VOTE_NOT_CURRENT] = "the voter has no lease of its own",
+        [VOTE_RIVAL_MAY_WIN] = "the voter has voted for another of its replicas",
     };
     return vote < VOTE_COUNT ? texts[vote] : "unknown reason";
 }
@@ -57,6 +58,7 @@ enum vote vote_decide(const struct voter *voter, const struct vote_request *requ
     if (request->is_promised && !request->is_released) return VOTE_PROMISED;
     if (!request->is_connected) return VOTE_NO_LINK;
     if (!voter->is_current && !request->is_my_replica) return VOTE_NOT_CURRENT;
+    if (request->has_rival) return VOTE_RIVAL_MAY_WIN;
     return VOTE_GRANTED;
 }
 
@@ -64,7 +66,7 @@ bool vote_may_change(enum vote vote)
 {
     ensure(vote < VOTE_COUNT);
     return vote == VOTE_PRIMARY_ALIVE || vote == VOTE_PROMISED || vote == VOTE_NO_LINK ||
-           vote == VOTE_NOT_CURRENT;
+           vote == VOTE_NOT_CURRENT || vote == VOTE_RIVAL_MAY_WIN;
 }
 
 /* --- casts: votes that may still win --- */
@@ -231,6 +233,20 @@ static bool can_yield(const struct peer *primary)
     return (primary->eir_capabilities & EIR_CAN_YIELD) != 0;
 }
 
+/* Another voter that votes twice withholds its promise from the first winner. I cannot, since each
+ * winner takes my place and grants itself that promise. */
+static bool has_voted_for_rival(const struct cluster *cluster, const struct peer *candidate)
+{
+    ensure(candidate->primary == cluster->me);
+    for (uint32_t i = 0; i < cluster->voting.cast_count; i++) {
+        const struct vote_cast *cast = &cluster->voting.casts[i];
+        if (!node_id_equal(&cast->primary, &cluster->me->id)) continue;
+        const struct peer *rival = peers_find(cluster, &cast->candidate);
+        if (rival != NULL && rival != candidate && !failure_is_hard(rival)) return true;
+    }
+    return false;
+}
+
 static struct vote_request request_facts(const struct cluster *cluster,
                                          const struct peer *candidate,
                                          const struct cluster_message *message)
@@ -247,6 +263,7 @@ static struct vote_request request_facts(const struct cluster *cluster,
 
     bool is_me = primary == cluster->me;
     facts.is_my_replica = is_me;
+    facts.has_rival = is_me && !IS_CLASSIC(cluster) && has_voted_for_rival(cluster, candidate);
     bool is_paused = is_me ? manual_is_paused(cluster) : primary->lease.is_paused;
     bool is_hard = !is_me && failure_is_hard(primary);
     bool speaks_eir = message->eir.is_present && !IS_CLASSIC(cluster);

@@ -22,6 +22,7 @@ enum vote {
     VOTE_PROMISED = 7,      /* I owe its primary a promise */
     VOTE_NO_LINK = 8,       /* my answer would not reach the candidate */
     VOTE_NOT_CURRENT = 9,   /* I may have been replaced without having heard of it */
+    VOTE_RIVAL_MAY_WIN = 10, /* I have voted for another replica of mine, which may still win */
     VOTE_COUNT
 };
 /* Words for a log, of static storage. */
@@ -39,6 +40,7 @@ struct vote_request {
     bool is_connected;     /* an answer can be sent */
     bool is_replica;       /* of a primary that the voter knows */
     bool is_my_replica;    /* that primary is the voter itself */
+    bool has_rival;        /* the voter's vote for another of its own replicas may still win */
     bool has_newer_owner;  /* of a slot that it claims */
     bool primary_failed;   /* FAIL in the voter's eyes */
     bool is_forced;        /* FORCEACK that counts */

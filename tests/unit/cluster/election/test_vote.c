@@ -48,6 +48,8 @@ START_TEST(every_refusal_has_a_name)
     ck_assert_int_eq(vote_decide(&voter, &request), VOTE_NOT_CURRENT);
     request.is_my_replica = true;
     ck_assert_int_eq(vote_decide(&voter, &request), VOTE_GRANTED);
+    request.has_rival = true;
+    ck_assert_int_eq(vote_decide(&voter, &request), VOTE_RIVAL_MAY_WIN);
     for (int vote = 0; vote < VOTE_COUNT; vote++)
         ck_assert_str_ne(vote_text((enum vote)vote), "unknown reason");
 }
