@@ -163,22 +163,25 @@ static void review_without_quorum(struct cluster *cluster)
 static void log_quorum(struct cluster *cluster, bool has_quorum)
 {
     struct group *group = cluster->group;
-    const struct voter_config *config = group_config(cluster);
+    /* A proposal that cannot commit may name fewer voters, and those are the ones to bring back. */
+    const struct voter_config *config = group_electing_config(cluster);
     time_ms lost_ms = cluster->now_ms - group->quorum_ms;
     if (has_quorum && group->is_quorum_loss_logged)
         cluster_emit(cluster, EVENT_QUORUM_REGAINED, .duration_ms = lost_ms);
     group->is_quorum_loss_logged &= !has_quorum;
-    if (has_quorum || group->is_quorum_loss_logged || config == NULL) return;
+    if (has_quorum || group->is_quorum_loss_logged || group_config(cluster) == NULL) return;
     if (lost_ms < config->silence_ms || cluster->facts.is_stopping || group->is_forked) return;
     group->is_quorum_loss_logged = true;
     struct event_node missing = { 0 };
+    unsigned heard = config->count;
     for (unsigned i = 0; i < config->count; i++) {
         if (!group_peer_is_silent(cluster, group_find_voter(cluster, &config->voters[i]))) continue;
+        heard--;
         missing = event_peer(peers_find(cluster, &config->voters[i].node));
         missing.id = config->voters[i].node.hex;
     }
-    cluster_emit(cluster, EVENT_QUORUM_LOST, .count = group_voters_heard(cluster),
-                 .total = config->count, .node = missing);
+    cluster_emit(cluster, EVENT_QUORUM_LOST, .count = heard, .total = config->count,
+                 .node = missing);
 }
 
 /* A group that is required goes on. A primary that obeys other rules must be replaced,

@@ -324,7 +324,7 @@ static bool is_required(const struct sim *sim)
 /* With copies, no node abandons a group by itself, not even one that cannot be rescued. */
 static bool awaits_abandon(const struct sim *sim)
 {
-    return sim->now_us - sim->group.changed_us > 8000 * MS && has_copies(sim);
+    return sim->now_us - sim->group.operated_us > 8000 * MS && has_copies(sim);
 }
 
 static void consent_to_loss(struct sim *sim, struct sim_node *node)
@@ -348,6 +348,7 @@ static void promote_valkey_heir(struct sim *sim, struct sim_node *node)
 
 void group_history_operate(struct sim *sim)
 {
+    if (sim->group.operated_us == 0) sim->group.operated_us = sim->now_us;
     sim->members_may_change |= is_succession_impossible(sim);
     /* While a member insists on consensus, a downgraded one cannot take part. */
     for (uint32_t i = 0; i < sim->member_count; i++)
