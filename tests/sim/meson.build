@@ -156,6 +156,9 @@ foreach history : [
   ['--consensus', '8402120'], # an upgraded member restarts before it could save that it is one
   ['--consensus', '17831113'], # TAKEOVER on a replica that is no member yet
   ['--consensus', '29232429'], # a FORGET is committed only after the healing
+  ['--consensus', '48344019'], # two replicas stand at once when their restarted primary has asked both
+  ['--consensus', '40593747'], # the only primary is downgraded and upgraded while it is cut off
+  ['--consensus', '6392027'], # a proposal leaves too few voters with stores, and copies are wanted
   ['--sync', '1566'], # no rescue is possible, and with copies only an operator abandons the group
   ['--names', '4810905'], # as 4073892, with a spare
 ]

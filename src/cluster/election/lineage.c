@@ -52,9 +52,9 @@
 static const char why_unchecked[] = "This node has not loaded its data yet";
 static const char why_unsure[] = "This node has restarted and is checking whether a replica has "
                                  "newer data";
-static const char why_unclean[] = "This node did not shut down cleanly and waits for every "
-                                  "replica, since one may have newer data. If one is gone for "
-                                  "good, run CLUSTER SERVE-EMPTY";
+static const char why_unclean[] = "This node did not shut down cleanly or was downgraded, and "
+                                  "waits for every replica, since one may have newer data. If one "
+                                  "is gone for good, run CLUSTER SERVE-EMPTY";
 static const char why_lost[] = "Some or all data of this node's slots are missing; it waits for a "
                                "replica to take over. If none can, run CLUSTER SERVE-EMPTY";
 
@@ -444,6 +444,7 @@ static void check(struct cluster *cluster)
 /* `saved` is the boot id in nodes.conf. */
 static bool may_lack_writes(const struct cluster_options *options, uint64_t saved)
 {
+    if (saved == BOOT_IN_DOUBT) return true;
     if (saved == 0 || options->boot_id == 0) return false;
     if (saved != options->boot_id) return !options->syncs_every_write;
     return options->has_interrupted_record;
@@ -579,6 +580,13 @@ void lineage_on_slots_committed(struct cluster *cluster)
 {
     cluster->lineage.boot_id = BOOT_IN_DOUBT;
     lineage_check_again(cluster);
+}
+
+void lineage_await_replicas(struct cluster *cluster)
+{
+    ensure(!cluster->shown.is_data_checked);
+    cluster->lineage.boot_id = BOOT_IN_DOUBT;
+    cluster->lineage.is_boot_unsaved = true;
 }
 
 void lineage_on_peer_removed(struct cluster *cluster, struct peer *peer)

@@ -65,6 +65,8 @@ void lineage_on_slots_restored(struct cluster *cluster);
 void lineage_check_again(struct cluster *cluster);
 /* The same for slots that nodes.conf did not know of: its record is not that of an owner. */
 void lineage_on_slots_committed(struct cluster *cluster);
+/* Before the first check: a replica may have been promoted, so the check waits for all of them. */
+void lineage_await_replicas(struct cluster *cluster);
 void lineage_on_peer_removed(struct cluster *cluster, struct peer *peer);
 /* The in-sync set has decided that this node goes on with its data. */
 void lineage_end_check(struct cluster *cluster, const char *why);

@@ -28,11 +28,37 @@ void group_init(struct cluster *cluster)
     switch_set_mode(cluster);
 }
 
+/* An older program that ran here has dropped the group from nodes.conf, and left the metadata file.
+ * If it has heard of no failover since, the group may have gone on and replaced this primary. With
+ * several shards the classic lease stops it then, but the only primary grants that to itself. */
+static bool may_have_successor(const struct cluster *cluster, struct bytes file)
+{
+    struct consensus_store store;
+    bool is_only_owner = peer_is_owner(cluster->me) && cluster->size == 1;
+    if (IS_CLASSIC(cluster) || !is_only_owner || consensus_store_read(file, &store)) return false;
+    struct metadata *metadata = NULL;
+    bool is_open = false;
+    if (store.accepted != NULL &&
+        !metadata_read(consensus_value_bytes(store.accepted), &metadata)) {
+        const struct metadata_shard *shard = metadata_shard_of(metadata, &cluster->me->id);
+        is_open = shard != NULL && !group_has_ended(&metadata->group) &&
+                  shard->config_epoch >= cluster->me->config_epoch;
+        metadata_destroy(metadata);
+    }
+    consensus_store_fini(&store);
+    return is_open;
+}
+
 void group_load(struct cluster *cluster, struct bytes file)
 {
     struct group *group = cluster->group;
     ensure(!group->is_loaded);
     group->is_loaded = true;
+    if (!group->is_store_saved && group->standing == STANDING_NONE &&
+        may_have_successor(cluster, file)) {
+        lineage_await_replicas(cluster);
+        group->is_store_saved = true; /* or every later start would look like this one */
+    }
     if (group->standing == STANDING_NONE) return;
     struct consensus_store store;
     struct voter_identity expected = group_identity(cluster);
