@@ -255,12 +255,13 @@ static bool has_lost_all(const struct sim *sim, const struct sim_node *node)
     return true;
 }
 
-static bool knows_only_spares(const struct sim *sim, const struct sim_node *node)
+/* Reset and wiped nodes may have met only spares, or each other. */
+static bool knows_no_owner(struct sim *sim, const struct sim_node *node)
 {
-    size_t known = 1;
-    for (uint32_t i = sim->member_count; i < sim->node_count; i++)
-        known += cluster_peer_find(node->core, &sim->nodes[i].id) >= 0;
-    return cluster_peer_count(node->core) == known;
+    for (uint32_t i = 0; i < sim->member_count; i++)
+        if (sim_is_primary(sim, i) && cluster_peer_find(node->core, &sim->nodes[i].id) >= 0)
+            return false;
+    return true;
 }
 
 /* Nodes that have all moved may have nobody to tell them where, and one that was reset stays out.
@@ -274,7 +275,7 @@ static void introduce(struct sim *sim, struct sim_node *node)
         ptrdiff_t at = cluster_peer_find(node->core, &other->id);
         if (at >= 0) cluster_peer_view(node->core, (size_t)at, &peer);
         bool have_moved = node->ip_number != node->index + 1 && other->ip_number != i + 1;
-        bool stays_out = sim->members_may_change && knows_only_spares(sim, node);
+        bool stays_out = sim->members_may_change && knows_no_owner(sim, node);
         if (!peer.is_connected && ((have_moved && at >= 0) || stays_out))
             sim_meet(sim, node->index, i);
     }
