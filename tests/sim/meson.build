@@ -55,6 +55,12 @@ test('sim/losses',
     dependencies: [hooks_deps['cluster'], base_dep]),
   suite: 'sim', timeout: 300)
 
+test('sim/cuts',
+  executable('sim_cuts', 'group/cuts.c',
+    include_directories: [src_inc, tests_inc], link_with: sim_world,
+    dependencies: [hooks_deps['cluster'], base_dep]),
+  suite: 'sim', timeout: 300)
+
 # A planted bug must be caught by the invariant that main.c names for it.
 plants = [
   ['vote-not-synced', '--only', 'crash', '--by-conf'],
@@ -159,6 +165,8 @@ foreach history : [
   ['--consensus', '48344019'], # two replicas stand at once when their restarted primary has asked both
   ['--consensus', '40593747'], # the only primary is downgraded and upgraded while it is cut off
   ['--consensus', '6392027'], # a proposal leaves too few voters with stores, and copies are wanted
+  ['--consensus', '110004408'], # the leader suspects a primary, and then becomes the sole voter
+  ['--consensus', '888044900'], # a reset member has met a wiped one, and nobody else
   ['--sync', '1566'], # no rescue is possible, and with copies only an operator abandons the group
   ['--names', '4810905'], # as 4073892, with a spare
 ]

@@ -6,10 +6,25 @@
 #include "cluster/group/internal.h"
 #include "cluster/liveness/rules.h"
 
-/* When the voters return after an outage, every primary is in a minority for a moment. */
-static time_ms minority_timeout_ms(const struct cluster *cluster)
+/* When the voters return after an outage, every primary is in a minority for a moment. As with
+ * silence, the node timeout holds unless a replica is ready to take over. */
+static time_ms minority_timeout_ms(struct cluster *cluster, const struct peer *peer)
 {
-    return MAX(cluster->options.node_timeout_ms, 2 * group_silence_ms(cluster));
+    time_ms short_ms = 2 * group_silence_ms(cluster);
+    if (successor_is_ready(cluster, peer)) return short_ms;
+    return MAX(cluster->options.node_timeout_ms, short_ms);
+}
+
+/* A replica that still hears its primary learns of the failure only by a FAIL message, and the
+ * voter that has sent it may be cut off from that replica. */
+static void repeat_failure(struct cluster *cluster, struct peer *primary)
+{
+    ensure(peer_is_failed(primary));
+    if (!peer_is_in_minority(primary) && !group_peer_is_silent(cluster, primary)) return;
+    time_ms told_ms = MAX(primary->failed_ms, primary->group.failure_told_ms);
+    if (cluster->now_ms - told_ms < group_silence_ms(cluster) / 2) return;
+    primary->group.failure_told_ms = cluster->now_ms;
+    failure_tell_replicas(cluster, primary);
 }
 
 void minority_review(struct cluster *cluster)
@@ -18,17 +33,18 @@ void minority_review(struct cluster *cluster)
     PEERS_EACH(cluster, peer)
     {
         struct group_peer *its = &peer->group;
+        if (may_judge && peer_is_failed(peer) && peer_is_owner(peer)) repeat_failure(cluster, peer);
         if (!may_judge || !peer_is_in_minority(peer) || peer_is_failed(peer)) {
             its->minority_ms = 0;
             continue;
         }
         ensure(peer != cluster->me);
         if (its->minority_ms == 0) its->minority_ms = cluster->now_ms;
-        time_ms due_ms = its->minority_ms + minority_timeout_ms(cluster);
+        time_ms due_ms = its->minority_ms + minority_timeout_ms(cluster, peer);
         /* Only a status from after the timeout counts: the one that took it back may be lost. */
         if (its->status_ms < due_ms) {
             if (cluster->now_ms >= due_ms) status_ask(cluster, peer, TICK_MS);
-            group_review_at(cluster, MAX(due_ms, cluster->now_ms + TICK_MS));
+            group_review_at(cluster, cluster->now_ms + TICK_MS);
             continue;
         }
         failure_declare(cluster, peer);

@@ -278,7 +278,7 @@ static void take_effect(struct cluster *cluster, bool was_started)
     if (group_metadata(cluster) != NULL) apply_metadata(cluster);
     in_sync_on_commit(cluster);
     name_voters(cluster);
-    if (group->config_committed_ms == cluster->now_ms) failure_tell_new_voters(cluster);
+    if (group->config_committed_ms == cluster->now_ms) failure_on_new_voters(cluster);
     if (group->committed.metadata->group.phase == GROUP_ON) emit_voters(cluster, is_first);
     emit_tenure(cluster, was_started, was_primary);
     const struct metadata_shard *shard = group_my_shard(cluster);

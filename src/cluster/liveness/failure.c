@@ -129,15 +129,6 @@ static void tell_voters(struct cluster *cluster, struct peer *subject, uint8_t f
     }
 }
 
-void failure_tell_new_voters(struct cluster *cluster)
-{
-    for (uint32_t i = 0; i < cluster->suspect_count; i++) {
-        struct peer *suspect = cluster->suspects[i];
-        if (peer_is_owner(suspect) && !is_private(cluster, suspect))
-            tell_voters(cluster, suspect, 0);
-    }
-}
-
 /* --- FAIL --- */
 
 static void set_failed(struct cluster *cluster, struct peer *peer)
@@ -173,6 +164,16 @@ void failure_tell_replica(struct cluster *cluster, struct peer *replica, uint16_
     if (!peer_is_voter(cluster->me) || !peer_is_owner(primary)) return;
     if (peer_is_failed(primary) && !peer_is_placed(primary))
         send_to_peer(cluster, replica, fail_message(cluster, primary));
+}
+
+void failure_tell_replicas(struct cluster *cluster, const struct peer *primary)
+{
+    ensure(peer_is_failed(primary));
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer != cluster->me && peer->primary == primary && !(peer->flags & NODE_PRIMARY_FAILED))
+            send_to_peer(cluster, peer, fail_message(cluster, primary));
+    }
 }
 
 void failure_tell(struct cluster *cluster, struct peer *peer)
@@ -227,6 +228,17 @@ static void judge(struct cluster *cluster, struct peer *peer)
         return;
     }
     failure_tell(cluster, peer);
+}
+
+void failure_on_new_voters(struct cluster *cluster)
+{
+    for (uint32_t i = cluster->suspect_count; i > 0; i--) { /* a failed node leaves the list */
+        struct peer *suspect = cluster->suspects[i - 1];
+        if (!peer_is_owner(suspect) || is_private(cluster, suspect)) continue;
+        tell_voters(cluster, suspect, 0);
+        /* The reports at hand may be a quorum now, and a sole voter gets no further one. */
+        judge(cluster, suspect);
+    }
 }
 
 static void clear_failed(struct cluster *cluster, struct peer *peer)

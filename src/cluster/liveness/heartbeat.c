@@ -253,14 +253,16 @@ static bool hears_majority(const struct cluster *cluster)
     return heard >= cluster_quorum(cluster);
 }
 
-/* A node that has become a voter while it is cut off from a primary was never told of a successor.
- * The voters that were suspect that primary only if there is one, or after the node timeout. */
+/* A voter may be cut off from the successor too, or was never told of one, since it has got its
+ * vote during the cut. The others suspect a primary only if there is one, or after the node
+ * timeout. */
 static bool trusts_other_voters(const struct cluster *cluster, const struct peer *peer)
 {
     if (cluster->mode->has_classic_voters || !peer_is_owner(peer)) return false;
     time_ms asked_ms = peer->heartbeat.waiting_ms;
     bool was_told = promise_granted_ms(peer) + cluster->promises.silence_ms >= asked_ms;
-    return !was_told && reports_count(cluster, peer) > 0;
+    bool has_none = was_told && promise_successor_offset(peer) == HEARTBEAT_NO_SUCCESSOR;
+    return !has_none && reports_count(cluster, peer) > 0;
 }
 
 static void judge(struct cluster *cluster, struct peer *peer)

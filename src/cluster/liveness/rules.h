@@ -24,6 +24,8 @@ void failure_tell(struct cluster *cluster, struct peer *peer);
 time_ms failure_tell_ms(const struct peer *peer); /* when that is due */
 /* Sends FAIL to a replica whose header flags show that it has missed the failure of its primary. */
 void failure_tell_replica(struct cluster *cluster, struct peer *replica, uint16_t its_flags);
+/* The same for all replicas of a failed primary, by their last headers. */
+void failure_tell_replicas(struct cluster *cluster, const struct peer *primary);
 /* Reports may have expired, votes may have run out: FAIL may be set or cleared now. */
 void failure_review(struct cluster *cluster, struct peer *peer);
 /* When failure_review is next due by time alone; TIME_NEVER if it is not. */
@@ -33,8 +35,8 @@ void failure_on_fail_message(struct cluster *cluster, struct peer *sender,
 void failure_on_suspect_message(struct cluster *cluster, struct peer *sender,
                                 const struct cluster_message *message);
 void failure_suspect(struct cluster *cluster, struct peer *peer);
-/* The voters have changed: repeats this node's suspicions of primaries. */
-void failure_tell_new_voters(struct cluster *cluster);
+/* The voters have changed: repeats this node's suspicions of primaries, and counts again. */
+void failure_on_new_voters(struct cluster *cluster);
 /* The voters have fenced it: it is FAIL here too. */
 void failure_declare(struct cluster *cluster, struct peer *peer);
 /* The peer sent something: discards the evidence of a crash. */

@@ -149,6 +149,7 @@ static bool follows_a_lone_death(const struct sim *sim, time_ms settle_ms)
 
 static time_ms bound_ms_of(const struct sim *sim, const struct group_record *record)
 {
+    if (sim->group.service_bound_ms != 0) return sim->group.service_bound_ms;
     time_ms timeout_ms =
         MAX(sim->options.node_timeout_ms, (time_ms)group_last_value(record)->config.lease_ms);
     time_ms bound_ms = 3 * timeout_ms + 3000;

@@ -127,6 +127,7 @@ struct group_world {
     bool was_rolled_back;          /* the protocol promises nothing any more */
     time_us valkey_us;             /* when a Valkey node last ran; 0: never */
 
+    time_ms service_bound_ms;          /* of service-in-time; 0: by the timeouts and the faults */
     time_us operated_us;               /* when the operator began its repairs; 0: not yet */
     time_us changed_us;                /* when a fault last began or ended */
     time_us changed_before_us;         /* the same, at an earlier moment */

@@ -1,0 +1,109 @@
+/* Partial cuts at the default timeouts: a shard that could have a writer has one within three
+ * silence timeouts, as tools/chaos demands of real processes.
+ *
+ * Random histories allow some node timeouts for that, so they miss a failover that only the node
+ * timeout brings about. Each direction of each link is cut or whole. Shapes with few nodes try
+ * all such graphs in turn, and larger ones random graphs.
+ *
+ *   sim_cuts [GRAPHS]      at most so many graphs of each shape (64)
+ *   sim_cuts SHAPE SEED    tells one of them */
+#include "base/number.h"
+#include "sim/group/faults.h"
+#include "sim/world.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define SILENCE_MS 2000
+
+static const struct shape {
+    unsigned primaries, replicas, witnesses;
+} shapes[] = { { 1, 2, 0 }, { 1, 1, 1 }, { 2, 1, 0 }, { 3, 1, 0 }, { 5, 1, 0 } };
+
+static unsigned node_count(const struct shape *shape)
+{
+    return shape->primaries * (1 + shape->replicas) + shape->witnesses;
+}
+
+static uint64_t graph_count(const struct shape *shape)
+{
+    unsigned directions = node_count(shape) * (node_count(shape) - 1);
+    return directions <= 12 ? (uint64_t)1 << directions : UINT64_MAX;
+}
+
+static void cut_graph(struct sim *sim, const struct shape *shape, uint64_t seed)
+{
+    if (graph_count(shape) == UINT64_MAX) {
+        struct prng prng;
+        prng_init(&prng, seed);
+        fault_cut_pairs(sim, &(struct fault){ .mask = prng_next(&prng) });
+        return;
+    }
+    /* An odd factor permutes the graphs, so that the first few seeds are a fair sample. */
+    uint64_t graph = seed * 2531 % graph_count(shape);
+    for (unsigned from = 0; from < node_count(shape); from++) {
+        for (unsigned to = 0; to < node_count(shape); to++) {
+            if (from == to) continue;
+            if (graph & 1) sim_cut(sim, from, to);
+            graph >>= 1;
+        }
+    }
+}
+
+static void print_cuts(const struct sim *sim)
+{
+    for (uint32_t from = 0; from < sim->node_count; from++)
+        for (uint32_t to = 0; to < sim->node_count; to++)
+            if (!net_reaches(sim, from, to)) printf(" %u>%u", from, to);
+    printf("\n");
+}
+
+static bool survives(size_t index, uint64_t seed, bool is_verbose)
+{
+    const struct shape *shape = &shapes[index];
+    struct sim *sim = sim_create(&(struct sim_options){ .primaries = shape->primaries,
+                                                        .replicas = shape->replicas,
+                                                        .witnesses = shape->witnesses,
+                                                        .node_timeout_ms = 15000,
+                                                        .silence_timeout_ms = SILENCE_MS,
+                                                        .seed = seed,
+                                                        .has_consensus = true,
+                                                        .serves_partly = true,
+                                                        .is_verbose = is_verbose });
+    if (!sim_run_until(sim, sim_has_consensus, 60000))
+        sim_fail(sim, "convergence", "%s", sim_complaint(sim));
+    sim_run(sim, 3000 + (time_ms)(seed * 97 % 1000)); /* replicas are in sync by then */
+    sim->group.service_bound_ms = 3 * SILENCE_MS;
+    cut_graph(sim, shape, seed);
+    sim_run(sim, 20000);
+    bool has_survived = sim_violation(sim) == NULL;
+    if (!has_survived) {
+        printf("FAILED %zu %llu: %s; cut:", index, (unsigned long long)seed, sim_violation(sim));
+        print_cuts(sim);
+        if (is_verbose) group_print_nodes(sim);
+    }
+    sim_destroy(sim);
+    return has_survived;
+}
+
+int main(int argc, char **argv)
+{
+    uint64_t numbers[2] = { 64, 0 };
+    bool is_valid = argc <= 3;
+    for (int i = 1; is_valid && i < argc; i++)
+        is_valid = number_parse_unsigned(bytes_text(argv[i]), &numbers[i - 1]);
+    if (!is_valid || (argc == 3 && numbers[0] >= COUNT_OF(shapes))) {
+        fprintf(stderr, "usage: sim_cuts [GRAPHS | SHAPE SEED]\n");
+        return 2;
+    }
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    if (argc == 3) return survives(numbers[0], numbers[1], true) ? EXIT_SUCCESS : EXIT_FAILURE;
+    unsigned failures = 0;
+    for (size_t i = 0; i < COUNT_OF(shapes); i++) {
+        uint64_t count = MIN(numbers[0], graph_count(&shapes[i]));
+        for (uint64_t seed = 1; seed <= count; seed++) failures += !survives(i, seed, false);
+        printf("shape %zu: %llu graphs, %u failures so far\n", i, (unsigned long long)count,
+               failures);
+    }
+    return failures == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
