@@ -229,6 +229,8 @@ void check_synced(struct sim *sim, const struct sim_node *node, const struct sim
     if (!source->data.was_emptied || source->is_classic || node->is_classic) return;
     if (!node->data.has_synced || !node->data.has_keys || !sim->checker.lease_holds) return;
     if (node->data.offset <= source->data.offset) return;
+    const char *mine = node->data.epoch.shard_id, *its = source->data.epoch.shard_id;
+    if (mine[0] != 0 && its[0] != 0 && memcmp(mine, its, NODE_ID_SIZE) != 0) return; /* it moves */
     sim_fail(sim, "no-sync-from-empty",
              "node %u drops its data at offset %llu for those of node %u, which came back empty",
              node->index, (unsigned long long)node->data.offset, source->index);

@@ -202,6 +202,9 @@ static void bump_epoch(struct sim *sim, const struct fault *fault)
     struct cluster_status status = { 0 };
     if (sim->nodes[fault->a].core != NULL) sim_status(sim, fault->a, &status);
     if (!status.serves) return; /* a node with an epoch is not fresh: it would never form */
+    /* group/check_writers.c orders writers by their epochs, and nobody has agreed to this one. */
+    if (sim->options.has_consensus && sim->nodes[fault->a].group.mode != MODE_CONSENSUS)
+        sim->checker.lease_holds = false;
     struct cluster_order order = { .type = ORDER_BUMP_EPOCH };
     sim_order(sim, fault->a, &order, NULL);
 }

@@ -167,6 +167,9 @@ foreach history : [
   ['--consensus', '6392027'], # a proposal leaves too few voters with stores, and copies are wanted
   ['--consensus', '110004408'], # the leader suspects a primary, and then becomes the sole voter
   ['--consensus', '888044900'], # a reset member has met a wiped one, and nobody else
+  ['--consensus', '935072072'], # a downgraded leader's last proposal has reached one voter of two
+  ['--consensus', '935073578'], # a replica migrates to a primary that has restarted empty
+  ['--consensus', '260774900'], # BUMPEPOCH in classic mode, on a primary that is cut off
   ['--sync', '1566'], # no rescue is possible, and with copies only an operator abandons the group
   ['--names', '4810905'], # as 4073892, with a spare
 ]

@@ -124,7 +124,9 @@ static bool has_leader(const struct cluster *cluster)
     const struct group *group = cluster->group;
     if (group->accepted.value == NULL || !group_has_quorum(cluster)) return false;
     const struct voter_identity *leader = consensus_view(group->core).leader;
-    return leader != NULL && group_find_voter(cluster, leader) != NULL;
+    const struct peer *peer = leader != NULL ? group_find_voter(cluster, leader) : NULL;
+    /* The core remembers a leader until another is elected, also one that was downgraded. */
+    return peer != NULL && !group_peer_is_incapable(cluster, peer);
 }
 
 /* A node that was removed has set its data aside before it has accepted that (core.c). */
