@@ -284,7 +284,10 @@ static void handed_over(struct cluster *cluster, const char *failure)
     if (manual->is_handed_over) return;
     manual->is_handed_over = true;
     manual->is_handing_over = false;
-    if (failure != NULL) cluster_emit(cluster, EVENT_SHUTDOWN_WITHOUT_FAILOVER, .cause = failure);
+    if (failure != NULL) {
+        cluster_emit(cluster, EVENT_SHUTDOWN_WITHOUT_FAILOVER, .cause = failure);
+        cluster->pong_to_all = true; /* with my last offset: see successor_offset_needed */
+    }
     cluster->mode->on_handed_over(cluster);
 }
 
@@ -292,8 +295,8 @@ static void handed_over(struct cluster *cluster, const char *failure)
 static struct peer *find_heir(const struct cluster *cluster)
 {
     struct peer *heir = NULL;
-    /* A replica that is reconnecting would be elected as soon as this process has ended, without
-     * the last writes. So a stop gives it the time of a hand-over to catch up. */
+    /* A replica that is reconnecting lacks the last writes, and the shard would wait for the node
+     * timeout. So a stop gives it the time of a hand-over to catch up. */
     if (cluster->facts.replicas_online == 0 && !cluster->facts.is_stopping) return NULL;
     PEERS_EACH(cluster, peer) {
         if (peer->primary != cluster->me || !peer->is_eir) continue;

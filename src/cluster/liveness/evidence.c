@@ -4,7 +4,8 @@
  * All of it must hold: links with this incarnation were up in this run; none is open now in
  * either direction; the peer closed at least one; two connects at least 30 ms apart were refused.
  * A reset, an unreachable host or a time-out is what a partition looks like, and proves nothing.
- * It counts only against a primary that somebody can replace at once. */
+ * It counts only against a primary that a replica with its recent writes can replace at once. A
+ * supervisor may restart it from its files within the node timeout, and then nothing is lost. */
 #include "cluster/liveness/rules.h"
 
 #define REFUSED_APART_MS 30
@@ -94,12 +95,17 @@ bool failure_may_succeed(const struct cluster *cluster, const struct peer *repli
     return replica->offset > 0; /* a Valkey replica that never synced shows 0 */
 }
 
-bool failure_has_heir(const struct cluster *cluster, const struct peer *primary)
+static bool has_heir(const struct cluster *cluster, const struct peer *primary)
 {
     ensure(primary != NULL);
     if (primary->replica_count == 0) return false;
+    uint64_t needed = successor_offset_needed(primary);
     PEERS_EACH(cluster, peer)
-    if (peer->primary == primary && failure_may_succeed(cluster, peer)) return true;
+    {
+        if (peer->primary != primary || !failure_may_succeed(cluster, peer)) continue;
+        if ((peer == cluster->me ? position_offset_shown(cluster) : peer->offset) >= needed)
+            return true;
+    }
     return false;
 }
 
@@ -113,13 +119,13 @@ static bool is_complete(const struct cluster *cluster, const struct peer *peer)
     return peer->inbound == NULL;
 }
 
-/* What I know of its replicas may be half a timeout old, from before they had synced: the next
- * refused connect shall find it fresh. */
+/* What I know of its replicas may be half a timeout old: the next refused connect shall find it
+ * fresh. */
 static void ask_heirs(struct cluster *cluster, const struct peer *primary)
 {
-    if (!peer_is_owner(primary) || failure_has_heir(cluster, primary)) return;
+    if (!peer_is_owner(primary) || has_heir(cluster, primary)) return;
     PEERS_EACH(cluster, peer) {
-        if (peer->primary != primary || peer == cluster->me || !peer->is_eir) continue;
+        if (peer->primary != primary || peer == cluster->me) continue;
         ensure(peer_is_replica(peer));
         if (peer_is_connected(peer) && peer->ping_sent_ms == 0) peer_ping_soon(cluster, peer);
     }
@@ -136,7 +142,7 @@ void evidence_on_refused(struct cluster *cluster, struct peer *peer, enum close_
         cluster_deadline_set(cluster, DEADLINE_GROUP,
                              cluster->now_ms); /* a fence may wait for it */
     peer->evidence.has_crashed = true;
-    if (!peer_is_owner(peer) || !failure_has_heir(cluster, peer)) return;
+    if (!peer_is_owner(peer) || !has_heir(cluster, peer)) return;
     peer->evidence.is_hard = true;
     if (peer_is_suspect(peer)) return; /* told already */
     failure_suspect(cluster, peer);

@@ -48,8 +48,6 @@ void failure_on_life(struct cluster *cluster, struct peer *peer);
 bool failure_is_hard(const struct peer *peer);
 /* This replica could take over: not nofailover, healthy, connected to us, has data. */
 bool failure_may_succeed(const struct cluster *cluster, const struct peer *replica);
-/* Whether the primary has such a replica. */
-bool failure_has_heir(const struct cluster *cluster, const struct peer *primary);
 /* Events that add or discard evidence of a crash: a message, a closed link, a refused connect. */
 void evidence_on_message(struct cluster *cluster, struct peer *peer,
                          const struct cluster_message *message);

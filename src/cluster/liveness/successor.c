@@ -32,6 +32,27 @@ static void take_sample(struct cluster *cluster)
     successor->sample_count = count;
 }
 
+/* Heartbeats name no offset while there is no successor. If this process ends then, the voters go
+ * by its last header, which must show that the replicas are behind. */
+static void tell_offset(struct cluster *cluster)
+{
+    struct successor *successor = &cluster->successor;
+    if (cluster->me->replica_count == 0 || successor->told.offset == cluster->facts.offset) return;
+    if (cluster->now_ms - successor->told.at_ms < CURRENT_MS) return;
+    bool has_candidate = false;
+    PEERS_EACH(cluster, peer)
+    has_candidate |= peer->primary == cluster->me && failure_may_succeed(cluster, peer);
+    if (!has_candidate && successor->told.at_ms != 0) return;
+    successor->told = (struct offset_sample){ cluster->facts.offset, cluster->now_ms };
+    /* A PING also binds the voter, which a primary that gets no answers must not do. */
+    VOTERS_EACH(cluster, peer)
+    {
+        bool is_answering = peer->ping_sent_ms == 0 && peer->heartbeat.waiting_ms == 0;
+        if (peer != cluster->me && peer_is_connected(peer) && is_answering)
+            peer_ping_soon(cluster, peer);
+    }
+}
+
 bool successor_review(struct cluster *cluster)
 {
     struct successor *successor = &cluster->successor;
@@ -45,12 +66,24 @@ bool successor_review(struct cluster *cluster)
     if (!had_one && cluster->heartbeats.deaf_ms == cluster->now_ms) has_one = false;
     successor->offset = has_one ? offset : HEARTBEAT_NO_SUCCESSOR;
     ensure(has_one == (successor->offset != HEARTBEAT_NO_SUCCESSOR));
+    if (has_one)
+        successor->told = (struct offset_sample){ 0 };
+    else
+        tell_offset(cluster);
     return has_one != had_one;
 }
 
 bool cluster_lacks_successor(const struct cluster *cluster)
 {
     return peer_is_owner(cluster->me) && cluster->successor.offset == HEARTBEAT_NO_SUCCESSOR;
+}
+
+uint64_t successor_offset_needed(const struct peer *primary)
+{
+    /* Without heartbeats there are only headers, and even a good replica may be behind the last. */
+    if (!promise_can_be_long(primary) || promise_granted_ms(primary) == 0) return 0;
+    uint64_t named = promise_successor_offset(primary);
+    return named != HEARTBEAT_NO_SUCCESSOR ? named : primary->offset;
 }
 
 bool successor_is_ready(struct cluster *cluster, const struct peer *primary)

@@ -17,7 +17,8 @@ struct successor {
         time_ms at_ms;
     } samples[OFFSET_SAMPLES];
     unsigned sample_count;
-    uint64_t offset; /* what heartbeats carry now: struct heartbeat */
+    uint64_t offset;           /* what heartbeats carry now: struct heartbeat */
+    struct offset_sample told; /* to the voters, since there is no successor; all zero: nothing */
 };
 
 void successor_init(struct cluster *cluster); /* also after a change of role */
@@ -27,5 +28,7 @@ bool successor_review(struct cluster *cluster);
 /* The voter's side, for a primary that does not answer: whether a replica that was current, by the
  * primary's last heartbeat, has just answered. PINGs those that have not. */
 bool successor_is_ready(struct cluster *cluster, const struct peer *primary);
+/* The offset that a replica needs to replace this primary at once when its process has ended. */
+uint64_t successor_offset_needed(const struct peer *primary);
 
 #endif
