@@ -170,6 +170,29 @@ static const struct metadata_shard *owner_of(const struct metadata *metadata, un
     return metadata->owners[slot] == NO_SHARD ? NULL : &metadata->shards[metadata->owners[slot]];
 }
 
+/* A forced move would delete its copy of the keys. Once promoted, it answers for the slots. */
+static bool has_replica_with_data(const struct cluster *cluster, const struct metadata_shard *shard)
+{
+    PEERS_EACH(cluster, peer)
+    {
+        if (!peer_is_replica(peer) || !peer_is_connected(peer) || !peer_is_healthy(peer)) continue;
+        bool has_data = peer->offset > 0 || (peer->eir_flags & EIR_ELIGIBLE);
+        if (has_data && metadata_shard_of(group_metadata(cluster), &peer->id) == shard) return true;
+    }
+    return false;
+}
+
+static enum order_progress await_successor(const struct cluster *cluster,
+                                           const struct group_order *pending, unsigned slot,
+                                           struct cluster_answer *answer)
+{
+    if (cluster->now_ms - pending->began_ms < ORDER_TIMEOUT_MS / 2) return ORDER_WAITS;
+    return REFUSE(answer,
+                  "TRYAGAIN The owner of hashslot %u has failed, and a replica may hold its keys. "
+                  "Promote that replica or remove it first",
+                  slot);
+}
+
 /* Takes the next step towards giving all slots of the order to `target`, one owner at a time. */
 static enum order_progress move_slots(struct cluster *cluster, struct group_order *pending,
                                       const struct metadata_shard *target,
@@ -194,10 +217,14 @@ static enum order_progress move_slots(struct cluster *cluster, struct group_orde
                       source == group_my_shard(cluster) ? "I still hold" : "its owner holds");
     if (target->state != SHARD_SERVING) return ORDER_WAITS;
     request.shard = request_name(source);
-    if (source == NULL || source->state == SHARD_VACANT) return submit(cluster, pending, &request);
+    if (source == NULL) return submit(cluster, pending, &request);
     struct peer *owner = peers_find(cluster, &source->primary.node);
-    if (owner == NULL || peer_is_failed(owner) || source->state != SHARD_SERVING)
+    if (owner == NULL || peer_is_failed(owner) || source->state != SHARD_SERVING) {
+        if (has_replica_with_data(cluster, source))
+            return await_successor(cluster, pending, first, answer);
+        if (source->state == SHARD_VACANT) return submit(cluster, pending, &request);
         return await_vacancy(cluster, pending, source);
+    }
     if (!in_sync_set_allows_move(metadata, source, target))
         return REFUSE(answer, "NOREPLICAS The target has fewer in-sync copies than "
                               "cluster-sync-copies");
