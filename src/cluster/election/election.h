@@ -48,6 +48,7 @@ struct election_peer {
     uint64_t vote_epoch;   /* the last epoch in which this node voted for me */
     uint64_t nack_epoch;   /* the last epoch in which it refused */
     time_ms quiet_ms; /* a PING sent then was answered by a replica whose elections were over */
+    bool was_silent;  /* my replica: it was connected during my restart check, and did not answer */
 };
 
 /* Whether I may stand, as plain facts; the reason why not is static text, NULL: I may. */

@@ -150,6 +150,7 @@ struct heirs {
     unsigned known;
     unsigned unheard;  /* not connected, or silent in this run */
     unsigned silent;   /* of those, connected */
+    bool has_silent;  /* one of the unheard is connected, or was during this check */
     unsigned classic;  /* Valkey replicas that have more than I */
     struct peer *best; /* the Eir replica that has most, more than I */
     const struct peer *absent; /* one of the unheard */
@@ -235,6 +236,7 @@ static struct heirs find_heirs(const struct cluster *cluster)
             heirs.unheard++;
             heirs.absent = peer;
             if (peer_is_connected(peer)) heirs.silent++;
+            heirs.has_silent |= peer_is_connected(peer) || peer->election.was_silent;
             continue;
         }
         if (!has_more(cluster, peer)) continue;
@@ -343,6 +345,16 @@ static bool settle_for_own_data(struct cluster *cluster, const struct heirs *hei
     return is_best;
 }
 
+static void note_silent_replicas(struct cluster *cluster)
+{
+    cluster->lineage.silent_ms = cluster->now_ms;
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer->primary == cluster->me && peer_is_connected(peer) && !has_reported(cluster, peer))
+            peer->election.was_silent = true;
+    }
+}
+
 static void look_for_heir(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
@@ -361,8 +373,8 @@ static void look_for_heir(struct cluster *cluster)
      * until that one has been silent for a node timeout (gossip/duplicate_id.c). Its links end at
      * that very moment, so it is remembered. */
     time_ms patience_ms = UNSURE_MS;
-    if (heirs.silent > 0) lineage->silent_ms = cluster->now_ms;
-    if (lineage->silent_ms != 0)
+    if (heirs.silent > 0) note_silent_replicas(cluster);
+    if (heirs.has_silent)
         patience_ms = MAX(patience_ms, cluster->options.node_timeout_ms * 5 / 4 + LOOK_MS);
     bool is_tired = lineage->is_unsure && cluster->now_ms - lineage->lost_ms >= patience_ms;
     if (is_tired && lineage->boot_id != BOOT_IN_DOUBT && heirs.best == NULL && heirs.classic == 0) {
@@ -405,6 +417,7 @@ static void begin_loss(struct cluster *cluster, bool is_unsure)
     cluster->shown.is_data_lost = true;
     lineage->is_absence_logged = false;
     lineage->silent_ms = 0;
+    PEERS_EACH(cluster, peer) peer->election.was_silent = false;
     lineage->lost_ms = cluster->now_ms;
     lineage->asked_ms = cluster->now_ms - ASK_MS;
     lineage->questioned_ms = cluster->now_ms - LOOK_MS;
