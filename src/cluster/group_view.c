@@ -73,10 +73,13 @@ void cluster_group_view(const struct cluster *cluster, struct group_view *view)
     if (view->has_quorum) view->leader = view->metadata->leader;
     view->term = value->stamp.term;
     view->version = value->stamp.version;
-    view->voter_count = value->config.count;
+    /* A proposal that was never committed names the voters that must return. */
+    const struct voter_config *config =
+        view->has_quorum ? &value->config : group_electing_config(cluster);
+    view->voter_count = config->count;
     view->awaits_succession = names_has_predecessor(cluster) || is_missed_as_replica(cluster);
-    for (unsigned i = 0; i < value->config.count; i++) {
-        const struct voter_identity *voter = &value->config.voters[i];
+    for (unsigned i = 0; i < config->count; i++) {
+        const struct voter_identity *voter = &config->voters[i];
         view->voters[i].id = voter->node;
         view->voters[i].is_reachable =
             !group_peer_is_silent(cluster, group_find_voter(cluster, voter));

@@ -225,17 +225,21 @@ struct voter_step voter_choice_next(const struct voter_choice *choice)
     ensure(voter_config_find(config, &choice->leader) >= 0);
     bool has_majority = has_running_majority(choice);
     struct selection current = { 0 };
-    unsigned available = 0, spares = 0;
+    unsigned available = 0, spares = 0, witnesses = 0;
+    bool is_any_stopping = false;
     for (size_t i = 0; i < choice->member_count; i++) {
         const struct voter_prospect *member = &choice->members[i];
+        is_any_stopping |= member->health == MEMBER_STOPPING;
         if (!may_vote(choice, member, has_majority)) continue;
         available++;
         spares += member->is_spare;
+        witnesses += member->is_witness;
         if (voter_config_find(config, &member->identity) >= 0)
             current.members[current.count++] = member;
     }
-    /* The last nodes to stop keep their votes, and elect a leader again when they return. */
-    if (available == spares) return (struct voter_step){ .type = VOTERS_STAY };
+    /* The last nodes with data to stop keep their votes, and elect a leader when they return. */
+    if (available == spares || (is_any_stopping && available == spares + witnesses))
+        return (struct voter_step){ .type = VOTERS_STAY };
     unsigned wanted =
         MIN(MIN(available, 2 * (available - spares) - 1), (unsigned)VOTERS_WANTED_MAX);
     if (wanted % 2 == 0) wanted--;

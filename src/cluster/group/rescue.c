@@ -312,7 +312,9 @@ bool rescue_try(struct cluster *cluster)
     ensure(cluster->group->standing == STANDING_IN);
     (void)update_base(cluster);
     const struct metadata_member *unheard = find_unheard(cluster);
-    if (unheard != NULL) log_wait(cluster, unheard);
+    /* The news of a successor reaches the members one after the other. */
+    bool is_late = cluster->now_ms - cluster->group->quorum_ms >= 2 * group_silence_ms(cluster);
+    if (unheard != NULL && is_late) log_wait(cluster, unheard);
     if (unheard != NULL || cluster->now_ms < rescue->patient_until_ms) {
         rescue->unfit_ms = 0;
         return true;

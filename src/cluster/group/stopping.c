@@ -37,7 +37,8 @@ static bool others_are_majority(struct cluster *cluster, const struct voter_conf
 
 static bool has_running_member(const struct cluster *cluster)
 {
-    PEERS_EACH(cluster, peer) if (peer->is_member && is_running(cluster, peer)) return true;
+    PEERS_EACH(cluster, peer)
+    if (peer->is_member && !peer->is_witness && is_running(cluster, peer)) return true;
     return false;
 }
 

@@ -217,6 +217,8 @@ void survey_phase(struct cluster *cluster, struct draft *draft)
 
 /* --- voters --- */
 
+#define STOPPING_TOGETHER_MS 100
+
 /* It keeps its vote while it holds data, since the cluster cannot do without it until then. */
 static bool is_drained(const struct cluster *cluster, const struct node_id *node)
 {
@@ -354,6 +356,17 @@ static struct voter_config adjust_timeouts(const struct cluster *cluster,
     return config;
 }
 
+/* A signal to all nodes reaches them one by one. Removing the first ones from the voters would
+ * leave a cluster that only certain nodes can start again. */
+static bool are_more_about_to_stop(struct cluster *cluster, const struct voter_prospect *members,
+                                   size_t count)
+{
+    time_ms due_ms = cluster->group->stable_ms + STOPPING_TOGETHER_MS;
+    bool is_any_stopping = false;
+    for (size_t i = 0; i < count; i++) is_any_stopping |= members[i].health == MEMBER_STOPPING;
+    return is_any_stopping && cluster->now_ms < due_ms;
+}
+
 struct voter_step survey_voters(struct cluster *cluster, const struct metadata *metadata,
                                 const struct voter_config *config)
 {
@@ -362,8 +375,10 @@ struct voter_step survey_voters(struct cluster *cluster, const struct metadata *
     struct voter_step step = voter_choice_next(
         &(struct voter_choice){ config, group_identity(cluster), members, metadata->member_count,
                                 cluster->now_ms - group->stable_ms });
+    bool is_early =
+        config->count > 2 && are_more_about_to_stop(cluster, members, metadata->member_count);
     memory_free(members);
-    if (step.type == VOTERS_CHANGE && !can_commit(cluster, config, &step.config)) {
+    if (step.type == VOTERS_CHANGE && (is_early || !can_commit(cluster, config, &step.config))) {
         group->is_survey_due = true;
         group_review_at(cluster, cluster->now_ms + REPEAT_MS);
         step.type = VOTERS_STAY;

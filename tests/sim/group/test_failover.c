@@ -77,6 +77,98 @@ START_TEST(a_primary_that_loses_its_majority_by_a_change_of_voters_is_replaced_s
 }
 END_TEST
 
+/* Odd runs stop it gracefully. The upper half is in classic mode. */
+START_TEST(a_replica_that_is_behind_leaves_its_primary_the_time_to_restart)
+{
+    struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 3,
+                                                               .replicas = 1,
+                                                               .node_timeout_ms = 15000,
+                                                               .silence_timeout_ms = 2000,
+                                                               .seed = (uint64_t)_i,
+                                                               .serves_partly = true });
+    if (_i > 4) {
+        all_say(sim, CONSENSUS_NO);
+        wait_for(sim, sim_is_classic, 20000, PRIMARY(0));
+        sim_run(sim, 20000);
+    }
+    const unsigned replica = sim_index(sim, REPLICA(0, 0));
+    cut_both_ways(sim, 0, replica);
+    sim_run(sim, 9000);
+    if (_i % 2 == 1)
+        sim_stop(sim, 0);
+    else
+        sim_crash(sim, 0);
+    expect_within(sim, sim_core(sim, 0) == NULL, 12000);
+    sim_heal(sim);
+    expect_throughout(sim, !sim_is_primary(sim, replica), 2000);
+    sim_restart(sim, 0, RESTART_WITH_DATA);
+    expect_within(sim, writer_of(sim, 0) == 0, 5000);
+    sim_destroy(sim);
+}
+END_TEST
+
+START_TEST(a_slot_stays_in_the_shard_of_a_failed_owner_whose_replica_has_its_keys)
+{
+    struct sim *sim = shape_in_consensus(3, 1, _i);
+    const unsigned replica = sim_index(sim, REPLICA(0, 0));
+    sim_freeze(sim, PRIMARY(0), 20000);
+    sim_set_slot(sim, PRIMARY(1), 0, SET_SLOT_NODE, PRIMARY(1));
+    expect_within(sim, sim_is_primary(sim, replica), 5000);
+    ck_assert_uint_eq(metadata_of(sim, replica)->owners[0], metadata_of(sim, replica)->owners[1]);
+    sim_destroy(sim);
+}
+END_TEST
+
+START_TEST(nodes_that_are_stopped_together_keep_their_votes)
+{
+    struct sim *sim = shape_in_consensus(1, 2, _i);
+    for (unsigned i = 0; i < 3; i++) {
+        sim_stop(sim, (i + (unsigned)_i) % 3);
+        sim_run(sim, 20);
+    }
+    sim_run(sim, 15000);
+    for (unsigned i = 0; i < 3; i++) ck_assert_ptr_null(sim_core(sim, i));
+    sim_restart(sim, 0, RESTART_WITH_DATA);
+    sim_restart(sim, 1 + (unsigned)_i / 3 % 2, RESTART_WITH_DATA);
+    expect_within(sim, sim_leader(sim) != NOBODY, 3000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+START_TEST(a_pair_that_is_stopped_before_its_witness_starts_without_it)
+{
+    struct sim *sim = world_in_consensus((struct sim_options){
+        .primaries = 1, .replicas = 1, .witnesses = 1, .seed = (uint64_t)_i });
+    for (unsigned i = 1; i <= 3; i++) {
+        unsigned node = i == 3 ? 2 : i % 2; /* the replica, the primary, the witness */
+        sim_stop(sim, node);
+        expect_within(sim, sim_core(sim, node) == NULL, 4000);
+    }
+    sim_restart(sim, 0, RESTART_WITH_DATA);
+    sim_restart(sim, 1, RESTART_WITH_DATA);
+    expect_within(sim, writer_of(sim, 0) != NOBODY, 3000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+START_TEST(a_restarted_primary_waits_briefly_for_one_replica_when_the_other_is_back)
+{
+    struct sim *sim = world_in_consensus((struct sim_options){
+        .primaries = 3, .replicas = 2, .node_timeout_ms = 15000, .seed = (uint64_t)_i });
+    const unsigned back = sim_index(sim, REPLICA(0, 0));
+    sim_crash(sim, REPLICA(0, 1));
+    sim_crash(sim, back);
+    sim_run(sim, 1000);
+    sim_stop(sim, 0);
+    expect_within(sim, sim_core(sim, 0) == NULL, 12000);
+    sim_restart(sim, back, RESTART_EMPTY);
+    sim_freeze(sim, back, 200); /* it is connected before it answers */
+    sim_restart(sim, 0, RESTART_WITH_DATA);
+    expect_within(sim, writer_of(sim, 0) == 0, 4000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
 START_TEST(a_replica_with_the_data_of_another_shard_never_wins_and_syncs_again)
 {
     struct sim *sim = shape_in_consensus(3, 1, _i);
@@ -265,6 +357,14 @@ int main(void)
     tcase_add_loop_test(tcase, a_partial_partition_that_lasts_leaves_one_writer, 1, 4);
     tcase_add_loop_test(
         tcase, a_primary_that_loses_its_majority_by_a_change_of_voters_is_replaced_soon, 1, 4);
+    tcase_add_loop_test(tcase, a_replica_that_is_behind_leaves_its_primary_the_time_to_restart, 1,
+                        9);
+    tcase_add_loop_test(
+        tcase, a_slot_stays_in_the_shard_of_a_failed_owner_whose_replica_has_its_keys, 1, 7);
+    tcase_add_loop_test(tcase, nodes_that_are_stopped_together_keep_their_votes, 0, 6);
+    tcase_add_loop_test(tcase, a_pair_that_is_stopped_before_its_witness_starts_without_it, 1, 3);
+    tcase_add_loop_test(
+        tcase, a_restarted_primary_waits_briefly_for_one_replica_when_the_other_is_back, 1, 4);
     tcase_add_loop_test(tcase, a_replica_with_the_data_of_another_shard_never_wins_and_syncs_again,
                         1, 3);
     tcase_add_loop_test(
