@@ -393,6 +393,10 @@ static void look_for_heir(struct cluster *cluster)
     /* If it has restarted like me, a confirmed write may be left on the absent replica alone. */
     bool may_lack = !lineage->is_unsure || lineage->boot_id == BOOT_IN_DOUBT;
     bool has_no_heir = heirs.best == NULL ? heirs.classic == 0 : has_restarted(cluster, heirs.best);
+    /* A mute node sends no PING, so it would never hear a replica that has returned or upgraded. */
+    if (heirs.classic == 0 && heirs.absent != NULL &&
+        (heirs.absent->is_eir || peer_is_failed(heirs.absent)))
+        cluster->shown.is_mute = false;
     if (may_lack && heirs.unheard > 0 && has_no_heir && !is_out_of_patience(cluster)) {
         log_absent_replica(cluster, heirs.absent);
         return;
