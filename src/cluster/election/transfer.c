@@ -403,8 +403,9 @@ void transfer_on_role_changed(struct cluster *cluster)
     /* A successor inherits the undecided transfer. A node that becomes a replica leaves it to its
      * new primary. */
     if (!peer_has_slots(cluster->me) || !cluster->transfer.is_in_doubt) transfer_forget(cluster);
+    /* Also in a shard that imports its first slot, or it would yield to its predecessor. */
+    if (peer_is_primary(cluster->me)) cluster->transfer.promoted_epoch = cluster->me->config_epoch;
     if (!peer_has_slots(cluster->me)) return;
-    cluster->transfer.promoted_epoch = cluster->me->config_epoch;
     cluster->transfer.ballot_floor = cluster->me->config_epoch; /* its predecessor's votes */
 }
 

@@ -51,6 +51,7 @@ deep_runs = {
   'a primary that is cut off during the switch': consensus + ['--shape', '--backup', '--seed',
     '1798281725023'],
   'a deposed primary returns as its successor dies': ['--seed', '92103387'],
+  'an old header of the target of a first slot reaches its successor': ['--seed', '316660223'],
   'cuts of backups': ['--backup', '--histories', '10'],
   'finds an expired hold': ['--backup', '--histories', '10', '--plant', 'expired-hold'],
   'finds a kept replication id': classic + ['--only', 'aof-restarts', '--histories', '5',
