@@ -171,6 +171,7 @@ foreach history : [
   ['--consensus', '935073578'], # a replica migrates to a primary that has restarted empty
   ['--consensus', '260774900'], # BUMPEPOCH in classic mode, on a primary that is cut off
   ['--consensus', '118242296'], # as 9471785, and the replica is cut off meanwhile
+  ['--consensus', '580490595'], # a switch that is cancelled has held back both replicas
   ['--sync', '1566'], # no rescue is possible, and with copies only an operator abandons the group
   ['--names', '4810905'], # as 4073892, with a spare
 ]

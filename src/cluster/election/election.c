@@ -468,8 +468,15 @@ static void try_to_stand(struct cluster *cluster)
     struct election *election = &cluster->election;
     const char *reason = election_obstacle(cluster, election->kind);
     if (reason == NULL) {
+        /* What held this replica back has held its siblings too, and they go by rank again. */
+        bool is_race = election->is_refused && election->kind == ELECTION_FAILURE &&
+                       cluster->mode->has_classic_voters && !IS_CLASSIC(cluster);
+        time_ms delay_ms = is_race ? RANK_STEP_MS * (time_ms)my_rank(cluster) : 0;
         election->is_refused = false;
-        cluster->mode->stand(cluster);
+        if (delay_ms > 0)
+            move_to(cluster, ELECTION_WAITING, cluster->now_ms + delay_ms);
+        else
+            cluster->mode->stand(cluster);
         return;
     }
     if (!election->is_refused) {
