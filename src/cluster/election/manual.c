@@ -286,7 +286,7 @@ static void handed_over(struct cluster *cluster, const char *failure)
     manual->is_handing_over = false;
     if (failure != NULL) {
         cluster_emit(cluster, EVENT_SHUTDOWN_WITHOUT_FAILOVER, .cause = failure);
-        cluster->pong_to_all = true; /* with my last offset: see successor_offset_needed */
+        cluster->pong_to_all = true; /* with my last offset: see liveness/evidence.c */
     }
     cluster->mode->on_handed_over(cluster);
 }

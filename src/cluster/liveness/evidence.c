@@ -95,11 +95,20 @@ bool failure_may_succeed(const struct cluster *cluster, const struct peer *repli
     return replica->offset > 0; /* a Valkey replica that never synced shows 0 */
 }
 
+/* Of a replica that replaces this primary at once: see successor.c. */
+static uint64_t offset_needed(const struct peer *primary)
+{
+    /* Without heartbeats there are only headers, and even a good replica may be behind the last. */
+    if (!promise_can_be_long(primary) || promise_granted_ms(primary) == 0) return 0;
+    uint64_t named = promise_successor_offset(primary);
+    return named != HEARTBEAT_NO_SUCCESSOR ? named : primary->offset;
+}
+
 static bool has_heir(const struct cluster *cluster, const struct peer *primary)
 {
     ensure(primary != NULL);
     if (primary->replica_count == 0) return false;
-    uint64_t needed = successor_offset_needed(primary);
+    uint64_t needed = offset_needed(primary);
     PEERS_EACH(cluster, peer)
     {
         if (peer->primary != primary || !failure_may_succeed(cluster, peer)) continue;

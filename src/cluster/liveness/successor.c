@@ -78,14 +78,6 @@ bool cluster_lacks_successor(const struct cluster *cluster)
     return peer_is_owner(cluster->me) && cluster->successor.offset == HEARTBEAT_NO_SUCCESSOR;
 }
 
-uint64_t successor_offset_needed(const struct peer *primary)
-{
-    /* Without heartbeats there are only headers, and even a good replica may be behind the last. */
-    if (!promise_can_be_long(primary) || promise_granted_ms(primary) == 0) return 0;
-    uint64_t named = promise_successor_offset(primary);
-    return named != HEARTBEAT_NO_SUCCESSOR ? named : primary->offset;
-}
-
 bool successor_is_ready(struct cluster *cluster, const struct peer *primary)
 {
     ensure(primary != cluster->me);

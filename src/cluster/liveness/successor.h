@@ -28,7 +28,5 @@ bool successor_review(struct cluster *cluster);
 /* The voter's side, for a primary that does not answer: whether a replica that was current, by the
  * primary's last heartbeat, has just answered. PINGs those that have not. */
 bool successor_is_ready(struct cluster *cluster, const struct peer *primary);
-/* The offset that a replica needs to replace this primary at once when its process has ended. */
-uint64_t successor_offset_needed(const struct peer *primary);
 
 #endif
