@@ -93,6 +93,7 @@ static void record(struct cluster *cluster)
     ensure(!cluster->shown.is_data_lost); /* the record of what is lost is all that is left of it */
     lineage->record = data_at_hand(cluster);
     lineage->recorded_ms = cluster->now_ms;
+    lineage->is_record_of_replica = false;
     lineage->boot_id = cluster->options.boot_id;
     cluster_save_later(cluster);
 }
@@ -489,6 +490,9 @@ void lineage_on_facts(struct cluster *cluster, const struct cluster_facts *befor
     /* From now on the snapshot is behind the record, and a restart from it waits for replicas. */
     bool has_passed_snapshot =
         cluster->facts.unsaved_since != 0 && cluster->facts.unsaved_since != before->unsaved_since;
+    /* It may have passed the snapshot as a replica, by a change that left the offset as it was. */
+    has_passed_snapshot |= cluster->lineage.is_record_of_replica && cluster->facts.unsaved_since &&
+                           cluster->facts.offset > cluster->lineage.record.offset;
     bool is_kept = cluster->shown.is_data_checked && !cluster->shown.is_data_lost;
     if (has_passed_snapshot && is_kept && peer_is_owner(cluster->me)) {
         record(cluster);
@@ -568,6 +572,7 @@ void lineage_on_role_changed(struct cluster *cluster)
         lineage->record = (struct lineage_record){ 0 };
     else
         record(cluster);
+    lineage->is_record_of_replica = peer_is_owner(cluster->me);
 }
 
 void lineage_on_slots_restored(struct cluster *cluster)

@@ -29,6 +29,7 @@ struct lineage {
     bool is_absence_logged; /* the log has named a replica that this check waits for */
     bool is_loss_known;     /* no node has any of the data, and the operator must consent */
     bool is_boot_unsaved; /* nodes.conf had another boot_id at the start */
+    bool is_record_of_replica; /* this owner has recorded nothing since its promotion */
     uint64_t boot_id;     /* for nodes.conf; 0: the node has stopped cleanly */
     uint64_t loaded_offset; /* that of the files, if deletions have followed the load; else 0 */
     struct lineage_record record;

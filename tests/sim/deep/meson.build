@@ -52,6 +52,7 @@ deep_runs = {
     '1798281725023'],
   'a deposed primary returns as its successor dies': ['--seed', '92103387'],
   'an old header of the target of a first slot reaches its successor': ['--seed', '316660223'],
+  'a replica is promoted from its snapshot, writes and restarts': ['--seed', '169639414'],
   'cuts of backups': ['--backup', '--histories', '10'],
   'finds an expired hold': ['--backup', '--histories', '10', '--plant', 'expired-hold'],
   'finds a kept replication id': classic + ['--only', 'aof-restarts', '--histories', '5',
