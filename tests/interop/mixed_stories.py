@@ -41,9 +41,9 @@ class Deaths(TestCase):
         self.assertTrue(before)
         primary.kill()
         wait_role(replica, "master", seconds)
-        self.assertEqual(content(replica), before)
         living = nodes[1:]
         wait_serving(living)
+        self.assertEqual(content(replica), before)
         wait_agreed(living, len(nodes), dead=[dead])
         with eirtest.ClusterClient([node.port for node in living]) as client:
             for number in range(100):

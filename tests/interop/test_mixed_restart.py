@@ -20,6 +20,7 @@ class EmptyRestart(TestCase):
         primary.kill()
         primary.start()
         wait_role(replica, "master", 40)
+        wait_serving([replica])  # Valkey may report its role before its cluster state is ok
         self.assertEqual(content(replica), before)
         wait_role(primary, "slave", 40)
         view = wait_agreed(nodes, len(nodes))

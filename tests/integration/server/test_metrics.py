@@ -159,12 +159,14 @@ class Metrics(MetricsCase):
 
     def test_slow_turns_are_counted_by_their_cause(self):
         server = self.start_with_pages()
-        server.call("DEBUG", "SLEEP", 0.02)
-        server.call("DEBUG", "SLEEP", 0.02)
+        # Long enough to be the longest part of its turn on a busy machine too.
+        server.call("DEBUG", "SLEEP", 0.2)
+        server.call("DEBUG", "SLEEP", 0.2)
+        server.call("PING")  # a turn is counted at its end, after its replies and its page
         page = self.metrics(server)
         slept = {"cause": "DEBUG SLEEP"}
         self.assertEqual(page.value("eir_slow_turns_total", **slept), 2)
-        self.assertGreaterEqual(page.value("eir_slow_turns_seconds_total", **slept), 0.04)
+        self.assertGreaterEqual(page.value("eir_slow_turns_seconds_total", **slept), 0.4)
         self.assertIn("cause=DEBUG SLEEP,count=2,", server.call("INFO", "stats").decode())
 
     @unittest.skipUnless(EXPORTER, "prometheus-redis-exporter is not installed")
