@@ -27,16 +27,17 @@ sim_world = static_library('sim_world',
     'story.c',
     'world.c',
   ),
-  include_directories: [src_inc, tests_inc], dependencies: [hooks_deps['cluster'], base_dep])
+  include_directories: [src_inc, tests_inc], dependencies: [hooks_deps['cluster'], base_dep],
+  c_args: test_link_args)
 
 sim_program = executable('sim', 'main.c',
-  include_directories: [src_inc, tests_inc], link_with: sim_world,
+  include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,
   dependencies: [hooks_deps['cluster'], base_dep])
 
 foreach name : ['failover', 'formation', 'members', 'owners', 'silence', 'world']
   test('sim/' + name,
     executable('sim_' + name, 'test_' + name + '.c',
-      include_directories: [src_inc, tests_inc], link_with: sim_world,
+      include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,
       dependencies: [hooks_deps['cluster'], base_dep, check_dep]),
     suite: 'sim', env: ['CK_DEFAULT_TIMEOUT=60'], timeout: 300)
 endforeach
@@ -44,20 +45,20 @@ endforeach
 foreach name : ['failover', 'names', 'planner', 'plants', 'rescue', 'switch', 'sync']
   test('sim/group-' + name,
     executable('sim_group' + name, 'group/test_' + name + '.c',
-      include_directories: [src_inc, tests_inc], link_with: sim_world,
+      include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,
       dependencies: [hooks_deps['cluster'], base_dep, check_dep]),
     suite: 'sim', env: ['CK_DEFAULT_TIMEOUT=60'], timeout: 300)
 endforeach
 
 test('sim/losses',
   executable('sim_losses', 'group/losses.c',
-    include_directories: [src_inc, tests_inc], link_with: sim_world,
+    include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,
     dependencies: [hooks_deps['cluster'], base_dep]),
   suite: 'sim', timeout: 300)
 
 test('sim/cuts',
   executable('sim_cuts', 'group/cuts.c',
-    include_directories: [src_inc, tests_inc], link_with: sim_world,
+    include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,
     dependencies: [hooks_deps['cluster'], base_dep]),
   suite: 'sim', timeout: 300)
 
@@ -182,7 +183,7 @@ endforeach
 # A thousand nodes. Sanitizers would make that too long for one test: there the cluster is smaller, and
 # the name of the test says so.
 sim_huge = executable('sim_huge', 'test_huge.c',
-  include_directories: [src_inc, tests_inc], link_with: sim_world,
+  include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,
   dependencies: [hooks_deps['cluster'], base_dep])
 huge = get_option('b_sanitize') == 'none' ? ['thousand', '1000'] : ['three-hundred', '300']
 test('sim/' + huge[0] + '-nodes', sim_huge, args: [huge[1]], suite: ['sim', 'long'],

@@ -25,6 +25,7 @@ unit_directories = {
 # there they share one, except where a case ends by a signal.
 end_by_signals = ['base/memory', 'node/core/service', 'os/crash']
 
+# The cases themselves are not optimized: that would take far longer than running them.
 foreach directory, links : unit_directories
   foreach file : run_command(list_names, directory, 'test_*.c', check: true).stdout().split()
     name = file.replace('/test_', '/').substring(0, -2)
@@ -32,8 +33,8 @@ foreach directory, links : unit_directories
     test(name,
       executable('unit_' + name.underscorify(), file,
         include_directories: [src_inc, tests_inc], dependencies: [links, test_lib_dep, check_dep],
-        link_args: test_link_args,
-        c_args: ['-DTESTS_DATA="@0@"'.format(tests_data)]),
+        link_args: test_link_args, override_options: ['optimization=0'],
+        c_args: ['-DTESTS_DATA="@0@"'.format(tests_data)] + test_link_args),
       suite: 'unit', env: ['CK_DEFAULT_TIMEOUT=60', 'CK_FORK=' + (shares ? 'no' : 'yes')], timeout: 120)
   endforeach
 endforeach

@@ -5,7 +5,7 @@ deep_program = executable('deep',
     'main.c', 'members.c', 'moves.c', 'node.c', 'operator.c', 'reshape.c', 'restarts.c',
     'restoring.c', 'sharing.c', 'storm.c', 'sync_client.c', 'syncs.c', 'trace.c', 'trap.c',
     'way_in.c', 'wire.c', 'world.c'),
-  include_directories: [src_inc, tests_inc],
+  include_directories: [src_inc, tests_inc], c_args: test_link_args, link_args: test_link_args,
   dependencies: [hooks_deps['node'], hooks_deps['cluster'], hooks_deps['keyspace'],
     admin_dep, os_dep, test_lib_dep, base_dep])
 
