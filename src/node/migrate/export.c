@@ -361,6 +361,17 @@ static bool share_shard(const struct node *node, ptrdiff_t one, ptrdiff_t other)
     return node_id_equal(&first.shard_id, &second.shard_id);
 }
 
+/* Writers wait during the pause, so a target that is cut off gets no more time than a silent
+ * primary does. Without a grant it cannot claim the slots: giving up is safe at any moment. */
+static bool is_target_silent(const struct node *node, const struct slot_job *job)
+{
+    if (job->state != EXPORT_PAUSED || !job->export->is_eir) return false;
+    struct lease_view lease;
+    cluster_lease_view(node->cluster, &lease);
+    time_ms ack_due_ms = MAX(job->heard_ms, job->changed_ms) + SLOT_JOB_ACK_MS;
+    return lease.silence_ms > 0 && node->clock.now_ms - ack_due_ms > lease.silence_ms;
+}
+
 static void check_outcome(struct node *node, struct slot_job *job, const struct link *link)
 {
     const struct config *config = node->config;
@@ -394,6 +405,8 @@ static void check_outcome(struct node *node, struct slot_job *job, const struct 
     else if (job->state == EXPORT_PAUSED &&
              now_ms - job->changed_ms >= 2 * config->cluster_manual_failover_timeout_ms)
         fail_unless_granted(job, END_TIMEOUT, "Timed out before streaming completed");
+    else if (is_target_silent(node, job))
+        fail_unless_granted(job, END_TIMEOUT, "The target stopped answering during the pause");
     slot_handover_check_group(node, job);
 }
 

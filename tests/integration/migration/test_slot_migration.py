@@ -355,6 +355,17 @@ class Ends(Moves):
         self.expect_failure("owner_changed", "A failover occurred at the target")
         self.target.signal(signal.SIGCONT)
 
+    def test_writers_resume_when_the_target_goes_silent_in_the_pause(self):
+        self.form(shards=3, cluster_manual_failover_timeout=100000)
+        self.target.call("DEBUG", "SLOTMIGRATION", "PREVENT-FAILOVER", 1)
+        begin(self.source, self.target, 0, 9)
+        wait_state(self.source, "failover-paused")
+        self.target.signal(signal.SIGSTOP)
+        self.addCleanup(self.target.kill)
+        with self.source.client(timeout=30) as writer:
+            self.assertEqual(writer.call("SET", KEY, 1), "OK")
+        self.expect_failure("timeout", "stopped answering")
+
     def test_a_source_that_restarts_after_its_grant_takes_the_slots_back_before_it_serves(self):
         self.form(shards=3, appendonly="yes")
         self.source.call("SET", KEY, 1)
