@@ -132,6 +132,8 @@ static void log_loaded(struct node *node, const char *source)
 static enum err finish(struct node *node, const struct snapshot_lineage *lineage)
 {
     struct load *load = node->load;
+    /* What was loaded counts neither towards a save point, nor as a write that a crash can lose. */
+    node->snapshots->dirty_saved = keyspace_dirty(node->keyspace);
     if (lineage != NULL && lineage->is_known) follow_take_lineage(node, lineage);
     enum err err = load->aof != NULL ? aof_load_finish(load->aof, node) : ERR_NONE;
     if (err) return err;
@@ -178,11 +180,9 @@ static enum err aof_slice(struct node *node)
     load->offset = replay->loaded;
     if (err || !replay->is_done) return err;
     log_loaded(node, "append only file");
-    /* Replayed commands count neither in the command statistics nor towards a save point. */
-    engine_statistics_reset(node->engine);
+    engine_statistics_reset(node->engine); /* replayed commands are not counted */
     node->has_data_files = node->has_data_files || node_has_keys(node);
     bool wants_snapshot = aof_load_wants_snapshot(load->aof, node);
-    node->snapshots->dirty_saved = keyspace_dirty(node->keyspace);
     if (!wants_snapshot) return finish(node, &replay->summary.lineage);
     char why[AOF_REASON_SIZE];
     err = open_snapshot(node, why);

@@ -69,6 +69,7 @@ class Saves(eirtest.TestCase):
         server.kill()
         server.start()
         self.assertEqual(server.call("DBSIZE"), 3)
+        self.assertEqual(server.client().info("persistence")["rdb_changes_since_last_save"], "0")
 
     def test_a_crash_during_a_save_leaves_the_old_file(self):
         server = self.start_server()
