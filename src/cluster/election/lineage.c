@@ -402,6 +402,7 @@ static void look_for_heir(struct cluster *cluster)
         log_absent_replica(cluster, heirs.absent);
         return;
     }
+    if (heirs.has_silent && has_no_heir) log_absent_replica(cluster, heirs.absent);
     bool may_ask = are_all_in && cluster->now_ms - lineage->asked_ms >= ASK_MS;
     if (heirs.best != NULL) {
         cluster->shown.is_mute = false; /* it has been upgraded, and needs to hear this node */
