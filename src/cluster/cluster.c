@@ -258,6 +258,9 @@ static void on_facts(struct cluster *cluster, const struct cluster_event *event)
                               before.successor_offset != cluster->facts.successor_offset;
     if (may_have_caught_up || before.has_successor != cluster->facts.has_successor)
         heartbeats_review_soon(cluster);
+    bool is_last_offset_new = !before.is_stopping || before.offset != cluster->facts.offset;
+    if (cluster->facts.is_stopping && is_last_offset_new && peer_is_owner(cluster->me))
+        heartbeats_tell_last_offset(cluster);
     if (before.offset == 0) cluster->me->offset_zero_ms = cluster->now_ms;
     show_nofailover(cluster);
     lineage_on_facts(cluster, &before);

@@ -346,6 +346,16 @@ void heartbeats_on_deadline(struct cluster *cluster)
         cluster_deadline_set(cluster, DEADLINE_HEARTBEAT, heartbeats->due_ms);
 }
 
+void heartbeats_tell_last_offset(struct cluster *cluster)
+{
+    ensure(cluster->facts.is_stopping && peer_is_owner(cluster->me));
+    if (!cluster_has_heartbeats(cluster)) return;
+    successor_review(cluster);
+    if (cluster_lacks_successor(cluster)) cluster->pong_to_voters = true; /* see evidence.c */
+    PEERS_EACH(cluster, peer)
+    if (is_asked(cluster, peer) && peer->heartbeat.link != NULL) ask(cluster, peer);
+}
+
 void heartbeats_review_soon(struct cluster *cluster)
 {
     if (cluster_has_heartbeats(cluster) || cluster->promises.silence_ms > 0)

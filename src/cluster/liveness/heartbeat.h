@@ -21,6 +21,8 @@ struct heartbeats {
  * the primaries. */
 bool heartbeats_link_primaries(const struct cluster *cluster, const struct peer *peer);
 bool heartbeats_link_voters(const struct cluster *cluster, const struct peer *peer);
+/* A primary that stops may exit before its next round, so it sends one within this step. */
+void heartbeats_tell_last_offset(struct cluster *cluster);
 /* Options, roles or health have changed. */
 void heartbeats_review_soon(struct cluster *cluster);
 void heartbeats_on_deadline(struct cluster *cluster);

@@ -64,6 +64,8 @@ bool successor_review(struct cluster *cluster)
     bool has_one = facts->has_successor && facts->successor_offset >= offset;
     /* Naming a successor ends the long lease, and is useless while the voters are unreachable. */
     if (!had_one && cluster->heartbeats.deaf_ms == cluster->now_ms) has_one = false;
+    /* A stop is no crash: its files will have every write, so a successor needs them all too. */
+    if (facts->is_stopping) offset = facts->offset;
     successor->offset = has_one ? offset : HEARTBEAT_NO_SUCCESSOR;
     ensure(has_one == (successor->offset != HEARTBEAT_NO_SUCCESSOR));
     if (has_one)

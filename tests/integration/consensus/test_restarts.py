@@ -2,6 +2,7 @@
 import os
 import pathlib
 import stat
+import time
 
 import eirtest
 import voters
@@ -50,6 +51,30 @@ class Restarts(voters.VotersCase):
                     self.assertIn("CLUSTERDOWN", str(old.client().ask("GET", voters.KEYS[0])))
                 voters.wait_follows(old, voters.wait_writer(replicas))
                 self.expect_healed(cluster)
+
+
+class LaggingReplica(voters.VotersCase):
+    def test_it_does_not_replace_a_primary_that_stopped_without_waiting_for_it(self):
+        for mode in "yes", "no":
+            with self.subTest(consensus=mode):
+                cluster = self.new_cluster(3, 2, node_timeout_ms=600000, cluster_consensus=mode)
+                cluster.start()
+                key = voters.KEYS[0]
+                old = cluster.primary_of(eirtest.key_slot(key))
+                replica, = cluster.replicas_of(old)
+                eirtest.wait_replicated(old)
+                with voters.stopped(replica), old.client() as client:
+                    for _ in range(40):  # more than the kernel buffers for the replica
+                        client.call("SET", key, os.urandom(500000))
+                    client.call("SET", key, "last")
+                    client.send("SHUTDOWN", "SAVE", "NOW")
+                    wait_until(lambda: not old.is_running())
+                # Beyond the silence timeout, the replica has had both of its early chances.
+                until = time.monotonic() + 3
+                wait_until(lambda: voters.is_primary(replica) or time.monotonic() > until)
+                old.start()
+                wait_until(lambda: old.client().ask("GET", key) == b"last")
+                voters.kill_all(cluster)
 
 
 class StaleFile(voters.VotersCase):
