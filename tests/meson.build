@@ -2,8 +2,10 @@ tests_inc = include_directories('.')
 tests_data = meson.current_source_dir() / 'data'
 python = find_program('/usr/bin/python3')
 
-# `meson test --suite huge` runs what takes minutes and many gigabytes.
-add_test_setup('usual', is_default: true, exclude_suites: ['huge'])
+# `meson test --suite huge` runs what takes minutes and many gigabytes. Under sanitizers, simulators are
+# four times slower: there the long runs and the searches for planted bugs run only if named likewise.
+add_test_setup('usual', is_default: true,
+  exclude_suites: ['huge'] + (sanitized ? ['long', 'plants'] : []))
 
 # Programs of tests link what the compiler made of each file: doing the optimization of a whole program
 # (b_lto) again for each of them took a third of a build. Programs that ship have it, and they are what

@@ -78,7 +78,7 @@ plants = [
 foreach plant : plants
   test('sim/plant-' + plant[0], sim_program,
     args: ['--no-consensus', '--histories', '1000', '--plant'] + plant,
-    suite: 'sim', timeout: 300)
+    suite: ['sim', 'plants'], timeout: 300)
 endforeach
 
 # The same bugs in consensus mode. Those of its own rules are in group/test_plants.c.
@@ -86,7 +86,7 @@ foreach plant : [['election-late', 'service-in-time'], ['rank-ignored', 'best-re
   test('sim/plant-consensus-' + plant[0], sim_program,
     args: ['--consensus', '--histories', '1000', '--only', 'crash', '--primaries', '1',
            '--replicas', '3', '--plant', plant[0], '--expect', plant[1]],
-    suite: 'sim', timeout: 300)
+    suite: ['sim', 'plants'], timeout: 300)
 endforeach
 
 # Random histories notice bugs of the planner too. group/test_planner.c has all of them.
@@ -95,7 +95,7 @@ foreach plant : ['first-slots-fill', 'leaving-changes', 'pins-ignored', 'pause-i
   test('sim/plant-' + plant, sim_program,
     args: ['--shape', '--only', 'lag', '--primaries', '3', '--replicas', '1', '--seed', '33',
            '--histories', '300', '--plant', plant],
-    suite: 'sim', timeout: 300)
+    suite: ['sim', 'plants'], timeout: 300)
 endforeach
 
 # Owners that come back empty, and an operator who tells them, or others, to serve.

@@ -13,5 +13,5 @@ test('consensus/histories', consensus_program, args: ['--histories', '1000'], su
 foreach plant : ['alone-among-three', 'answer-before-save', 'change-in-first-proposal',
     'lost-store-keeps-identity', 'second-proposal', 'two-voters-at-once', 'vote-by-version']
   test('consensus/plant-' + plant, consensus_program,
-    args: ['--plant', plant, '--histories', '20000'], suite: 'sim', timeout: 300)
+    args: ['--plant', plant, '--histories', '20000'], suite: ['sim', 'plants'], timeout: 300)
 endforeach

@@ -94,8 +94,10 @@ foreach plant : ['source-resumes', 'target-discards', 'source-revision', 'target
   point += 1
 endforeach
 foreach name, arguments : deep_runs
-  test('deep ' + name, deep_program, args: arguments, timeout: 600,
-    suite: '--sweep' in arguments ? ['sim', 'long'] : 'sim') # tools/test --quick leaves out long
+  suites = ['sim']
+  suites += '--sweep' in arguments ? ['long'] : [] # tools/test --quick leaves out long
+  suites += '--plant' in arguments ? ['plants'] : []
+  test('deep ' + name, deep_program, args: arguments, timeout: 600, suite: suites)
 endforeach
 
 hooks_env = process_env
