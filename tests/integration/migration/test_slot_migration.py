@@ -342,8 +342,11 @@ class Ends(Moves):
         fill_types(self.source, 1)
         self.halt_midway()
         successor.call("CLUSTER", "FAILOVER")
-        for node in (self.source, successor, self.target):
+        for node in (self.source, successor):
             self.assertIn("A failover occurred", wait_state(node, "failed")["message"])
+        # The source may hear of the successor, and hang up, before the old target does.
+        self.assertRegex(wait_state(self.target, "failed")["message"],
+                         "A failover occurred|Connection lost to source")
         for node in (successor, self.target):
             self.assertEqual(node.call("CLUSTER", "COUNTKEYSINSLOT", 1), 0)
 
