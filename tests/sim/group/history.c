@@ -213,10 +213,28 @@ static bool has_owner_that_is_gone(struct sim *sim, unsigned slot)
     return false;
 }
 
+/* An owner was reset, and the group ended before it could tell it of its slots again. */
+static void assign_slots_of_reset_owner(struct sim *sim)
+{
+    for (uint32_t i = 0; i < sim->member_count; i++) {
+        const struct cluster *core = sim->nodes[i].core;
+        int16_t owner = core != NULL ? cluster_slot_owners(core)[1] : -1;
+        if (owner <= 0 || sim->nodes[i].group.mode != MODE_CLASSIC) continue;
+        const struct sim_node *node = sim_find_node(sim, cluster_peer_id(core, (size_t)owner));
+        if (node == NULL || node->state != NODE_RUNNING || node->group.mode != MODE_CLASSIC)
+            continue;
+        if (!node->status.is_primary || node->status.slots_assigned > 0) continue;
+        struct slot_set slots = *cluster_peer_slots(core, (size_t)owner);
+        sim_order(sim, node->index,
+                  &(struct cluster_order){ .type = ORDER_ADD_SLOTS, .slots = &slots }, NULL);
+    }
+}
+
 /* Only sample slots were given up by an order. */
 static void assign_free_slots(struct sim *sim)
 {
     uint32_t taker = sim_owner_of(sim, 1);
+    if (taker == NOBODY && sim->members_may_change) assign_slots_of_reset_owner(sim);
     if (taker == NOBODY || sim->nodes[taker].group.orders_pending > 0) return;
     if (!sim->nodes[taker].status.serves) return;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot += SAMPLE_STRIDE) {
