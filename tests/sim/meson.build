@@ -174,6 +174,7 @@ foreach history : [
   ['--consensus', '118242296'], # as 9471785, and the replica is cut off meanwhile
   ['--consensus', '580490595'], # a switch that is cancelled has held back both replicas
   ['--consensus', '594849162'], # the only owner is reset just after its promotion, and downgraded
+  ['--consensus', '494826983'], # a new store is admitted, and the power fails before its first save
   ['--sync', '1566'], # no rescue is possible, and with copies only an operator abandons the group
   ['--names', '4810905'], # as 4073892, with a spare
 ]

@@ -281,6 +281,9 @@ void check_group_step(struct sim *sim, struct sim_node *node)
     struct group_view view;
     cluster_group_view(node->core, &view);
     struct group_node *seen = &node->group;
+    /* A crash before the first save loses a store that others may have admitted. */
+    if (view.store != NULL && view.store->me.store_id != seen->store_id && seen->lacks_file)
+        check_store_lost(sim, node);
     if (view.store != NULL) seen->store_id = view.store->me.store_id;
     if (view.group_number != seen->group_number) seen->accepted = (struct stamp){ 0 };
     bool is_new = view.group_number != seen->group_number || view.version != seen->version;

@@ -36,6 +36,7 @@ static void end_oldest_save(struct sim_node *node, bool is_durable)
         buffer_fini(&node->group.file_older);
         node->group.file_older = node->group.file;
         node->group.file = save->file;
+        node->group.lacks_file = false;
     } else {
         buffer_fini(&save->file);
     }
@@ -62,6 +63,7 @@ void disk_lose_metadata(struct sim *sim, struct sim_node *node, bool is_damaged)
     else
         buffer_clear(file);
     buffer_clear(&node->group.file_older);
+    node->group.lacks_file = true;
     check_store_lost(sim, node);
 }
 

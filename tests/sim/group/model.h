@@ -40,6 +40,7 @@ struct group_node {
     struct stamp accepted;
     uint64_t left_number; /* of the last group from which it returned to classic mode */
     uint64_t store_id;    /* the last one that it has shown */
+    bool lacks_file;      /* it has lost its store, and no new one has reached the disk */
     bool has_lost_group;  /* since a downgrade, its nodes.conf has not named a group */
 };
 
