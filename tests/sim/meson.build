@@ -187,8 +187,8 @@ endforeach
 sim_huge = executable('sim_huge', 'test_huge.c',
   include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,
   dependencies: [hooks_deps['cluster'], base_dep])
-huge = get_option('b_sanitize') == 'none' ? ['thousand', '1000'] : ['three-hundred', '300']
-test('sim/' + huge[0] + '-nodes', sim_huge, args: [huge[1]], suite: ['sim', 'long'],
+huge = sanitized ? ['three-hundred', '300', ['sim']] : ['thousand', '1000', ['sim', 'long']]
+test('sim/' + huge[0] + '-nodes', sim_huge, args: [huge[1]], suite: huge[2],
   timeout: 900, priority: 10)
 # The same with consensus, where a zone is lost. A thousand nodes take ten minutes.
 test('sim/zone-lost', sim_huge, args: ['120', '--consensus'], suite: 'sim', timeout: 600)

@@ -105,8 +105,7 @@ struct heartbeat {
     bool is_answer;
     /* The longer form, between nodes with EIR_CAN_SUCCESSOR: */
     bool is_extended;
-    uint64_t
-        successor_offset; /* question: a replica has acknowledged it; or HEARTBEAT_NO_SUCCESSOR */
+    uint64_t successor_offset; /* question: a successor needs it; or HEARTBEAT_NO_SUCCESSOR */
     uint32_t long_ms;          /* answer: binds so long, until the asker names a successor */
     /* The longest form, which includes that one, between nodes with EIR_CAN_CONSENSUS: */
     bool is_for_tenure;

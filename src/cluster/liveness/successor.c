@@ -4,7 +4,8 @@
  * a pause of three seconds would take the cluster down, or elect a replica that is minutes behind.
  * So each heartbeat of a primary names its offset of two seconds ago, if a replica that could take
  * over has acknowledged that. Voters use the silence timeout only while such a replica answers
- * them. Otherwise the node timeout holds, for the failure and for the lease (promise.c). */
+ * them. Otherwise the node timeout holds, for the failure and for the lease (promise.c). A primary
+ * that is stopping names its current offset, acknowledged or not. */
 #include "cluster/liveness/rules.h"
 
 /* A replica acknowledges once a second, and may lag by another. */
@@ -64,7 +65,7 @@ bool successor_review(struct cluster *cluster)
     bool has_one = facts->has_successor && facts->successor_offset >= offset;
     /* Naming a successor ends the long lease, and is useless while the voters are unreachable. */
     if (!had_one && cluster->heartbeats.deaf_ms == cluster->now_ms) has_one = false;
-    /* A stop is no crash: its files will have every write, so a successor needs them all too. */
+    /* After a stop its files may have every write, so a successor needs them all too. */
     if (facts->is_stopping) offset = facts->offset;
     successor->offset = has_one ? offset : HEARTBEAT_NO_SUCCESSOR;
     ensure(has_one == (successor->offset != HEARTBEAT_NO_SUCCESSOR));

@@ -69,9 +69,10 @@ class LaggingReplica(voters.VotersCase):
                     client.call("SET", key, "last")
                     client.send("SHUTDOWN", "SAVE", "NOW")
                     wait_until(lambda: not old.is_running())
-                # Beyond the silence timeout, the replica has had both of its early chances.
+                # Neither the refused connections nor the silence timeout (2 s) may promote it.
                 until = time.monotonic() + 3
                 wait_until(lambda: voters.is_primary(replica) or time.monotonic() > until)
+                self.assertFalse(voters.is_primary(replica))
                 old.start()
                 wait_until(lambda: old.client().ask("GET", key) == b"last")
                 voters.kill_all(cluster)
