@@ -1,4 +1,4 @@
-/* Single losses in every order, in the five small shapes: losses [--all | --every-node] [SHAPE]
+/* Single losses in every order, in the five small shapes: losses [--all] [SHAPE]
  *
  * Each of six steps kills or stops one node, and the cluster has time to settle in between. An
  * order is played in four ways: by kills or by stops, and with each node back before the next loss,
@@ -12,16 +12,21 @@
  *     not, no shard has one.
  *   - A stop loses no write. When all nodes are back, all slots are served.
  *
- * By default a sample of the orders is played. --all takes hours for 3x2. --every-node plays the
- * orders that lose each node once before they lose one again: 720 for 3x2. */
+ * By default a sample of the orders is played, each in a world of its own. --all plays a common
+ * beginning only once, and forks the process for each node that may be lost next. */
 #include "sim/world.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #define LOSSES     6
 #define TIMEOUT_MS 1000
-#define SAMPLE     6 /* orders of each shape, each played in four ways */
+#define WAYS       4
+#define SAMPLE     6 /* orders of each shape */
 
 static const struct shape {
     const char *name;
@@ -102,7 +107,7 @@ static void lose(struct sim *sim, const struct game *game, unsigned index)
     }
 }
 
-static bool play(const struct game *game)
+static struct sim *begin(const struct game *game)
 {
     struct sim *sim = sim_create(&(struct sim_options){ .primaries = game->shape->primaries,
                                                         .replicas = game->shape->replicas,
@@ -114,71 +119,108 @@ static bool play(const struct game *game)
                                                         .serves_partly = true });
     sim->group.keeps_writes = game->stops;
     bring_back_all(sim);
-    sim_run(sim,
-            TIMEOUT_MS); /* the first writes have reached the replicas, and they have said so */
+    /* The first writes reach the replicas, and they say so. */
+    sim_run(sim, TIMEOUT_MS);
+    return sim;
+}
+
+static void play_step(struct sim *sim, const struct game *game, unsigned index)
+{
+    if (game->returns_at_once || sim->nodes[index].core == NULL) bring_back_all(sim);
+    if (sim->violation == NULL) lose(sim, game, index);
+}
+
+/* In memory that the forked processes share. */
+struct tally {
+    atomic_uint played, failed;
+};
+
+static void finish(struct sim *sim, const struct game *game, struct tally *tally)
+{
+    if (sim->violation == NULL) bring_back_all(sim);
+    unsigned played = ++tally->played;
+    if (played % (1000 * WAYS) == 0)
+        printf("%s: %u orders so far\n", game->shape->name, played / WAYS);
+    if (sim->violation == NULL) return;
+    tally->failed++;
+    printf("FAILED %s, order %llu, by %s, back %s: %s\n", game->shape->name,
+           (unsigned long long)game->order, game->stops ? "stops" : "kills",
+           game->returns_at_once ? "at once" : "together", sim->violation);
+}
+
+static void play_order(const struct game *game, struct tally *tally)
+{
+    struct sim *sim = begin(game);
     uint64_t rest = game->order;
     for (unsigned step = 0; step < LOSSES && sim->violation == NULL; step++) {
-        unsigned index = (unsigned)(rest % sim->node_count);
+        play_step(sim, game, (unsigned)(rest % sim->node_count));
         rest /= sim->node_count;
-        if (game->returns_at_once || sim->nodes[index].core == NULL) bring_back_all(sim);
-        if (sim->violation == NULL) lose(sim, game, index);
     }
-    if (sim->violation == NULL) bring_back_all(sim);
-    bool is_kept = sim->violation == NULL;
-    if (!is_kept)
-        printf("FAILED %s, order %llu, by %s, back %s: %s\n", game->shape->name,
-               (unsigned long long)game->order, game->stops ? "stops" : "kills",
-               game->returns_at_once ? "at once" : "together", sim->violation);
+    finish(sim, game, tally);
     sim_destroy(sim);
-    return is_kept;
 }
 
-static bool begins_with_every_node(uint64_t order, unsigned nodes)
+/* Each turn of the outer loop is a process that is one loss further than its parent. A process that
+ * dies leaves its orders unplayed, which the tally shows. */
+static _Noreturn void play_all_orders(struct game game, struct tally *tally)
 {
-    unsigned lost = 0;
-    for (unsigned i = 0; i < nodes; i++, order /= nodes) lost |= 1u << order % nodes;
-    return lost + 1 == 1u << nodes;
-}
-
-enum choice { CHOICE_SAMPLE, CHOICE_EVERY_NODE, CHOICE_ALL };
-
-static unsigned play_shape(const struct shape *shape, enum choice choice)
-{
-    unsigned nodes = shape->primaries * (1 + shape->replicas) + shape->witnesses;
-    uint64_t orders = 1, played = 0;
-    for (unsigned i = 0; i < LOSSES; i++) orders *= nodes;
-    struct prng prng;
-    prng_init(&prng, 1);
-    unsigned failures = 0;
-    for (uint64_t i = 0; i < (choice == CHOICE_SAMPLE ? SAMPLE : orders); i++) {
-        uint64_t order = choice == CHOICE_SAMPLE ? prng_below(&prng, orders) : i;
-        if (choice == CHOICE_EVERY_NODE && !begins_with_every_node(order, nodes)) continue;
-        for (unsigned way = 0; way < 4; way++)
-            failures += !play(&(struct game){ shape, order, way % 2, way / 2 });
-        played++;
+    struct sim *sim = begin(&game);
+    uint64_t digit = 1;
+    for (unsigned step = 0; step < LOSSES && sim->violation == NULL; step++) {
+        unsigned index = 0;
+        for (; index + 1 < sim->node_count; index++) {
+            pid_t child = fork();
+            ensure(child >= 0);
+            if (child == 0) break;
+            waitpid(child, NULL, 0);
+        }
+        game.order += index * digit;
+        digit *= sim->node_count;
+        play_step(sim, &game, index);
     }
-    printf("%s: %llu of %llu orders, in four ways each; %u failed\n", shape->name,
-           (unsigned long long)played, (unsigned long long)orders, failures);
-    return failures;
+    finish(sim, &game, tally);
+    _exit(EXIT_SUCCESS);
+}
+
+static bool play_shape(const struct shape *shape, bool plays_all, struct tally *tally)
+{
+    unsigned nodes = shape->primaries * (1 + shape->replicas) + shape->witnesses, orders = 1;
+    for (unsigned i = 0; i < LOSSES; i++) orders *= nodes;
+    tally->played = tally->failed = 0;
+    for (unsigned way = 0; way < WAYS; way++) {
+        struct game game = { shape, 0, way % 2, way / 2 };
+        if (plays_all && fork() == 0) play_all_orders(game, tally);
+        struct prng prng;
+        prng_init(&prng, 1);
+        for (unsigned i = 0; i < SAMPLE && !plays_all; i++) {
+            game.order = prng_below(&prng, orders);
+            play_order(&game, tally);
+        }
+    }
+    while (wait(NULL) > 0) continue;
+    printf("%s: %u of %u orders, in four ways each; %u failed\n", shape->name, tally->played / WAYS,
+           orders, (unsigned)tally->failed);
+    return tally->failed == 0 && tally->played == WAYS * (plays_all ? orders : SAMPLE);
 }
 
 int main(int argc, char **argv)
 {
-    enum choice choice = CHOICE_SAMPLE;
+    bool plays_all = false;
     const char *only = NULL;
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--all") == 0)
-            choice = CHOICE_ALL;
-        else if (strcmp(argv[i], "--every-node") == 0)
-            choice = CHOICE_EVERY_NODE;
+            plays_all = true;
         else
             only = argv[i];
     }
+    struct tally *tally =
+        mmap(NULL, sizeof(*tally), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    ensure(tally != MAP_FAILED);
     unsigned failures = 0, played = 0;
     setvbuf(stdout, NULL, _IOLBF, 0);
     for (size_t i = 0; i < COUNT_OF(shapes); i++) {
         if (only != NULL && strcmp(only, shapes[i].name) != 0) continue;
-        failures += play_shape(&shapes[i], choice);
+        failures += !play_shape(&shapes[i], plays_all, tally);
         played++;
     }
     return played > 0 && failures == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
