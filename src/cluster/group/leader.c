@@ -8,15 +8,30 @@
 
 /* --- requests --- */
 
+static bool has_better_sibling(const struct cluster *cluster, const struct peer *primary,
+                               const struct metadata_request *request)
+{
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer->primary != primary || node_id_equal(&peer->id, &request->node)) continue;
+        uint64_t offset = peer == cluster->me ? position_offset_shown(cluster) : peer->offset;
+        if (offset > request->position.offset) return true;
+    }
+    return false;
+}
+
 /* Voters declare a primary failed after the short timeout only because a replica was current. One
- * that is behind that gets its turn after the node timeout, as if there had been none. */
+ * that is behind that gets its turn after the node timeout, as if there had been none. The best one
+ * never waits: a leader that heard the primary for longer than those voters has been told a later
+ * offset than they, or none. */
 static bool is_too_early_for(const struct cluster *cluster, const struct peer *primary,
                              const struct metadata_request *request)
 {
     if (primary->evidence.has_crashed || primary->failed_hard) return false;
     time_ms granted_ms = promise_granted_ms(primary);
     return granted_ms != 0 && cluster->now_ms < granted_ms + cluster->options.node_timeout_ms &&
-           request->position.offset < promise_successor_offset(primary);
+           request->position.offset < promise_successor_offset(primary) &&
+           has_better_sibling(cluster, primary, request);
 }
 
 static bool is_voter(const struct cluster *cluster, const struct node_id *node)

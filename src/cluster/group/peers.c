@@ -222,13 +222,18 @@ const struct voter_config *group_electing_config(const struct cluster *cluster)
     return accepted != NULL ? &accepted->config : group_config(cluster);
 }
 
+bool group_hears_electors(const struct cluster *cluster)
+{
+    const struct voter_config *config = group_electing_config(cluster);
+    return config != NULL && count_heard(cluster, config) >= voter_config_majority(config);
+}
+
 /* A voter knows whether there is a leader. Other nodes go by the voters that they hear. */
 bool group_has_quorum(const struct cluster *cluster)
 {
-    const struct voter_config *config = group_config(cluster);
-    if (config == NULL || cluster->group->is_forked || group_is_closed(cluster)) return false;
-    config = group_electing_config(cluster);
-    if (count_heard(cluster, config) >= voter_config_majority(config)) return true;
+    if (group_config(cluster) == NULL || cluster->group->is_forked || group_is_closed(cluster))
+        return false;
+    if (group_hears_electors(cluster)) return true;
     struct consensus_view view = consensus_view(cluster->group->core);
     return view.leader != NULL && !view.is_leader && cluster->group->accepted.value != NULL &&
            !group_peer_is_silent(cluster, group_find_voter(cluster, view.leader));

@@ -5,10 +5,17 @@
  * requests. */
 #include "cluster/group/internal.h"
 
+/* The leader alone can have a replica promoted, but it cannot give it a lease. An automatic
+ * failover to such a replica would drop the primary's last writes, and serve nobody. */
+static bool reaches_voters(const struct cluster *cluster, bool is_automatic)
+{
+    return group_has_quorum(cluster) && (!is_automatic || group_hears_electors(cluster));
+}
+
 const char *promotion_obstacle(const struct cluster *cluster, bool is_automatic)
 {
     if (group_my_shard(cluster) == NULL) return "this node does not have the current metadata";
-    if (!group_has_quorum(cluster)) return "no majority of the voters is reachable";
+    if (!reaches_voters(cluster, is_automatic)) return "no majority of the voters is reachable";
     return election_obstacle_to_request(cluster, is_automatic);
 }
 
@@ -43,7 +50,7 @@ static void review_replica(struct cluster *cluster, const struct metadata_shard 
     struct group *group = cluster->group;
     const struct election *election = &cluster->election;
     if (election->state != ELECTION_IDLE) {
-        bool has_quorum = group_has_quorum(cluster);
+        bool has_quorum = reaches_voters(cluster, election->kind == ELECTION_FAILURE);
         if (!has_quorum || cluster->terms.is_recovery != was_recovery)
             election_restart_ranks(cluster);
         if (!has_quorum) status_ask_voters(cluster, TICK_MS);

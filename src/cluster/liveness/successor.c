@@ -5,7 +5,8 @@
  * So each heartbeat of a primary names its offset of two seconds ago, if a replica that could take
  * over has acknowledged that. Voters use the silence timeout only while such a replica answers
  * them. Otherwise the node timeout holds, for the failure and for the lease (promise.c). A primary
- * that is stopping names its current offset, acknowledged or not. */
+ * that is stopping names its current offset, acknowledged or not; for one without a lease see
+ * offset_without_ack. */
 #include "cluster/liveness/rules.h"
 
 /* A replica acknowledges once a second, and may lag by another. */
@@ -14,7 +15,8 @@
 
 void successor_init(struct cluster *cluster)
 {
-    cluster->successor = (struct successor){ .offset = HEARTBEAT_NO_SUCCESSOR };
+    cluster->successor = (struct successor){ .offset = HEARTBEAT_NO_SUCCESSOR,
+                                             .leased_offset = HEARTBEAT_NO_SUCCESSOR };
 }
 
 /* Keeps the newest sample that is old enough, and all younger ones. */
@@ -54,6 +56,16 @@ static void tell_offset(struct cluster *cluster)
     }
 }
 
+/* A primary without a lease writes nothing, so a replica that was current when the lease ended
+ * stays so, even if the same cut keeps its acknowledgements away. The voters see the replica's
+ * offset themselves. In classic mode naming an offset would give up the long lease. */
+static uint64_t offset_without_ack(struct cluster *cluster)
+{
+    if (cluster->mode->has_classic_voters || cluster->facts.is_stopping || lease_holds(cluster))
+        return HEARTBEAT_NO_SUCCESSOR;
+    return cluster->successor.leased_offset;
+}
+
 bool successor_review(struct cluster *cluster)
 {
     struct successor *successor = &cluster->successor;
@@ -61,14 +73,16 @@ bool successor_review(struct cluster *cluster)
     if (!peer_is_owner(cluster->me)) return false;
     take_sample(cluster);
     uint64_t offset = MIN(successor->samples[0].offset, facts->offset);
+    if (lease_holds(cluster)) successor->leased_offset = offset;
     bool had_one = successor->offset != HEARTBEAT_NO_SUCCESSOR;
     bool has_one = facts->has_successor && facts->successor_offset >= offset;
     /* Naming a successor ends the long lease, and is useless while the voters are unreachable. */
     if (!had_one && cluster->heartbeats.deaf_ms == cluster->now_ms) has_one = false;
     /* After a stop its files may have every write, so a successor needs them all too. */
     if (facts->is_stopping) offset = facts->offset;
-    successor->offset = has_one ? offset : HEARTBEAT_NO_SUCCESSOR;
-    ensure(has_one == (successor->offset != HEARTBEAT_NO_SUCCESSOR));
+    ensure(offset != HEARTBEAT_NO_SUCCESSOR);
+    successor->offset = has_one ? offset : offset_without_ack(cluster);
+    has_one = successor->offset != HEARTBEAT_NO_SUCCESSOR;
     if (has_one)
         successor->told = (struct offset_sample){ 0 };
     else

@@ -18,6 +18,7 @@ struct successor {
     } samples[OFFSET_SAMPLES];
     unsigned sample_count;
     uint64_t offset;           /* what heartbeats carry now: struct heartbeat */
+    uint64_t leased_offset;    /* of two seconds before the lease was last seen to hold */
     struct offset_sample told; /* to the voters, since there is no successor; all zero: nothing */
 };
 

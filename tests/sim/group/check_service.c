@@ -76,7 +76,7 @@ static bool has_quorum(const struct sim *sim, const struct group_record *record,
     return true;
 }
 
-/* It has all that the slot's last writer had before its last write. */
+/* It has all that the slot's last writer had before its last write, or lags by what is allowed. */
 static bool is_fit(const struct sim *sim, const struct sim_node *node, unsigned sample)
 {
     const struct writer_record *writer = &sim->group.writers[sample];
@@ -85,7 +85,7 @@ static bool is_fit(const struct sim *sim, const struct sim_node *node, unsigned 
     const struct sim_data *data = &node->data;
     return data->follows == writer->node && data->source_process == writer->process &&
            data->has_synced && data->active_ms > 0 && data->stream != STREAM_SYNCING &&
-           data->heard_us + 2 * TICK_US > writer->at_us;
+           data->heard_us + 2 * TICK_US + sim->group.service_lag_ms * MS > writer->at_us;
 }
 
 static bool could_be_served(const struct sim *sim, const struct group_record *record,

@@ -74,6 +74,7 @@ static bool survives(size_t index, uint64_t seed, bool is_verbose)
         sim_fail(sim, "convergence", "%s", sim_complaint(sim));
     sim_run(sim, 3000 + (time_ms)(seed * 97 % 1000)); /* replicas are in sync by then */
     sim->group.service_bound_ms = 3 * SILENCE_MS;
+    sim->group.service_lag_ms = SILENCE_MS; /* a primary that is cut off uses up its lease */
     cut_graph(sim, shape, seed);
     sim_run(sim, 20000);
     bool has_survived = sim_violation(sim) == NULL;

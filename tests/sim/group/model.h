@@ -129,6 +129,7 @@ struct group_world {
     time_us valkey_us;             /* when a Valkey node last ran; 0: never */
 
     time_ms service_bound_ms;          /* of service-in-time; 0: by the timeouts and the faults */
+    time_ms service_lag_ms;            /* a replica that lags by so much is still fit there */
     time_us operated_us;               /* when the operator began its repairs; 0: not yet */
     time_us changed_us;                /* when a fault last began or ended */
     time_us changed_before_us;         /* the same, at an earlier moment */

@@ -77,15 +77,58 @@ START_TEST(a_primary_that_loses_its_majority_by_a_change_of_voters_is_replaced_s
 }
 END_TEST
 
+static struct sim *shape_at_default_timeouts(unsigned primaries, unsigned replicas, int seed)
+{
+    return world_in_consensus((struct sim_options){ .primaries = primaries,
+                                                    .replicas = replicas,
+                                                    .node_timeout_ms = 15000,
+                                                    .silence_timeout_ms = 2000,
+                                                    .seed = (uint64_t)seed,
+                                                    .serves_partly = true });
+}
+
+/* The leader learns that the primary has lost its first replica. The voters that fail the primary
+ * never do. */
+static void leave_only_the_leader(struct sim *sim, unsigned primary, time_ms replica_first_ms)
+{
+    unsigned leader = sim_leader(sim);
+    ck_assert_uint_ne(leader, sim_index(sim, REPLICA(primary, 0)));
+    cut_both_ways(sim, primary, REPLICA(primary, 0));
+    sim_run(sim, replica_first_ms);
+    for (unsigned i = 0; i < sim_node_count(sim); i++)
+        if (i != primary && i != leader) cut_both_ways(sim, primary, i);
+}
+
+START_TEST(a_primary_that_reaches_only_the_leader_is_replaced_soon)
+{
+    struct sim *sim = shape_at_default_timeouts(5, 1 + (unsigned)_i % 2, _i);
+    unsigned primary = sim_leader(sim) == 0 ? 1 : 0;
+    leave_only_the_leader(sim, primary, 200 * _i);
+    expect_within(sim, writer_of(sim, 3277 * primary) != NOBODY && !sim_is_primary(sim, primary),
+                  6000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+/* The current replica makes the voters fail the primary, but dies before it can ask. */
+START_TEST(a_replica_that_is_behind_does_not_win_in_place_of_a_current_one)
+{
+    struct sim *sim = shape_at_default_timeouts(5, 2, _i);
+    unsigned primary = sim_leader(sim) == 0 ? 1 : 0;
+    cut_both_ways(sim, primary, REPLICA(primary, 1));
+    sim_run(sim, 5000);
+    leave_only_the_leader(sim, primary, 200 * _i);
+    sim_run(sim, 1600);
+    sim_crash(sim, REPLICA(primary, 0));
+    expect_throughout(sim, !sim_is_primary(sim, REPLICA(primary, 1)), 10000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
 /* Odd runs stop it gracefully. The upper half is in classic mode. */
 START_TEST(a_replica_that_is_behind_leaves_its_primary_the_time_to_restart)
 {
-    struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 3,
-                                                               .replicas = 1,
-                                                               .node_timeout_ms = 15000,
-                                                               .silence_timeout_ms = 2000,
-                                                               .seed = (uint64_t)_i,
-                                                               .serves_partly = true });
+    struct sim *sim = shape_at_default_timeouts(3, 1, _i);
     if (_i > 4) {
         all_say(sim, CONSENSUS_NO);
         wait_for(sim, sim_is_classic, 20000, PRIMARY(0));
@@ -357,6 +400,9 @@ int main(void)
     tcase_add_loop_test(tcase, a_partial_partition_that_lasts_leaves_one_writer, 1, 4);
     tcase_add_loop_test(
         tcase, a_primary_that_loses_its_majority_by_a_change_of_voters_is_replaced_soon, 1, 4);
+    tcase_add_loop_test(tcase, a_primary_that_reaches_only_the_leader_is_replaced_soon, 0, 8);
+    tcase_add_loop_test(tcase, a_replica_that_is_behind_does_not_win_in_place_of_a_current_one, 3,
+                        7);
     tcase_add_loop_test(tcase, a_replica_that_is_behind_leaves_its_primary_the_time_to_restart, 1,
                         9);
     tcase_add_loop_test(
