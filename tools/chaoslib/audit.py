@@ -10,7 +10,7 @@ from resp_client import ReplyError, key_in_slot, key_slot
 from .clients import Request, Workload, values_of
 from .history import UNKNOWN, Audit, Copies, Values, Write
 from .nodes import Node
-from .topology import NotYet, Shard, replica_offset
+from .topology import NotYet, Shard, acknowledged_offsets, replica_offset
 
 SPREAD_KEYS = 200  # over all slots
 KEYS_PER_SLOT = 20  # in the slots that are moved
@@ -76,11 +76,16 @@ class Auditor:
         offset = int(shard.primary.info("replication")["master_repl_offset"])
 
         def check_caught_up() -> None:
-            if shard.primary.info("replication")["role"] != "master":
+            info = shard.primary.info("replication")
+            if info["role"] != "master":
                 return  # `record` will see the change
             for replica in shard.replicas:
                 if replica_offset(replica, shard.primary) < offset:
                     raise NotYet("%s does not catch up with %s" % (replica, shard.primary))
+            # After a cut, TCP's backoff may hold up one direction for much longer than the other.
+            # The voters take a replica for up to date only when its primary has heard so.
+            if sum(acked >= offset for acked in acknowledged_offsets(info)) < len(shard.replicas):
+                raise NotYet("%s lacks the acknowledgement of a replica" % shard.primary)
         self.cluster.retry(check_caught_up)
         replicas = {replica.index: self.read_lists(replica, keys) for replica in shard.replicas}
         after = self.read_lists(shard.primary, keys)

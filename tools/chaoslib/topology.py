@@ -103,6 +103,12 @@ def replica_offset(replica: Node, primary: Node) -> int:
     return int(info["slave_repl_offset"])
 
 
+def acknowledged_offsets(info: dict[str, str]) -> list[int]:
+    """Of each replica, from its primary's INFO replication."""
+    lines = (info["slave%d" % number] for number in range(int(info["connected_slaves"])))
+    return [int(dict(field.split("=", 1) for field in line.split(","))["offset"]) for line in lines]
+
+
 def check_in_sync(shard: Shard) -> None:
     with shard.primary.connect() as client:
         copies = int(client.cluster_info()["eir_in_sync_copies"])
