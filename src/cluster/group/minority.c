@@ -27,6 +27,16 @@ static void repeat_failure(struct cluster *cluster, struct peer *primary)
     failure_tell_replicas(cluster, primary);
 }
 
+/* Its word keeps it FAIL, and with full coverage the cluster down. It takes that word back only
+ * towards the voters, and only once. */
+static void ask_again(struct cluster *cluster, struct peer *primary)
+{
+    ensure(peer_is_failed(primary));
+    time_ms pause_ms = group_silence_ms(cluster) / 2;
+    status_ask(cluster, primary, pause_ms);
+    group_review_at(cluster, cluster->now_ms + pause_ms);
+}
+
 void minority_review(struct cluster *cluster)
 {
     bool may_judge = peer_is_voter(cluster->me) && group_hears_majority(cluster);
@@ -34,6 +44,7 @@ void minority_review(struct cluster *cluster)
     {
         struct group_peer *its = &peer->group;
         if (may_judge && peer_is_failed(peer) && peer_is_owner(peer)) repeat_failure(cluster, peer);
+        if (peer_is_failed(peer) && peer_is_in_minority(peer)) ask_again(cluster, peer);
         if (!may_judge || !peer_is_in_minority(peer) || peer_is_failed(peer)) {
             its->minority_ms = 0;
             continue;

@@ -1,5 +1,6 @@
 /* Partial cuts at the default timeouts: a shard that could have a writer has one within three
- * silence timeouts, as tools/chaos demands of real processes.
+ * silence timeouts, as tools/chaos demands of real processes. As soon after their end, no
+ * primary is marked FAIL.
  *
  * Random histories allow some node timeouts for that, so they miss a failover that only the node
  * timeout brings about. Each direction of each link is cut or whole. Shapes with few nodes try
@@ -52,10 +53,24 @@ static void cut_graph(struct sim *sim, const struct shape *shape, uint64_t seed)
 
 static void print_cuts(const struct sim *sim)
 {
+    printf("cut:");
     for (uint32_t from = 0; from < sim->node_count; from++)
         for (uint32_t to = 0; to < sim->node_count; to++)
             if (!net_reaches(sim, from, to)) printf(" %u>%u", from, to);
     printf("\n");
+}
+
+/* A node that holds a primary for failed refuses all commands, unless it may serve partly. */
+static bool nobody_sees_a_failed_owner(struct sim *sim)
+{
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        for (size_t at = 0; at < cluster_peer_count(sim->nodes[i].core); at++) {
+            struct cluster_peer_view peer;
+            cluster_peer_view(sim->nodes[i].core, at, &peer);
+            if (peer.slot_count > 0 && peer.flags & NODE_FAIL) return false;
+        }
+    }
+    return true;
 }
 
 static bool survives(size_t index, uint64_t seed, bool is_verbose)
@@ -76,11 +91,14 @@ static bool survives(size_t index, uint64_t seed, bool is_verbose)
     sim->group.service_bound_ms = 3 * SILENCE_MS;
     sim->group.service_lag_ms = SILENCE_MS; /* a primary that is cut off uses up its lease */
     cut_graph(sim, shape, seed);
+    if (is_verbose) print_cuts(sim);
     sim_run(sim, 20000);
+    sim_heal(sim);
+    if (!sim_run_until(sim, nobody_sees_a_failed_owner, 3 * SILENCE_MS))
+        sim_fail(sim, "service-in-time", "a FAIL has outlasted the cuts");
     bool has_survived = sim_violation(sim) == NULL;
     if (!has_survived) {
-        printf("FAILED %zu %llu: %s; cut:", index, (unsigned long long)seed, sim_violation(sim));
-        print_cuts(sim);
+        printf("FAILED %zu %llu: %s\n", index, (unsigned long long)seed, sim_violation(sim));
         if (is_verbose) group_print_nodes(sim);
     }
     sim_destroy(sim);
