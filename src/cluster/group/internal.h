@@ -54,6 +54,7 @@ static inline struct metadata *draft_edit(struct draft *draft)
 /* --- peers.c --- */
 
 bool group_hears_majority(const struct cluster *cluster); /* of the committed voters */
+bool group_hears_all(const struct cluster *cluster);      /* of the committed voters */
 bool group_hears_electors(const struct cluster *cluster); /* the same of group_electing_config */
 
 static inline bool group_is_active(const struct group *group)

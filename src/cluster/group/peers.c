@@ -216,6 +216,12 @@ bool group_hears_majority(const struct cluster *cluster)
     return config != NULL && count_heard(cluster, config) >= voter_config_majority(config);
 }
 
+bool group_hears_all(const struct cluster *cluster)
+{
+    const struct voter_config *config = group_config(cluster);
+    return config != NULL && count_heard(cluster, config) == config->count;
+}
+
 const struct voter_config *group_electing_config(const struct cluster *cluster)
 {
     const struct consensus_value *accepted = cluster->group->accepted.value;

@@ -159,6 +159,8 @@ static uint16_t own_flags(const struct cluster *cluster)
     if (group->standing == STANDING_IN && peer_has_slots(cluster->me) &&
         !group_hears_majority(cluster))
         flags |= GROUP_IS_IN_MINORITY;
+    if (group->standing == STANDING_IN && peer_is_voter(cluster->me) && group_hears_all(cluster))
+        flags |= GROUP_HEARS_ALL;
     return (uint16_t)flags;
 }
 

@@ -276,6 +276,12 @@ static struct voter_prospect prospect_of(const struct cluster *cluster,
     return prospect;
 }
 
+static bool is_leaving(const struct cluster *cluster, const struct peer *peer)
+{
+    return group_peer_says(cluster, peer, GROUP_IS_STOPPING) ||
+           is_being_removed(cluster, &peer->id);
+}
+
 /* A voter is about to leave, and the others would be no majority: silent ones must go while it can
  * still vote for that. */
 static bool is_change_urgent(const struct cluster *cluster, const struct voter_config *config)
@@ -284,8 +290,7 @@ static bool is_change_urgent(const struct cluster *cluster, const struct voter_c
     for (unsigned i = 0; i < config->count; i++) {
         const struct peer *peer = group_find_voter(cluster, &config->voters[i]);
         if (group_peer_is_silent(cluster, peer)) continue;
-        if (group_peer_says(cluster, peer, GROUP_IS_STOPPING) ||
-            is_being_removed(cluster, &peer->id))
+        if (is_leaving(cluster, peer))
             leaving++;
         else
             staying++;
@@ -367,6 +372,48 @@ static bool are_more_about_to_stop(struct cluster *cluster, const struct voter_p
     return is_any_stopping && cluster->now_ms < due_ms;
 }
 
+/* A primary is suspected, not failed, and has a replica to replace it. It may serve with the grants
+ * of voters that this leader does not hear, and only they know whether that replica is current.
+ * Other voters might take its lease, and fail it on a suspicion that is long out of date. */
+static bool is_primary_in_doubt(const struct cluster *cluster)
+{
+    PEERS_EACH(cluster, replica)
+    {
+        const struct peer *primary = replica->primary;
+        if (primary == NULL || !peer_is_owner(primary) || peer_is_failed(primary)) continue;
+        if (peer_is_failed(replica) || replica->evidence.has_crashed) continue;
+        if (group_peer_is_silent(cluster, primary) || reports_count(cluster, primary) > 0)
+            return true;
+    }
+    return false;
+}
+
+/* The voters that are silent here answer another one: they live, and only a link is cut. */
+static bool is_only_cut_off(struct cluster *cluster, const struct voter_config *config)
+{
+    if (group_hears_all(cluster)) return false;
+    bool is_heard = false;
+    for (unsigned i = 0; i < config->count; i++) {
+        struct peer *peer = group_find_voter(cluster, &config->voters[i]);
+        if (peer == cluster->me || group_peer_is_silent(cluster, peer)) continue;
+        /* Nobody tells this unasked. */
+        status_ask(cluster, peer, group_silence_ms(cluster) / 4);
+        is_heard |= group_peer_says(cluster, peer, GROUP_HEARS_ALL);
+    }
+    return is_heard;
+}
+
+/* A voter that wants to leave cannot wait for a cut to end. */
+static bool must_keep_voters(struct cluster *cluster, const struct voter_config *config)
+{
+    for (unsigned i = 0; i < config->count; i++) {
+        const struct peer *peer = peers_find(cluster, &config->voters[i].node);
+        if (peer == NULL || is_being_removed(cluster, &peer->id)) return false;
+        if (!group_peer_is_silent(cluster, peer) && is_leaving(cluster, peer)) return false;
+    }
+    return is_only_cut_off(cluster, config) || is_primary_in_doubt(cluster);
+}
+
 struct voter_step survey_voters(struct cluster *cluster, const struct metadata *metadata,
                                 const struct voter_config *config)
 {
@@ -378,6 +425,7 @@ struct voter_step survey_voters(struct cluster *cluster, const struct metadata *
     bool is_early =
         config->count > 2 && are_more_about_to_stop(cluster, members, metadata->member_count);
     memory_free(members);
+    if (must_keep_voters(cluster, config)) step.type = VOTERS_STAY;
     if (step.type == VOTERS_CHANGE && (is_early || !can_commit(cluster, config, &step.config))) {
         group->is_survey_due = true;
         group_review_at(cluster, cluster->now_ms + REPEAT_MS);

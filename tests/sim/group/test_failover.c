@@ -55,9 +55,9 @@ START_TEST(a_partial_partition_that_lasts_leaves_one_writer)
 }
 END_TEST
 
-/* The primary keeps a bare majority, itself included, until the leader gives its vote to a node
- * that does not hear it either. That one was never told of a successor. */
-START_TEST(a_primary_that_loses_its_majority_by_a_change_of_voters_is_replaced_soon)
+/* It has a bare majority, itself included. The leader could give its vote only to a node that does
+ * not hear it either. */
+START_TEST(a_primary_that_the_leader_does_not_hear_keeps_its_majority)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 5,
                                                                .replicas = 1,
@@ -72,7 +72,7 @@ START_TEST(a_primary_that_loses_its_majority_by_a_change_of_voters_is_replaced_s
         if (i == primary) continue;
         if (i == leader || !is_voter(sim, leader, i) || kept++ >= 3) cut_both_ways(sim, primary, i);
     }
-    expect_within(sim, sim_may_write(sim, REPLICA(primary, 0)), 15000);
+    expect_throughout(sim, sim_may_write(sim, primary), 15000);
     heal_and_finish(sim, sim_has_consensus);
 }
 END_TEST
@@ -121,6 +121,69 @@ START_TEST(a_replica_that_is_behind_does_not_win_in_place_of_a_current_one)
     sim_run(sim, 1600);
     sim_crash(sim, REPLICA(primary, 0));
     expect_throughout(sim, !sim_is_primary(sim, REPLICA(primary, 1)), 10000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+static const struct sim_options small_shapes[] = {
+    { .primaries = 1, .replicas = 1, .witnesses = 1 },
+    { .primaries = 1, .replicas = 2 },
+    { .primaries = 2, .replicas = 1 },
+    { .primaries = 3, .replicas = 1 },
+};
+
+struct pair {
+    unsigned primary, replica;
+};
+
+/* Cuts the link between a primary and a replica. The leader is, by turns, that primary, that
+ * replica, or a third node where there is another shard. */
+static struct sim *shape_with_a_broken_link(int run, struct pair *pair)
+{
+    struct sim_options options = small_shapes[(size_t)run % COUNT_OF(small_shapes)];
+    options.node_timeout_ms = 15000;
+    options.silence_timeout_ms = 2000;
+    options.seed = (uint64_t)run;
+    options.serves_partly = true;
+    struct sim *sim = world_in_consensus(options);
+    unsigned shard = 0;
+    for (unsigned i = 0; i < options.primaries; i++)
+        if (sim_leader(sim) == i || sim_leader(sim) == sim_index(sim, REPLICA(i, 0))) shard = i;
+    if (run % 3 == 2) shard = (shard + 1) % options.primaries;
+    *pair = (struct pair){ shard, sim_index(sim, REPLICA(shard, 0)) };
+    if (run % 3 == 1) {
+        sim_failover(sim, pair->replica, FAILOVER_PLAIN);
+        *pair = (struct pair){ pair->replica, pair->primary };
+        sim_run(sim, 5000);
+    }
+    ck_assert(sim_may_write(sim, pair->primary));
+    cut_both_ways(sim, pair->primary, pair->replica);
+    return sim;
+}
+
+START_TEST(one_broken_link_costs_no_vote_and_deposes_no_primary)
+{
+    struct pair pair;
+    struct sim *sim = shape_with_a_broken_link(_i, &pair);
+    size_t voters = view_of(sim, 0).voter_count;
+    expect_throughout(
+        sim, sim_may_write(sim, pair.primary) && view_of(sim, 0).voter_count == voters, 20000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+/* The voters that have heard the primary last know that its replica is behind. */
+START_TEST(a_change_of_voters_does_not_promote_a_replica_that_is_behind)
+{
+    struct pair pair;
+    struct sim *sim = shape_with_a_broken_link(_i, &pair);
+    sim_run(sim, 4500);
+    sim_crash(sim, pair.primary);
+    expect_throughout(sim, !sim_is_primary(sim, pair.replica), 9000);
+    sim_heal(sim);
+    sim_restart(sim, pair.primary, RESTART_WITH_DATA);
+    sim_run(sim, 3000);
+    ck_assert(!sim_is_primary(sim, pair.replica));
     heal_and_finish(sim, sim_has_consensus);
 }
 END_TEST
@@ -398,11 +461,12 @@ int main(void)
     tcase_add_loop_test(tcase, a_witness_lets_a_pair_replace_its_silent_primary, 1, 5);
     tcase_add_loop_test(tcase, three_shards_lose_all_their_primaries_at_once, 1, 6);
     tcase_add_loop_test(tcase, a_partial_partition_that_lasts_leaves_one_writer, 1, 4);
-    tcase_add_loop_test(
-        tcase, a_primary_that_loses_its_majority_by_a_change_of_voters_is_replaced_soon, 1, 4);
+    tcase_add_loop_test(tcase, a_primary_that_the_leader_does_not_hear_keeps_its_majority, 1, 4);
     tcase_add_loop_test(tcase, a_primary_that_reaches_only_the_leader_is_replaced_soon, 0, 8);
     tcase_add_loop_test(tcase, a_replica_that_is_behind_does_not_win_in_place_of_a_current_one, 3,
                         7);
+    tcase_add_loop_test(tcase, one_broken_link_costs_no_vote_and_deposes_no_primary, 0, 24);
+    tcase_add_loop_test(tcase, a_change_of_voters_does_not_promote_a_replica_that_is_behind, 0, 24);
     tcase_add_loop_test(tcase, a_replica_that_is_behind_leaves_its_primary_the_time_to_restart, 1,
                         9);
     tcase_add_loop_test(
