@@ -25,6 +25,10 @@ static void repeat_failure(struct cluster *cluster, struct peer *primary)
     if (cluster->now_ms - told_ms < group_silence_ms(cluster) / 2) return;
     primary->group.failure_told_ms = cluster->now_ms;
     failure_tell_replicas(cluster, primary);
+    /* The leader may have missed it too. But it promotes on a FAIL, so only the primary's own
+     * recent word will do: one that is silent here may have its majority again. */
+    bool is_recent = cluster->now_ms - primary->group.status_ms <= group_silence_ms(cluster);
+    if (peer_is_in_minority(primary) && is_recent) failure_tell_voters(cluster, primary);
 }
 
 /* Its word keeps it FAIL, and with full coverage the cluster down. It takes that word back only

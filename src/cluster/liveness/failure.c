@@ -176,6 +176,14 @@ void failure_tell_replicas(struct cluster *cluster, const struct peer *primary)
     }
 }
 
+void failure_tell_voters(struct cluster *cluster, const struct peer *primary)
+{
+    ensure(peer_is_failed(primary));
+    VOTERS_EACH(cluster, peer)
+    if (peer != cluster->me && peer != primary)
+        send_to_peer(cluster, peer, fail_message(cluster, primary));
+}
+
 void failure_tell(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer != cluster->me);

@@ -26,6 +26,7 @@ time_ms failure_tell_ms(const struct peer *peer); /* when that is due */
 void failure_tell_replica(struct cluster *cluster, struct peer *replica, uint16_t its_flags);
 /* The same for all replicas of a failed primary, by their last headers. */
 void failure_tell_replicas(struct cluster *cluster, const struct peer *primary);
+void failure_tell_voters(struct cluster *cluster, const struct peer *primary);
 /* Reports may have expired, votes may have run out: FAIL may be set or cleared now. */
 void failure_review(struct cluster *cluster, struct peer *peer);
 /* When failure_review is next due by time alone; TIME_NEVER if it is not. */
