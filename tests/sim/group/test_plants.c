@@ -147,6 +147,10 @@ static unsigned a_primary_misses_two_changes_of_the_voters(struct sim *sim)
         cut_both_ways(sim, i, leader);
         cut_both_ways(sim, i, replica);
     }
+    /* During such a cut the voters change only if one has to leave. Silent ones go first. */
+    sim_run(sim, 6000);
+    sim_order(sim, leader,
+              &(struct cluster_order){ .type = ORDER_FORGET, .id = sim_id(sim, helper) }, NULL);
     run_until(sim, store_of(sim, helper)->accepted->config.count == 4, 20000);
     sim_cut(sim, leader, helper);
     sim_cut(sim, replica, helper);
