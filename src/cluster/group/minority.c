@@ -11,7 +11,7 @@
 static time_ms minority_timeout_ms(struct cluster *cluster, const struct peer *peer)
 {
     time_ms short_ms = 2 * group_silence_ms(cluster);
-    if (successor_is_ready(cluster, peer)) return short_ms;
+    if (successor_obstacle(cluster, peer) == NULL) return short_ms;
     return MAX(cluster->options.node_timeout_ms, short_ms);
 }
 

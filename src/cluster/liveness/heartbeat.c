@@ -201,6 +201,7 @@ static void on_answer(struct cluster *cluster, struct peer *peer, const struct h
     peer->heartbeat.is_busy = is_busy;
     if (waited_ms(cluster, peer) > late_ms(cluster)) restart_pending_connect(cluster, peer);
     peer->heartbeat.waiting_ms = 0;
+    peer->heartbeat.is_wait_emitted = false;
     peer->data_received_ms = cluster->now_ms;
     cluster->mode->on_heartbeat(cluster, peer, answer);
     failure_on_life(cluster, peer);
@@ -282,9 +283,15 @@ static void judge(struct cluster *cluster, struct peer *peer)
     time_ms since_ms = MAX(peer->answered_ms, peer->heartbeat.waiting_ms - silence_ms / ROUNDS);
     since_ms = MAX(since_ms, MAX(granted_ms, cluster->heartbeats.deaf_ms));
     /* The replica is asked before the timeout, so that its answer is here in time. */
-    bool has_successor = cluster->now_ms > since_ms + silence_ms / 2 &&
-                         (successor_is_ready(cluster, peer) || trusts_other_voters(cluster, peer));
-    if (has_successor && cluster->now_ms > since_ms + silence_ms) failure_suspect(cluster, peer);
+    if (cluster->now_ms <= since_ms + silence_ms / 2) return;
+    const char *obstacle = successor_obstacle(cluster, peer);
+    if (cluster->now_ms <= since_ms + silence_ms) return;
+    if (obstacle == NULL || trusts_other_voters(cluster, peer)) {
+        failure_suspect(cluster, peer);
+    } else if (peer_is_owner(peer) && peer->replica_count > 0 && !peer->heartbeat.is_wait_emitted) {
+        peer->heartbeat.is_wait_emitted = true;
+        cluster_emit(cluster, EVENT_FAILURE_DELAYED, .node = event_peer(peer), .cause = obstacle);
+    }
 }
 
 /* --- the clock --- */

@@ -95,25 +95,30 @@ bool cluster_lacks_successor(const struct cluster *cluster)
     return peer_is_owner(cluster->me) && cluster->successor.offset == HEARTBEAT_NO_SUCCESSOR;
 }
 
-bool successor_is_ready(struct cluster *cluster, const struct peer *primary)
+const char *successor_obstacle(struct cluster *cluster, const struct peer *primary)
 {
     ensure(primary != cluster->me);
     /* An earlier release names no offset: any replica that could take over counts. */
     uint64_t offset = promise_can_be_long(primary) ? promise_successor_offset(primary) : 0;
-    if (offset == HEARTBEAT_NO_SUCCESSOR || primary->replica_count == 0) return false;
+    if (primary->replica_count == 0) return "it has no replica";
+    if (offset == HEARTBEAT_NO_SUCCESSOR) return "its last heartbeat named no up-to-date replica";
     /* The replica may be on the machine that has failed: only a fresh answer counts. */
     time_ms fresh_ms = cluster->promises.silence_ms / 2;
-    bool is_ready = false;
+    bool is_ready = false, is_heard = false;
     PEERS_EACH(cluster, replica)
     {
         if (replica->primary != primary || !failure_may_succeed(cluster, replica)) continue;
         if (replica == cluster->me) {
+            is_heard = true;
             is_ready |= position_offset_shown(cluster) >= offset;
             continue;
         }
         time_ms age_ms = cluster->now_ms - replica->answered_ms;
         if (age_ms > fresh_ms / 2 && replica->ping_sent_ms == 0) peer_ping_soon(cluster, replica);
+        is_heard |= age_ms <= fresh_ms;
         is_ready |= age_ms <= fresh_ms && replica->offset >= offset;
     }
-    return is_ready;
+    if (is_ready) return NULL;
+    return is_heard ? "the replicas that answer are behind"
+                    : "no replica that could take over answers";
 }

@@ -26,8 +26,9 @@ void successor_init(struct cluster *cluster); /* also after a change of role */
 /* Updates what heartbeats carry. True if this primary has gained or lost its successor. */
 bool successor_review(struct cluster *cluster);
 
-/* The voter's side, for a primary that does not answer: whether a replica that was current, by the
- * primary's last heartbeat, has just answered. PINGs those that have not. */
-bool successor_is_ready(struct cluster *cluster, const struct peer *primary);
+/* The voter's side, for a primary that does not answer. NULL if a replica that was current, by the
+ * primary's last heartbeat, has just answered; otherwise why not, as static text. PINGs those that
+ * have not answered. */
+const char *successor_obstacle(struct cluster *cluster, const struct peer *primary);
 
 #endif

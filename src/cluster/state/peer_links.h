@@ -11,8 +11,9 @@ struct heartbeat_peer {
     struct link *link;  /* owned by cluster->links; to its responder; NULL: none */
     struct link *trial; /* the same, still connecting; will replace `link` */
     time_ms dialed_ms;
-    time_ms waiting_ms; /* since when an answer is pending; 0: none is */
-    bool is_busy;       /* its last answer reported a blocked event loop */
+    time_ms waiting_ms;   /* since when an answer is pending; 0: none is */
+    bool is_busy;         /* its last answer reported a blocked event loop */
+    bool is_wait_emitted; /* EVENT_FAILURE_DELAYED, since its last answer */
 };
 
 /* A second process uses a peer's id while the first one may still be alive. */
