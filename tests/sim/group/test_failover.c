@@ -149,7 +149,7 @@ static struct sim *shape_with_a_broken_link(int run, struct pair *pair)
     unsigned shard = 0;
     for (unsigned i = 0; i < options.primaries; i++)
         if (sim_leader(sim) == i || sim_leader(sim) == sim_index(sim, REPLICA(i, 0))) shard = i;
-    if (run % 3 == 2) shard = (shard + 1) % options.primaries;
+    if (run % 3 == 2 && options.primaries > 1) shard = shard == 0 ? 1 : 0;
     *pair = (struct pair){ shard, sim_index(sim, REPLICA(shard, 0)) };
     if (run % 3 == 1) {
         sim_failover(sim, pair->replica, FAILOVER_PLAIN);
