@@ -222,6 +222,7 @@ static void pause_for(struct cluster *cluster, struct peer *replica, time_ms tim
     struct manual_failover *manual = &cluster->manual;
     ensure(peer_is_primary(cluster->me));
     move_to(cluster, MANUAL_PAUSED, cluster->now_ms + timeout_ms);
+    manual->timeout_ms = manual->until_ms;
     manual->partner = replica->id;
     struct cluster_effect *effect = effects_add(cluster, CLUSTER_PAUSE_WRITES);
     /* Twice: an election that begins in the last moment ends within the pause. */

@@ -22,6 +22,7 @@ enum manual_state {
 struct manual_failover {
     enum manual_state state;
     time_ms until_ms;       /* 0: none runs */
+    time_ms timeout_ms;     /* PAUSED: when it times out. A stop may prolong until_ms, not this */
     uint64_t target;        /* CATCHES: the primary's final offset */
     struct node_id partner; /* the primary that I asked, or the replica that I am paused for */
     bool is_successor;           /* the primary stops and hands over to me */

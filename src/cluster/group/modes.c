@@ -69,12 +69,10 @@ static void renew_tenure_lease(struct cluster *cluster)
     struct lease *lease = &cluster->lease;
     lease->guarantee = GUARANTEE_LEASE;
     lease->until_ms = peer_is_owner(cluster->me) ? tenure_lease_until_ms(cluster) : 0;
-    /* A planned failover that has timed out may still be committed (promotion.c). A primary that is
-     * stopping then stays paused for ever, but its reads do not wait for ever. */
+    /* A planned failover that has timed out may still be committed (promotion.c). */
     if (group->pause_revision != 0) {
-        const struct manual_failover *manual = &cluster->manual;
-        bool is_running = manual->state == MANUAL_PAUSED && manual->until_ms != TIME_NEVER;
-        lease->until_ms = is_running ? MIN(lease->until_ms, manual->until_ms) : 0;
+        bool is_paused = cluster->manual.state == MANUAL_PAUSED;
+        lease->until_ms = is_paused ? MIN(lease->until_ms, cluster->manual.timeout_ms) : 0;
     }
     bool is_held = lease_allows_writes(lease->until_ms, cluster->now_ms);
     cluster_deadline_set(cluster, DEADLINE_LEASE, is_held ? lease->until_ms : TIME_NEVER);
