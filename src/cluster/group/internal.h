@@ -53,9 +53,8 @@ static inline struct metadata *draft_edit(struct draft *draft)
 
 /* --- peers.c --- */
 
-bool group_hears_majority(const struct cluster *cluster); /* of the committed voters */
-bool group_hears_all(const struct cluster *cluster);      /* of the committed voters */
-bool group_hears_electors(const struct cluster *cluster); /* the same of group_electing_config */
+bool group_hears_majority(const struct cluster *cluster, const struct voter_config *config);
+bool group_hears_all(const struct cluster *cluster); /* of the committed voters */
 
 static inline bool group_is_active(const struct group *group)
 {
@@ -90,7 +89,6 @@ bool group_peer_says(const struct cluster *cluster, const struct peer *peer, enu
 struct peer *group_find_saying(const struct cluster *cluster, enum group_flag flag);
 /* A member says cluster-consensus yes, or synchronous copies are wanted: it must stay on. */
 bool group_is_required(const struct cluster *cluster);
-unsigned group_voters_heard(const struct cluster *cluster);
 /* The voters that a new leader needs: those of a proposal that this voter has accepted, if any. */
 const struct voter_config *group_electing_config(const struct cluster *cluster);
 

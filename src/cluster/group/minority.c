@@ -43,7 +43,8 @@ static void ask_again(struct cluster *cluster, struct peer *primary)
 
 void minority_review(struct cluster *cluster)
 {
-    bool may_judge = peer_is_voter(cluster->me) && group_hears_majority(cluster);
+    bool may_judge =
+        peer_is_voter(cluster->me) && group_hears_majority(cluster, group_config(cluster));
     PEERS_EACH(cluster, peer)
     {
         struct group_peer *its = &peer->group;

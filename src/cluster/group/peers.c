@@ -205,14 +205,8 @@ static unsigned count_heard(const struct cluster *cluster, const struct voter_co
     return heard;
 }
 
-unsigned group_voters_heard(const struct cluster *cluster)
+bool group_hears_majority(const struct cluster *cluster, const struct voter_config *config)
 {
-    return count_heard(cluster, group_config(cluster));
-}
-
-bool group_hears_majority(const struct cluster *cluster)
-{
-    const struct voter_config *config = group_config(cluster);
     return config != NULL && count_heard(cluster, config) >= voter_config_majority(config);
 }
 
@@ -228,18 +222,12 @@ const struct voter_config *group_electing_config(const struct cluster *cluster)
     return accepted != NULL ? &accepted->config : group_config(cluster);
 }
 
-bool group_hears_electors(const struct cluster *cluster)
-{
-    const struct voter_config *config = group_electing_config(cluster);
-    return config != NULL && count_heard(cluster, config) >= voter_config_majority(config);
-}
-
 /* A voter knows whether there is a leader. Other nodes go by the voters that they hear. */
 bool group_has_quorum(const struct cluster *cluster)
 {
     if (group_config(cluster) == NULL || cluster->group->is_forked || group_is_closed(cluster))
         return false;
-    if (group_hears_electors(cluster)) return true;
+    if (group_hears_majority(cluster, group_electing_config(cluster))) return true;
     struct consensus_view view = consensus_view(cluster->group->core);
     return view.leader != NULL && !view.is_leader && cluster->group->accepted.value != NULL &&
            !group_peer_is_silent(cluster, group_find_voter(cluster, view.leader));

@@ -9,7 +9,8 @@
  * failover to such a replica would drop the primary's last writes, and serve nobody. */
 static bool reaches_voters(const struct cluster *cluster, bool is_automatic)
 {
-    return group_has_quorum(cluster) && (!is_automatic || group_hears_electors(cluster));
+    return group_has_quorum(cluster) &&
+           (!is_automatic || group_hears_majority(cluster, group_electing_config(cluster)));
 }
 
 const char *promotion_obstacle(const struct cluster *cluster, bool is_automatic)
@@ -131,7 +132,7 @@ static void review_primary(struct cluster *cluster, const struct metadata_shard 
     if (is_wanted)
         cluster->group->is_recovering = recovery->is_wanted && recovery->kind == PROMOTION_RECOVERY;
     /* Without a majority it would get no lease, and only keep a replica from being promoted. */
-    if (is_wanted && group_voters_heard(cluster) >= voter_config_majority(group_config(cluster)))
+    if (is_wanted && group_hears_majority(cluster, group_config(cluster)))
         request_promotion(cluster, shard, recovery->is_wanted ? recovery->kind : PROMOTION_RESTART);
     else
         request_withdraw(cluster, PURPOSE_PROMOTION);

@@ -157,7 +157,7 @@ static uint16_t own_flags(const struct cluster *cluster)
     if (is_fresh(cluster)) flags |= GROUP_IS_FRESH;
     if (has_leader(cluster)) flags |= GROUP_HAS_LEADER;
     if (group->standing == STANDING_IN && peer_has_slots(cluster->me) &&
-        !group_hears_majority(cluster))
+        !group_hears_majority(cluster, group_config(cluster)))
         flags |= GROUP_IS_IN_MINORITY;
     if (group->standing == STANDING_IN && peer_is_voter(cluster->me) && group_hears_all(cluster))
         flags |= GROUP_HEARS_ALL;

@@ -375,7 +375,7 @@ static bool are_more_about_to_stop(struct cluster *cluster, const struct voter_p
 /* A primary is suspected, not failed, and has a replica to replace it. It may serve with the grants
  * of voters that this leader does not hear, and only they know whether that replica is current.
  * Other voters might take its lease, and fail it on a suspicion that is long out of date. */
-static bool is_primary_in_doubt(const struct cluster *cluster)
+static bool is_any_primary_suspected(const struct cluster *cluster)
 {
     PEERS_EACH(cluster, replica)
     {
@@ -411,7 +411,7 @@ static bool must_keep_voters(struct cluster *cluster, const struct voter_config 
         if (peer == NULL || is_being_removed(cluster, &peer->id)) return false;
         if (!group_peer_is_silent(cluster, peer) && is_leaving(cluster, peer)) return false;
     }
-    return is_only_cut_off(cluster, config) || is_primary_in_doubt(cluster);
+    return is_only_cut_off(cluster, config) || is_any_primary_suspected(cluster);
 }
 
 struct voter_step survey_voters(struct cluster *cluster, const struct metadata *metadata,

@@ -59,9 +59,9 @@ static void tell_offset(struct cluster *cluster)
 /* A primary without a lease writes nothing, so a replica that was current when the lease ended
  * stays so, even if the same cut keeps its acknowledgements away. The voters see the replica's
  * offset themselves. In classic mode naming an offset would give up the long lease. */
-static uint64_t offset_without_ack(struct cluster *cluster)
+static uint64_t offset_without_ack(const struct cluster *cluster, bool has_lease)
 {
-    if (cluster->mode->has_classic_voters || cluster->facts.is_stopping || lease_holds(cluster))
+    if (cluster->mode->has_classic_voters || cluster->facts.is_stopping || has_lease)
         return HEARTBEAT_NO_SUCCESSOR;
     return cluster->successor.leased_offset;
 }
@@ -73,7 +73,8 @@ bool successor_review(struct cluster *cluster)
     if (!peer_is_owner(cluster->me)) return false;
     take_sample(cluster);
     uint64_t offset = MIN(successor->samples[0].offset, facts->offset);
-    if (lease_holds(cluster)) successor->leased_offset = offset;
+    bool has_lease = lease_holds(cluster);
+    if (has_lease) successor->leased_offset = offset;
     bool had_one = successor->offset != HEARTBEAT_NO_SUCCESSOR;
     bool has_one = facts->has_successor && facts->successor_offset >= offset;
     /* Naming a successor ends the long lease, and is useless while the voters are unreachable. */
@@ -81,7 +82,7 @@ bool successor_review(struct cluster *cluster)
     /* After a stop its files may have every write, so a successor needs them all too. */
     if (facts->is_stopping) offset = facts->offset;
     ensure(offset != HEARTBEAT_NO_SUCCESSOR);
-    successor->offset = has_one ? offset : offset_without_ack(cluster);
+    successor->offset = has_one ? offset : offset_without_ack(cluster, has_lease);
     has_one = successor->offset != HEARTBEAT_NO_SUCCESSOR;
     if (has_one)
         successor->told = (struct offset_sample){ 0 };
@@ -100,8 +101,8 @@ const char *successor_obstacle(struct cluster *cluster, const struct peer *prima
     ensure(primary != cluster->me);
     /* An earlier release names no offset: any replica that could take over counts. */
     uint64_t offset = promise_can_be_long(primary) ? promise_successor_offset(primary) : 0;
-    if (primary->replica_count == 0) return "it has no replica";
-    if (offset == HEARTBEAT_NO_SUCCESSOR) return "its last heartbeat named no up-to-date replica";
+    if (offset == HEARTBEAT_NO_SUCCESSOR || primary->replica_count == 0)
+        return "its last heartbeat named no up-to-date replica";
     /* The replica may be on the machine that has failed: only a fresh answer counts. */
     time_ms fresh_ms = cluster->promises.silence_ms / 2;
     bool is_ready = false, is_heard = false;

@@ -77,14 +77,13 @@ START_TEST(a_primary_that_the_leader_does_not_hear_keeps_its_majority)
 }
 END_TEST
 
-static struct sim *shape_at_default_timeouts(unsigned primaries, unsigned replicas, int seed)
+static struct sim *shape_at_default_timeouts(struct sim_options shape, int seed)
 {
-    return world_in_consensus((struct sim_options){ .primaries = primaries,
-                                                    .replicas = replicas,
-                                                    .node_timeout_ms = 15000,
-                                                    .silence_timeout_ms = 2000,
-                                                    .seed = (uint64_t)seed,
-                                                    .serves_partly = true });
+    shape.node_timeout_ms = 15000;
+    shape.silence_timeout_ms = 2000;
+    shape.seed = (uint64_t)seed;
+    shape.serves_partly = true;
+    return world_in_consensus(shape);
 }
 
 /* The leader learns that the primary has lost its first replica. The voters that fail the primary
@@ -101,7 +100,8 @@ static void leave_only_the_leader(struct sim *sim, unsigned primary, time_ms rep
 
 START_TEST(a_primary_that_reaches_only_the_leader_is_replaced_soon)
 {
-    struct sim *sim = shape_at_default_timeouts(5, 1 + (unsigned)_i % 2, _i);
+    struct sim *sim = shape_at_default_timeouts(
+        (struct sim_options){ .primaries = 5, .replicas = 1 + (unsigned)_i % 2 }, _i);
     unsigned primary = sim_leader(sim) == 0 ? 1 : 0;
     leave_only_the_leader(sim, primary, 200 * _i);
     expect_within(sim, writer_of(sim, 3277 * primary) != NOBODY && !sim_is_primary(sim, primary),
@@ -113,7 +113,8 @@ END_TEST
 /* The current replica makes the voters fail the primary, but dies before it can ask. */
 START_TEST(a_replica_that_is_behind_does_not_win_in_place_of_a_current_one)
 {
-    struct sim *sim = shape_at_default_timeouts(5, 2, _i);
+    struct sim *sim =
+        shape_at_default_timeouts((struct sim_options){ .primaries = 5, .replicas = 2 }, _i);
     unsigned primary = sim_leader(sim) == 0 ? 1 : 0;
     cut_both_ways(sim, primary, REPLICA(primary, 1));
     sim_run(sim, 5000);
@@ -141,11 +142,7 @@ struct pair {
 static struct sim *shape_with_a_broken_link(int run, struct pair *pair)
 {
     struct sim_options options = small_shapes[(size_t)run % COUNT_OF(small_shapes)];
-    options.node_timeout_ms = 15000;
-    options.silence_timeout_ms = 2000;
-    options.seed = (uint64_t)run;
-    options.serves_partly = true;
-    struct sim *sim = world_in_consensus(options);
+    struct sim *sim = shape_at_default_timeouts(options, run);
     unsigned shard = 0;
     for (unsigned i = 0; i < options.primaries; i++)
         if (sim_leader(sim) == i || sim_leader(sim) == sim_index(sim, REPLICA(i, 0))) shard = i;
@@ -191,7 +188,8 @@ END_TEST
 /* Odd runs stop it gracefully. The upper half is in classic mode. */
 START_TEST(a_replica_that_is_behind_leaves_its_primary_the_time_to_restart)
 {
-    struct sim *sim = shape_at_default_timeouts(3, 1, _i);
+    struct sim *sim =
+        shape_at_default_timeouts((struct sim_options){ .primaries = 3, .replicas = 1 }, _i);
     if (_i > 4) {
         all_say(sim, CONSENSUS_NO);
         wait_for(sim, sim_is_classic, 20000, PRIMARY(0));
