@@ -98,9 +98,11 @@ class Container(unittest.TestCase):
             os.kill(self.pid, signal.SIGKILL)
 
     def execute(self, *words):
-        """As `docker exec` does: as root."""
-        return subprocess.run(["nsenter", "-m", "-n", "-p", "-w", "-t", str(self.pid), *words],
-                              text=True, env=self.environment, capture_output=True, check=False)
+        """As `docker exec` does: as root. Entering a mount namespace leaves a chroot in which the
+        test may run, and --root returns to it."""
+        return subprocess.run(
+            ["nsenter", "-m", "-n", "-p", "--root", "--wd", "-t", str(self.pid), *words],
+            text=True, env=self.environment, capture_output=True, check=False)
 
     def local(self, *words):
         done = self.execute("eir-cli", "--cluster", "local", *words)
