@@ -92,7 +92,10 @@ class Workload:
     def clients(self, seed: int) -> list["LaneClient"]:
         clients = [LaneClient(self, home, slot, seed)
                    for home in self.cluster.nodes for slot in self.slots]
-        return clients + [PinnedWriter(self, home, seed) for home in self.cluster.nodes]
+        return clients + [self.pinned_writer(home, seed) for home in self.cluster.nodes]
+
+    def pinned_writer(self, home: Node, seed: int) -> "PinnedWriter":
+        return PinnedWriter(self, home, seed)
 
     @contextlib.contextmanager
     def running(self, seed: int) -> Iterator[None]:
@@ -137,6 +140,9 @@ class LaneClient(threading.Thread):
                     self.operate()
         except Exception as error:  # an incomplete history must not be checked
             workload.errors.append(error)
+        self.close()
+
+    def close(self) -> None:
         for connection in self.connections.values():
             connection.close()
 

@@ -11,6 +11,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import ContextManager, NamedTuple
 
+from .clients import Operation
 from .network import Network, Rule, packets
 from .nodes import BUS_PORT, PORT, PRIMARY_PORT, SENTINEL_PORT, Node
 from .observer import Observer
@@ -253,6 +254,37 @@ def failover(scene: Scene) -> None:
         pass
 
 
+def lose_write(scene: Scene) -> None:
+    """A primary acknowledges and shows a write that no replica gets. Its successor shows the list
+    without it, and gives its position to another. The cluster bus stays whole, so the primary keeps
+    its lease until the failover, and no step has to be faster than a timeout."""
+    workload, retry = scene.observer.workload, scene.cluster.retry
+    slot = scene.random.choice(scene.slots)
+    shard = owner_of(scene.shards, slot)
+    old, new = shard.primary, scene.random.choice(shard.replicas)
+    key = "%s:%d" % (workload.key(slot), next(workload.values))  # no other client uses it
+
+    def perform(operation: Operation, node: Node) -> None:
+        if error := operation(node, key, False):
+            raise error
+
+    def check_replaced() -> None:
+        if new.call("ROLE")[0] != b"master":
+            raise NotYet("%s has not replaced %s" % (new, old))
+    with (contextlib.closing(workload.pinned_writer(old, seed=0)) as client,
+          cut(scene, "cut the replicas from " + scene.name(old),
+              packets([node.index for node in shard.replicas], [old.index], [PORT]))):
+        # The cut drops only what the replicas send, so an open link would still carry the write.
+        retry(lambda: old.call("CLIENT", "KILL", "TYPE", "replica"))
+        retry(lambda: perform(client.write, old))
+        retry(lambda: perform(client.read, old))
+        scene.tell("force a failover to " + scene.name(new))
+        retry(lambda: new.call("CLUSTER", "FAILOVER", "FORCE"))
+        retry(check_replaced)
+        retry(lambda: perform(client.read, new))
+        retry(lambda: perform(client.write, new))
+
+
 def wipe(scene: Scene) -> None:
     cluster, node = scene.cluster, scene.victim()
     voter_count = len(cluster.nodes) if cluster.needs_consensus else cluster.shard_count
@@ -416,6 +448,7 @@ class Fault(NamedTuple):
     needs_consensus: bool = False
     needs_spares: bool = False
     moves_single_keys: bool = False
+    loses_writes: bool = False
 
 
 FAULTS = [
@@ -443,6 +476,8 @@ FAULTS = [
     Fault("cascade", "up to three nodes fail one after another, and return together", cascade,
           needs_consensus=True),
     Fault("failover", "CLUSTER FAILOVER, with or without FORCE", failover, replicas_min=1),
+    Fault("lose-write", "a replica that lacks a write is forced to take over, which fails the run",
+          lose_write, replicas_min=1, loses_writes=True),
     Fault("change-shard", "a replica moves to another shard, whose primary then fails",
           change_shard, shards_min=2, replicas_min=1),
     Fault("migrate", "CLUSTER MIGRATESLOTS", migrate, shards_min=2,

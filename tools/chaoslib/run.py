@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from . import Failure
 from .audit import Auditor
-from .clients import BY_SYNC, Workload
+from .clients import BY_NOTHING, BY_SYNC, Workload
 from .faults import FAULTS, Fault, Scene
 from .history import Episode, History, Incident
 from .network import Network, address_of
@@ -75,6 +75,8 @@ def command_of(settings: Settings, index: int) -> list[str]:
 def why_unfit(fault: Fault, cluster: Cluster, settings: Settings) -> str | None:
     if fault.moves_single_keys and settings.copies:
         return "does not go with --sync-copies"
+    if fault.loses_writes and settings.confirmation != BY_NOTHING:
+        return "needs --confirm none"
     if cluster.shards_max < fault.shards_min:
         return "needs %d shards" % fault.shards_min
     if cluster.replica_count < fault.replicas_min:

@@ -53,8 +53,11 @@ class StandaloneWorkload(Workload):
         for home in self.cluster.nodes:
             clients += [kind(self, home, slot, seed)
                         for kind, slot in (*lanes, (lanes[home.index % 2][0], shared))]
-            clients.append(PinnedTransactions(self, home, seed))
+            clients.append(self.pinned_writer(home, seed))
         return clients
+
+    def pinned_writer(self, home: Node, seed: int) -> PinnedWriter:
+        return PinnedTransactions(self, home, seed)
 
 
 class PinnedTransactions(PinnedWriter):

@@ -15,6 +15,8 @@ CHAOS = os.path.join(eirtest.ROOT, "tools", "chaos")
 # Short timeouts, so that faults which outlast them are short too.
 QUICK = ["--option", "cluster-node-timeout=2000", "--option", "cluster-silence-timeout=1000",
          "--option", "repl-diskless-sync-delay=0"]
+PATIENT = ["--option", "cluster-node-timeout=15000", "--option", "cluster-silence-timeout=10000",
+           "--option", "cluster-manual-failover-timeout=60000"]
 
 
 def children_of(pid):
@@ -61,7 +63,7 @@ class Chaos(unittest.TestCase):
         listed = self.finish(self.start("--help"))[1].partition("\nfaults:\n")[2]
         names = [line.split()[0] for line in listed.splitlines()]
         self.assertIn("cut-partial", names)
-        names = [name for name in names if name not in ("scale", "drain")]
+        names = [name for name in names if name not in ("scale", "drain", "lose-write")]
         runs = [(half, self.start("--seed", "1", "--rounds", "1", "--faults", ",".join(half),
                                   "--rate", "150", "--outage", "60", "--json"))
                 for half in (names[::2], names[1::2])]
@@ -109,22 +111,20 @@ class Chaos(unittest.TestCase):
                 self.assertGreater(operations[name], 0)
 
     def test_asynchronous_clients_are_not_linearizable(self):
-        """A primary that is cut off acknowledges writes until its lease ends."""
-        # This seed cuts off the primary twice, each time for long enough to be replaced.
+        """The fault makes each of these anomalies with a client of its own. The timeouts are long,
+        so that a busy machine causes no failover before the one that it orders."""
         status, output, errors = self.finish(self.start(
             "--shards", "1", "--replicas", "2", "--sync-copies", "2", "--confirm", "none",
-            "--seed", "39", "--rounds", "2", "--faults", "isolate", "--outage", "60", "--json"))
+            "--seed", "1", "--rounds", "1", "--faults", "lose-write", "--rate", "10", "--json",
+            *PATIENT))
         self.assertEqual(status, 1, errors + output)
         anomalies = json.loads(output)["anomalies"]
-        self.assertGreater(anomalies["confirmed_writes_lost"], 0, output)
-        # Which kinds appear depends on the keys that clients happen to use before the lease ends.
-        # tests/tree/test_chaos_linearizability.py has a history for each.
-        kinds = "nonlinearizable_writes", "dirty_reads", "stale_reads"
-        self.assertGreater(sum(anomalies[name] for name in kinds), 0, output)
+        for name in "confirmed_writes_lost", "nonlinearizable_writes", "dirty_reads", "stale_reads":
+            self.assertGreater(anomalies[name], 0, errors + output)
 
     def test_data_that_vanish_fail_the_run_and_the_logs_are_kept(self):
         process = self.start("--shards", "2", "--replicas", "0", "--faults", "migrate", "--json",
-                             "--rounds", "4", "--option", "cluster-node-timeout=15000")
+                             "--rounds", "4", "--seed", "1", *PATIENT)
         self.wait_for_line(process, "#1 migrate: over")
         process.send_signal(signal.SIGSTOP)  # so that the run cannot end before the flush
         for address in "10.77.0.2", "10.77.1.2":
@@ -157,6 +157,7 @@ class Chaos(unittest.TestCase):
                            (["--sync-copies", "3"], "needs --replicas 2"),
                            (["--confirm", "wait"], "needs --sync-copies"),
                            (["--sync-copies", "2", "--form", "commands"], "consensus mode"),
+                           (["--shards", "1", "--faults", "lose-write"], "needs --confirm none"),
                            (["--server", "/none"], "cannot run /none"),
                            (["--option", "no-such-option=1"], "no-such-option"),
                            (["--replicas", "0", "--faults", "kill"], "kill needs replicas")):
