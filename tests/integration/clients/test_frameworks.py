@@ -107,7 +107,7 @@ class Frameworks(one_shard.TestCase):
         released = {}
 
         def has_run_all(driver):
-            if time.monotonic() > released.get(driver, 0) + 2:  # Celery's order is a broadcast
+            if time.monotonic() > released.get(driver, 0) + 2:  # a release may meet an error
                 released[driver] = time.monotonic()
                 driver.release()
             return self.replicated[driver] <= driver.done

@@ -1,5 +1,10 @@
-"""A Celery worker, and a producer beside it."""
+"""A Celery worker, and a producer beside it.
+
+When redis-py finds a connection of its pool closed, it connects again and raises nothing. If kombu
+5.5 has polled any connection by then, it takes that for the end of all and never polls again
+(celery/kombu#2492). So this worker polls only one: it has no mingle, gossip or remote control."""
 import celery
+import celery.signals
 
 from driver import DATABASE, HOST, PORTS, ROUTE, SETTINGS, say, start
 
@@ -12,11 +17,13 @@ broker = ";".join("%s://%s:%s/%s" % (scheme, HOST, port, DATABASE) for port in P
 
 
 def new_app(**how):
-    settings = {"broker_transport_options": options, "broker_channel_error_retry": True}
+    settings = {"broker_transport_options": options, "broker_channel_error_retry": True,
+                "worker_enable_remote_control": False}
     return celery.Celery(broker=broker, changes=settings, **how)
 
 
 worker, producer = new_app(), new_app(set_as_current=False)
+consumers = []
 
 
 @worker.task(name="job")
@@ -24,6 +31,16 @@ def job(number):
     say("done", number)
 
 
-start(lambda queue, number: producer.send_task("job", [number], queue=queue),
-      lambda: producer.control.add_consumer("held"))
-worker.worker_main(["--quiet", "worker", "--pool=solo", "--queues=live"])
+@celery.signals.worker_ready.connect
+def note_consumer(sender, **_):
+    consumers.append(sender)
+
+
+def release():
+    for consumer in consumers:
+        consumer.call_soon(consumer.add_task_queue, "held")
+
+
+start(lambda queue, number: producer.send_task("job", [number], queue=queue), release)
+worker.worker_main(["--quiet", "worker", "--pool=solo", "--queues=live",
+                    "--without-mingle", "--without-gossip"])
