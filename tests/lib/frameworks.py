@@ -2,7 +2,7 @@
 
 A driver in queues/ is called with ROUTE SETTINGS DATABASE PORT...: the route is `sentinel` or
 `address`, the settings are the library's `defaults` or the `timeouts` of docs/standalone.md. It
-sends ten numbered jobs a second, and prints "sent N" for each that the server has acknowledged and
+sends four numbered jobs a second, and prints "sent N" for each that the server has acknowledged and
 "done N" for each that its worker has run. Odd jobs run at once; even ones stay in the server until
 a line of input releases them. A driver never reconnects by itself: that is left to the library.
 
