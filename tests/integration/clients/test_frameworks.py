@@ -128,7 +128,12 @@ class Frameworks(one_shard.TestCase):
         self.shard = self.start_shard(each=own_ports, databases=32, loglevel="notice",
                                       repl_diskless_sync_delay=0)
         self.nodes = self.shard.nodes
-        self.start_drivers([name for name in missing if not missing[name]], *self.settle())
+        primary, replicas = self.settle()
+        self.start_drivers([name for name in missing if not missing[name]], primary, replicas)
+        self.wait_working("once loaded")
+        # Loading may starve the primary into a failover, and a balancer leaves out only this node.
+        if self.settle()[0] is not primary:
+            voters.promote(self.shard, primary)
 
         self.freeze(*self.note_replicated("at the start"))
 
