@@ -27,7 +27,9 @@ static const struct config_row rows[] = {
     { .name = "bind-source-addr", .kind = &config_text, CONFIG_FIELD(bind_source_addr),
       .preset = "", .area = CONFIG_AREA_REPLICATION,
       .text = "Local address from which connections to other nodes are opened; empty lets the "
-              "system choose." },
+              "system choose.",
+      .more = "Over the loopback, a cluster node uses its first bind address instead, if that is a "
+              "loopback address." },
     { .name = "port", .kind = &config_int, CONFIG_FIELD(port), .preset = "6379", .max = 65535,
       .area = CONFIG_AREA_LISTEN,
       .text = "TCP port for clients; 0 disables it.",

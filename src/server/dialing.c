@@ -26,15 +26,26 @@ void dialing_destroy(struct dialing *dialing)
     memory_free(dialing);
 }
 
+/* Peers take the source of a connection for the address of the node. On the loopback the kernel
+ * chooses 127.0.0.1, where a node that is bound to another loopback address does not listen. */
+static const char *default_source(const struct config *config, const struct socket_address *to)
+{
+    if (!config->cluster_enabled || config->bind.count == 0) return NULL;
+    const char *own = config->bind.items[0] + (config->bind.items[0][0] == '-');
+    bool are_on_loopback = strncmp(own, "127.", 4) == 0 && strncmp(to->ip, "127.", 4) == 0;
+    return are_on_loopback && strcmp(own, "127.0.0.1") != 0 ? own : NULL;
+}
+
 /* If bind-source-addr is unusable, connects from any address instead of isolating the node. The
  * warning is logged once, until the address works again. */
 enum err dial(struct server *server, const struct socket_address *address, connection_number number,
               loop_handle *handle)
 {
-    const char *source = node_config(server->node)->bind_source_addr;
-    bool has_source = source[0] != 0;
-    enum err err = loop_connect(server->loop, address, has_source ? source : NULL, number, handle);
-    if (!has_source) return err;
+    const struct config *config = node_config(server->node);
+    const char *source = config->bind_source_addr;
+    if (source[0] == 0)
+        return loop_connect(server->loop, address, default_source(config, address), number, handle);
+    enum err err = loop_connect(server->loop, address, source, number, handle);
     if (!err) {
         server->misses_source = false;
         return err;

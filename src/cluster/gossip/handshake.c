@@ -74,7 +74,7 @@ void address_adopt(struct cluster *cluster, struct peer *peer, const struct addr
     adopt_address(cluster, peer, address);
 }
 
-/* Who speaks over the loopback is seen at 127.0.0.1, at whichever of its addresses it listens. */
+/* Over the loopback, Valkey and earlier releases are seen at 127.0.0.1 wherever they listen. */
 static bool is_seen_there(const struct peer *peer, const struct address *address)
 {
     return strcmp(address->ip, "127.0.0.1") == 0 && strncmp(peer->address.ip, "127.", 4) == 0 &&
