@@ -28,11 +28,12 @@ VERSION = re.search(r"^project\('eir', 'c',\n  version: '(\d+\.\d+\.\d+)',",
 
 
 class Version(eirtest.TestCase):
-    def test_it_differs_from_what_the_first_two_releases_report(self):
-        self.assertGreaterEqual([int(part) for part in VERSION.split(".")], [0, 3, 0])
+    def test_it_differs_from_what_earlier_releases_report(self):
+        self.assertGreaterEqual([int(part) for part in VERSION.split(".")], [0, 4, 0])
 
     def test_no_source_or_packaging_file_repeats_it(self):
-        literal = re.compile(r"(?<![\d.])%s(?!\.?\d)" % re.escape(VERSION))
+        # Scripts see the version of the library that Eir imitates, which may be the same number.
+        literal = re.compile(r"(?<!lua-cmsgpack )(?<![\d.])%s(?!\.?\d)" % re.escape(VERSION))
         paths = [os.path.join(directory, name) for top in ("src", "packaging", "tools")
                  for directory, _, names in os.walk(os.path.join(eirtest.ROOT, top))
                  for name in names if not name.endswith((".md", ".pyc"))]
