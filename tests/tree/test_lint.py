@@ -43,6 +43,18 @@ class Lint(unittest.TestCase):
         self.assertEqual((status, len(lines)), (1, 1))
         self.assertIn(LIST + ":2: src/b.c is not there: write where", lines[0])
 
+    @unittest.skipUnless(shutil.which("git") and shutil.which("flake8"), "no git or flake8")
+    def test_since_a_commit_only_edited_and_added_files_are_checked(self):
+        self.write({"tools/same.py": FAULTY, "tools/edited.py": "", LIST: ""})
+        self.git("init")
+        self.git("add", ".")
+        self.git("commit", "-m", "first")
+        self.write({"tools/edited.py": FAULTY, "tools/added.py": FAULTY})
+        status, lines = self.lint("--since", "HEAD", "flake8")
+        self.assertEqual((status, sorted(line.partition(":")[0] for line in lines)),
+                         (1, ["tools/added.py", "tools/edited.py"]))
+        self.assertEqual(self.lint("--since", "HEAD~1", "flake8")[0], 77)
+
     @unittest.skipUnless(shutil.which("git"), "git is not installed")
     def test_a_moved_file_is_followed(self):
         self.write({"src/a.c": "int a;\n", "src/b.c": "int b;\n", LIST: "src/a.c\nsrc/b.c\n"})
