@@ -10,6 +10,7 @@ from eirtest import wait_until
 from resp_client import ClusterClient, ReplyError
 
 EIR, VALKEY, RELEASED, SECOND_RELEASE = "eir", "valkey", "released", "second release"
+THIRD_RELEASE = "third release"
 
 # Long enough that no node of a busy machine is taken for dead, short enough for Valkey's elections.
 NODE_TIMEOUT_MS = 4000
@@ -36,12 +37,13 @@ EXPECTED_WARNINGS = [
 def program_of(kind):
     programs = {EIR: eirtest.eir_server, VALKEY: lambda: eirtest.peer("valkey-server"),
                 RELEASED: eirtest.released_server,
-                SECOND_RELEASE: lambda: eirtest.released_server(2)}
+                SECOND_RELEASE: lambda: eirtest.released_server(2),
+                THIRD_RELEASE: lambda: eirtest.released_server(3)}
     return programs[kind]()
 
 
 def kind_of(server):
-    return next(kind for kind in (EIR, VALKEY, RELEASED, SECOND_RELEASE)
+    return next(kind for kind in (EIR, VALKEY, RELEASED, SECOND_RELEASE, THIRD_RELEASE)
                 if program_of(kind) == server.program)
 
 
@@ -110,14 +112,15 @@ def shards_of(server):
     return sorted(shards)
 
 
-def replica_is_up(server):
-    replication = info(server)
-    return replication["role"] == "master" or replication.get("master_link_status") == "up"
-
-
 def wait_agreed(servers, count=None, dead=(), seconds=40.0):
-    """All of these see the same cluster: nodes, addresses, flags, epochs, slots. The view.
-    Exactly the nodes with the ids in `dead` have failed."""
+    """The cluster has settled, and all kinds of node describe it alike. The view."""
+    eirtest.wait_settled(servers, seconds)
+    return wait_same_view(servers, count, dead, seconds)
+
+
+def wait_same_view(servers, count=None, dead=(), seconds=40.0):
+    """All of these see the same cluster, which may be down: nodes, addresses, flags, epochs, slots.
+    The view. Exactly the nodes with the ids in `dead` have failed."""
     def is_right(name, row):
         expected = "fail" in row[1] if name in dead else not any(
             flag in ("fail", "fail?", "handshake") for flag in row[1])
@@ -144,12 +147,6 @@ def wait_agreed(servers, count=None, dead=(), seconds=40.0):
             shown = "\n".join("%s: %s" % (server.name, of(server)) for server in servers)
             raise AssertionError("%s differ:\n%s" % (of.__name__, shown)) from error
     return view
-
-
-def wait_serving(servers, seconds=40.0):
-    """Every one serves all slots, and every replica's link is up."""
-    for server in servers:
-        wait_until(lambda: eirtest.Cluster.node_is_ok(server), seconds, "%s is ok" % server.name)
 
 
 def wait_role(server, role, seconds=30.0):
@@ -234,6 +231,7 @@ class Writer(threading.Thread):
         number = 0
         try:
             while not self.ends.is_set():
+                eirtest.pace()
                 number += 1
                 key = self.keys[number % len(self.keys)]
                 self.client.call("SET", key, number, seconds=40.0)
@@ -315,7 +313,6 @@ class TestCase(eirtest.TestCase):
         wait_agreed(nodes, len(nodes))
         wait_until(lambda: replica.call("CLUSTER", "REPLICATE", node_id(primary)) == "OK")
         wait_agreed(nodes, len(nodes))
-        wait_serving(nodes)
         fill(nodes)
         wait_caught_up(primary, replica)
         return nodes, primary, replica

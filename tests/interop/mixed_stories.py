@@ -3,7 +3,7 @@ import contextlib
 
 import eirtest
 from mixed import (VALKEY, TestCase, Writer, content, fill, info, kind_of, node_id, program_of,
-                   wait_agreed, wait_caught_up, wait_role, wait_serving)
+                   wait_agreed, wait_caught_up, wait_role)
 
 EIR_OPTIONS = ("cluster-seeds", "cluster-shards", "cluster-replicas-per-shard", "cluster-consensus")
 
@@ -21,17 +21,6 @@ def primaries_and_replicas(nodes):
     return pairs
 
 
-def epochs_are_at_rest(nodes):
-    """The end of consensus mode raises all config epochs, and Valkey gives up an election that a
-    higher epoch overtakes."""
-    views = []
-    for node in nodes:
-        with node.client() as client:
-            views.append(client.cluster_info())
-    return len({(view["cluster_current_epoch"], view.get("eir_consensus", "off"))
-                for view in views}) == 1
-
-
 class Deaths(TestCase):
     """A primary dies, its replica takes over, and the dead one returns."""
 
@@ -42,7 +31,7 @@ class Deaths(TestCase):
         primary.kill()
         wait_role(replica, "master", seconds)
         living = nodes[1:]
-        wait_serving(living)
+        eirtest.wait_settled(living)
         self.assertEqual(content(replica), before)
         wait_agreed(living, len(nodes), dead=[dead])
         with eirtest.ClusterClient([node.port for node in living]) as client:
@@ -77,7 +66,6 @@ class InPlace(TestCase):
 
     def change(self, nodes, node, kind):
         self.restart_as(node, kind)
-        wait_serving(nodes)
         wait_agreed(nodes, len(nodes))
 
     def change_all(self, nodes, kind):
@@ -86,12 +74,10 @@ class InPlace(TestCase):
         for primary, replica in dict(pairs).items():
             for node in (node for other, node in pairs if other is primary):
                 self.change(nodes, node, kind)
-            eirtest.wait_until(lambda: epochs_are_at_rest(nodes))
             replica.call("CLUSTER", "FAILOVER")
             wait_role(replica, "master")
             wait_role(primary, "slave")
             wait_agreed(nodes, len(nodes))
-            wait_serving(nodes)
             # Valkey notices only at its next tick that the child of the replica's full sync has
             # ended. Until then it refuses SAVE, and warns when it is stopped.
             with primary.client() as client:

@@ -7,7 +7,7 @@ import aof_files
 import eirtest
 import mixed_stories
 from eirtest import wait_until
-from mixed import EIR, RELEASED, VALKEY, kind_of, program_of, wait_agreed, wait_serving
+from mixed import EIR, RELEASED, VALKEY, kind_of, program_of, wait_agreed
 
 FAR_MS = 4102444800000
 VALUES = [
@@ -102,7 +102,6 @@ class Rolling(mixed_stories.InPlace):
             aof_files.choose(node, "snapshot")
             node.start()
         self.assertGreater(node.call("DBSIZE"), 100)
-        wait_serving(nodes)
         wait_agreed(nodes, len(nodes))
 
     def roll(self, first, kinds):
@@ -112,10 +111,12 @@ class Rolling(mixed_stories.InPlace):
         return [len(glob.glob(os.path.join(node.folder, "appendonlydir.*"))) for node in nodes]
 
     @eirtest.needs_peer
+    @eirtest.long
     def test_from_valkey_and_back(self):
         self.assertEqual(self.roll(VALKEY, [EIR, VALKEY]), [0] * 6)
 
     @eirtest.needs_released
+    @eirtest.long
     def test_from_the_first_release_and_back_and_past_the_aof_that_it_ignored(self):
         self.assertEqual(self.roll(RELEASED, [EIR, RELEASED, EIR]), [1] * 6)
 

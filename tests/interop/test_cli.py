@@ -63,6 +63,7 @@ class SameAsValkeyCli(eirtest.TestCase):
         self.assertEqual(ours, theirs, "arguments: %r, input: %r" % (args, data))
         return ours
 
+    @eirtest.long
     def test_replies_print_the_same_in_every_format(self):
         for form in FORMATS:
             for words in REPLIES:

@@ -10,7 +10,7 @@ import tempfile
 
 import eirtest
 from cluster_cli import Tool, masked, node_id, place, run
-from mixed import EIR, VALKEY, fill, program_of, wait_agreed, wait_serving
+from mixed import EIR, VALKEY, fill, program_of, wait_agreed
 
 ADDRESSES = ["127.0.0.1", "127.0.0.2", "127.0.0.3", "127.0.0.4"]
 
@@ -26,7 +26,6 @@ def create(nodes, *words):
     done = run(eirtest.eir_cli(), "create", *map(place, nodes), *words, "--cluster-yes")
     assert done.status == 0, done
     wait_agreed(nodes, len(nodes))
-    wait_serving(nodes)
 
 
 class Looking:
@@ -128,11 +127,13 @@ class LookingAtEir(Looking, eirtest.TestCase):
 
 
 @eirtest.needs_peer
+@eirtest.long
 class LookingAtValkey(Looking, eirtest.TestCase):
     kinds = [VALKEY]
 
 
 @eirtest.needs_peer
+@eirtest.long
 class LookingAtBoth(Looking, eirtest.TestCase):
     kinds = [EIR, VALKEY]
 
@@ -183,7 +184,6 @@ class Changing:
             members = [node for node in nodes
                        if node.client().cluster_info()["cluster_known_nodes"] != "1"]
             wait_agreed(members, len(members))
-            wait_serving(members)
         theirs, ours = seen
         self.assertEqual(ours, theirs, words[0])
         self.assertEqual(*[[len(eirtest.owned_slots(node.client())) for node in nodes]
@@ -216,11 +216,13 @@ class ChangingEir(Changing, eirtest.TestCase):
 
 
 @eirtest.needs_peer
+@eirtest.long
 class ChangingValkey(Changing, eirtest.TestCase):
     kinds = [VALKEY]
 
 
 @eirtest.needs_peer
+@eirtest.long
 class ChangingBoth(Changing, eirtest.TestCase):
     kinds = [EIR, VALKEY]
 

@@ -7,7 +7,7 @@ import tempfile
 import eirtest
 from cluster_cli import Tool, eir, node_id, place
 from eirtest import key_slot, owned_slots, wait_until
-from mixed import EIR, VALKEY, Writer, program_of, wait_agreed, wait_serving
+from mixed import EIR, VALKEY, Writer, program_of, wait_agreed, wait_same_view
 from slot_moves import BY_KEYS, jobs
 
 # One key of each type and form that a server can hold, in any slot: the tag is put in for {}.
@@ -61,7 +61,6 @@ class TestCase(eirtest.TestCase):
     def settle(self, nodes=None):
         nodes = nodes or self.nodes
         wait_agreed(nodes, len(nodes))
-        wait_serving(nodes)
 
     def client(self):
         client = eirtest.ClusterClient([node.port for node in self.nodes])
@@ -225,7 +224,7 @@ class Interruptions(TestCase):
         return tool
 
     def finish(self):
-        wait_serving(self.nodes)
+        eirtest.wait_settled(self.nodes)
         out = eir("fix", self.first)
         self.settle()
         eir("check", self.first)
@@ -265,9 +264,9 @@ class Interruptions(TestCase):
     def test_the_target_comes_back_after_a_repair(self):
         """The slot stays with its owner, and then gets back what was away."""
         target = self.kill_target()
-        wait_agreed([self.nodes[2]], 3, dead=[row["id"] for row in
-                                              eirtest.cluster_nodes(self.nodes[2].client())
-                                              if row["address"].startswith(place(target))])
+        wait_same_view([self.nodes[2]], 3, dead=[row["id"] for row in
+                                                 eirtest.cluster_nodes(self.nodes[2].client())
+                                                 if row["address"].startswith(place(target))])
         self.assertIn("Case 4", eir("fix", self.first, answers=["yes"], status=1))
         target.start()
         self.assertIn("Case 2", self.finish())
@@ -396,12 +395,12 @@ class DeadPrimaries(TestCase):
         self.settle()
         dead = node_id(three)
         three.kill()
-        wait_agreed([one, two], 3, dead=[dead])
+        wait_same_view([one, two], 3, dead=[dead])
         self.assertIn("--cluster-fix-with-unreachable-primaries",
                       eir("fix", self.first, answers=["yes"], status=1))
         self.assertEqual(len(owned_slots(one.client()) | owned_slots(two.client())), 16379)
         eir("fix", self.first, "--cluster-fix-with-unreachable-primaries", answers=["yes"])
-        wait_serving([one, two])
+        eirtest.wait_settled([one, two])
 
 
 @eirtest.needs_peer

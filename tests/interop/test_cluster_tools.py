@@ -5,8 +5,7 @@ import tempfile
 
 import eirtest
 from eirtest import key_in_slot, wait_until
-from mixed import (EIR, TestCase, cli, content, fill, node_id, place, wait_agreed, wait_caught_up,
-                   wait_serving)
+from mixed import EIR, TestCase, cli, content, fill, node_id, place, wait_agreed, wait_caught_up
 
 
 def benchmark(port, *words):
@@ -31,7 +30,7 @@ class Benchmark(TestCase):
         benchmark(port, "-t", "set,get", "-n", "3000", "-P", "16", "--threads", "2", "-d", "2000")
         benchmark(port, "-n", "1000", "-r", "100", "SET", "key:__rand_int__:{tag}", "v", "EX", "99")
         benchmark(port, "-t", "get", "-n", "500", "--enable-tracking", "-3")
-        wait_serving(cluster.nodes)
+        eirtest.wait_settled(cluster.nodes)
         self.assertTrue(all(content(cluster.primary_of(slot)) for slot in (0, 8000, 16383)))
 
     def test_it_reads_from_replicas(self):
@@ -54,7 +53,6 @@ class Repairs(TestCase):
     def fix(self):
         out = self.verb("fix")
         wait_agreed(self.nodes, 3)
-        wait_serving(self.nodes)
         checked = self.verb("check")
         self.assertIn("[OK] All 16384 slots covered", checked)
         self.assertNotIn("ERR", checked)

@@ -23,22 +23,11 @@ class ClusterVerbs(eirtest.TestCase):
         self.assertEqual(done.returncode, 0, " ".join(command) + done.stdout + done.stderr)
         return done.stdout
 
-    def wait_agreed(self, nodes):
-        """valkey-cli asks every node: they must have heard of a change before its next verb."""
-        def views():
-            return {tuple(sorted((row["id"], " ".join(row["slots"]))
-                                 for row in eirtest.cluster_nodes(node.client())
-                                 if "fail" not in row["flags"])) for node in nodes}
-        eirtest.wait_until(lambda: len(views()) == 1, 30, "all nodes have one view")
-
     def create(self, nodes, replicas):
         out = self.verb("create", *[self.address(node) for node in nodes],
                         "--cluster-replicas", str(replicas), "--cluster-yes")
         self.assertIn("All 16384 slots covered", out)
-        for node in nodes:
-            eirtest.wait_until(lambda: eirtest.Cluster.node_is_ok(node), 30,
-                               "%s is ok" % node.name)
-        self.wait_agreed(nodes)
+        eirtest.wait_settled(nodes)
 
     def test_a_cluster_is_created_checked_and_resharded(self):
         self.create(self.nodes, 1)
@@ -59,13 +48,13 @@ class ClusterVerbs(eirtest.TestCase):
         self.verb("reshard", self.address(first), "--cluster-from", "all", "--cluster-to",
                   first.call("CLUSTER", "MYID").decode(), "--cluster-slots", "60",
                   "--cluster-yes")
-        self.wait_agreed(self.nodes)
+        eirtest.wait_settled(self.nodes)
         after = eirtest.owned_slots(first.client())
         self.assertEqual(len(after), len(before) + 60)
         self.assertTrue(before < after)
         self.assertIn("[OK] All 16384 slots covered", self.verb("check", self.address(first)))
         self.verb("rebalance", self.address(first), "--cluster-threshold", "0.5")
-        self.wait_agreed(self.nodes)
+        eirtest.wait_settled(self.nodes)
         self.assertLess(len(eirtest.owned_slots(first.client())), len(after))
 
 

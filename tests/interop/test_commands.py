@@ -194,6 +194,7 @@ class SameCommands(eirtest.TestCase):
                 with self.subTest(case=case, protocol=protocol):
                     self.compare_case(case, ours[part], theirs[part])
 
+    @eirtest.long
     def test_a_text(self):
         self.compare(cases_of("s"), 2)
 

@@ -67,7 +67,7 @@ class Meet(voters.VotersCase, mixed_stories.InPlace):
                        in str(node.call("CLUSTER", "CONSENSUS")), what="%s says so" % node.name)
         wait_until(lambda: node_id(older) not in str(cluster.nodes[0].call("CLUSTER", "CONSENSUS")),
                    what="it does not vote")
-        voters.wait_voters(cluster, 3)
+        voters.wait_all_vote(cluster)
         cluster.primary_of(0).kill()
         self.expect_healed(cluster)
 

@@ -5,7 +5,7 @@ import os
 import eirtest
 import mixed_stories
 import voters
-from mixed import EIR, RELEASED, SECOND_RELEASE, VALKEY, program_of, wait_agreed, wait_serving
+from mixed import EIR, RELEASED, SECOND_RELEASE, VALKEY, program_of, wait_agreed
 from mixed_stories import primaries_and_replicas
 
 
@@ -17,6 +17,7 @@ class WithOlder(mixed_stories.InPlace):
         return self.start_cluster(shards=shards, replicas=size - 1, programs=[program_of(kind)],
                                   repl_diskless_sync_delay=0)
 
+    @eirtest.long
     def test_a_cluster_built_by_hand_stays_in_classic_mode(self):
         cluster = self.start_mixed([self.old], replicas=1)
         with self.under_load(cluster.nodes):
@@ -45,7 +46,6 @@ class WithOlder(mixed_stories.InPlace):
         primary.kill()
         voters.wait_writer(cluster.running())
         primary.start()
-        wait_serving(cluster.nodes)
         wait_agreed(cluster.nodes, len(cluster.nodes))
         self.writer.wait_progress()
 
@@ -76,11 +76,13 @@ class Valkey(WithOlder):
 
 
 @eirtest.needs_released
+@eirtest.long
 class First(WithRelease):
     old = RELEASED
 
 
 @eirtest.needs_released
+@eirtest.long
 class Second(WithRelease):
     old = SECOND_RELEASE
 

@@ -61,6 +61,7 @@ class Debug(eirtest.TestCase):
         lines += ["a: DEBUG SLEEP %s" % word for word in ("x", "-1", "0", "0.001")]
         self.same("\n".join(lines))
 
+    @eirtest.long
     def test_what_is_refused_and_what_is_only_said(self):
         self.same("""
             a: SET k text

@@ -9,12 +9,15 @@ class Deaths(mixed_stories.Deaths):
     def test_valkey_voters_elect_an_eir_replica(self):
         self.kill_and_return([VALKEY, VALKEY, VALKEY], EIR)
 
+    @eirtest.long
     def test_valkey_voters_elect_the_valkey_replica_of_an_eir_primary(self):
         self.kill_and_return([EIR, VALKEY, VALKEY], VALKEY)
 
+    @eirtest.long
     def test_valkey_voters_elect_the_eir_replica_of_an_eir_primary(self):
         self.kill_and_return([EIR, VALKEY, VALKEY], EIR)
 
+    @eirtest.long
     def test_one_voter_of_each_kind_elects_a_valkey_replica(self):
         self.kill_and_return([EIR, EIR, VALKEY], VALKEY)
 

@@ -7,7 +7,7 @@ import subprocess
 import eirtest
 from eirtest import key_in_slot
 from mixed import (EIR, VALKEY, TestCase, content, fill, kind_of, node_id, program_of, shards_of,
-                   slots_of, view_of, wait_agreed, wait_caught_up, wait_serving)
+                   slots_of, view_of, wait_agreed, wait_caught_up, wait_same_view)
 
 
 def other(kind):
@@ -28,7 +28,7 @@ class Folders(TestCase):
         for node in nodes:
             node.wait_ready()
             self.assertEqual(kind_of(node), kind)
-        wait_serving(nodes, 60)
+        eirtest.wait_settled(nodes, 60)
         return wait_agreed(nodes, len(nodes))
 
     def shards(self, view):
@@ -60,6 +60,7 @@ class Folders(TestCase):
     def test_eir_starts_on_the_folders_of_a_valkey_cluster_and_valkey_again(self):
         self.there_and_back(VALKEY)
 
+    @eirtest.long
     def test_valkey_starts_on_the_folders_of_an_eir_cluster_and_eir_again(self):
         self.there_and_back(EIR)
 
@@ -96,7 +97,7 @@ class Folders(TestCase):
             node.call("CLUSTER", "ADDSLOTSRANGE", number * 5000, number * 5000 + 4999)
             if node is not first:
                 first.call("CLUSTER", "MEET", "127.0.0.1", node.port)
-        wait_agreed(nodes, 3)
+        wait_same_view(nodes, 3)
         first.call("CLUSTER", "SETSLOT", 7, "MIGRATING", node_id(nodes[1]))
         first.call("CLUSTER", "SETSLOT", 5007, "IMPORTING", node_id(nodes[1]))
         eirtest.wait_until(lambda: "zone-2" in repr(slots_of(first)))

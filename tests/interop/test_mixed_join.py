@@ -4,7 +4,7 @@ import re
 import eirtest
 from eirtest import wait_until
 from mixed import (EIR, VALKEY, TestCase, cli, content, fill, info, node_id, place, wait_agreed,
-                   wait_caught_up, wait_role, wait_serving)
+                   wait_caught_up, wait_role)
 
 # How a node may put it at any level that it does not take a message.
 WORDS = re.compile(r"unknown (packet|type|ext|message)|invalid|malformed|[Ii]gnor|unsupported|"
@@ -29,7 +29,6 @@ class Join(TestCase):
         primary = cluster.nodes[0]
         wait_until(lambda: last.call("CLUSTER", "REPLICATE", node_id(primary)) == "OK")
         wait_agreed(nodes, len(nodes))
-        wait_serving(nodes)
         wait_caught_up(primary, last)
         self.assertEqual(content(last), content(primary))
 
@@ -57,6 +56,7 @@ class Join(TestCase):
         for node in cluster.nodes[1::2]:
             self.assertEqual([line for line in node.log().splitlines() if WORDS.search(line)], [])
 
+    @eirtest.long
     def test_large_publications_cross_the_bus(self):
         cluster = self.start_mixed([EIR, VALKEY, EIR], node_timeout_ms=20000,
                                    client_output_buffer_limit=("pubsub", "0", "0", "0"))
@@ -88,7 +88,6 @@ class Join(TestCase):
         primary = cluster.primary_of(0)
         newcomers[0].call("CLUSTER", "REPLICATE", node_id(primary))
         wait_agreed(nodes, 8)
-        wait_serving(nodes)
         wait_caught_up(primary, newcomers[0])
         cli("--cluster", "reshard", place(newcomers[1]), "--cluster-from", node_id(primary),
             "--cluster-to", node_id(newcomers[1]), "--cluster-slots", 20, "--cluster-yes")
@@ -108,7 +107,6 @@ class Join(TestCase):
         cli("--cluster", "add-node", place(second), place(target), "--cluster-replica",
             "--cluster-primary-id", node_id(target))
         wait_agreed(nodes, 5)
-        wait_serving(nodes)
         self.assertEqual(info(first)["role"], "master")
         self.assertEqual(info(second)["role"], "slave")
         wait_caught_up(target, second)
@@ -119,7 +117,6 @@ class Join(TestCase):
             cli("--cluster", "reshard", place(target), "--cluster-from", node_id(source),
                 "--cluster-to", node_id(sink), "--cluster-slots", 20, "--cluster-yes")
             wait_agreed(nodes, 5)
-            wait_serving(nodes)
         wait_caught_up(target, second)
         self.assertEqual(content(second), content(target))
         cli("--cluster", "del-node", place(target), node_id(first))

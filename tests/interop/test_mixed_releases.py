@@ -3,9 +3,9 @@ other and migrate slots, and a cluster is upgraded while a client writes."""
 import eirtest
 import mixed_stories
 import voters
-from mixed import (EIR, RELEASED, SECOND_RELEASE, fill, kind_of, program_of, wait_agreed,
-                   wait_serving)
-from slot_moves import Appender, move, reshard, wait_whole
+from mixed import (EIR, RELEASED, SECOND_RELEASE, THIRD_RELEASE, fill, kind_of, program_of,
+                   wait_agreed)
+from slot_moves import Appender, move, reshard
 
 
 class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
@@ -29,7 +29,6 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
                                      programs=[program_of(EIR), program_of(self.old)])
         self.assertEqual({kind_of(node) for node in cluster.nodes}, {EIR, self.old})
         wait_agreed(cluster.nodes, 6)
-        wait_serving(cluster.nodes)
         fill(cluster.nodes)
 
     def test_nodes_of_both_find_one_plan_although_those_of_today_have_zones(self):
@@ -44,7 +43,7 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
     def test_a_released_cluster_is_upgraded_node_by_node(self):
         cluster = self.start_cluster(shards=3, replicas=1, programs=[program_of(self.old)])
         self.there_and_back(cluster.nodes, [EIR])
-        self.assertFalse(any(map(voters.is_on, cluster.nodes)))
+        self.assertEqual(set(map(voters.is_on, cluster.nodes)), {self.old == THIRD_RELEASE})
 
     def test_an_upgrade_is_taken_back_node_by_node(self):
         cluster = self.start_cluster(shards=3, replicas=1)
@@ -63,7 +62,13 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
         self.assertEqual(eirtest.owned_slots(new.client()) & {0, 1, 2}, {0, 1})
 
 
+# The older releases always have a rolling upgrade and a failover.
+older = eirtest.long_except("test_a_released_cluster_is_upgraded_node_by_node",
+                            "test_released_voters_elect_a_replica_of_today")
+
+
 @eirtest.needs_released
+@older
 class First(WithRelease):
     old = RELEASED
 
@@ -87,23 +92,12 @@ class First(WithRelease):
         cluster.wait_ok()
 
 
-@eirtest.needs_released
-class Second(WithRelease):
-    old = SECOND_RELEASE
-
-    def test_nodes_of_three_versions_form_a_cluster_by_their_seeds(self):
-        kinds = [EIR, RELEASED, SECOND_RELEASE]
-        cluster = self.start_cluster(programs=[program_of(kind) for kind in kinds])
-        wait_agreed(cluster.nodes, 6)
-        wait_serving(cluster.nodes)
-        fill(cluster.nodes)
-
+class WithAtomicMoves(WithRelease):
     def test_slots_move_there_and_back_under_writes(self):
         """Each end has a replica of the other version."""
         kinds = [EIR, self.old, EIR, self.old, EIR, self.old]
         cluster = self.start_cluster(form="commands", repl_diskless_sync_delay=0,
                                      programs=[program_of(kind) for kind in kinds])
-        wait_whole(cluster)
         new, old = cluster.nodes[:2]
         with Appender(cluster, range(100)) as writer:
             for source, target in [(new, old), (old, new)] * 2:
@@ -112,7 +106,44 @@ class Second(WithRelease):
         self.assertEqual((writer.audit(), writer.errors), ((0, 0), {"MOVED"}))
 
 
-del WithRelease  # or unittest would run it without a release
+@eirtest.needs_released
+@older
+class Second(WithAtomicMoves):
+    old = SECOND_RELEASE
+
+
+@eirtest.needs_released
+class Third(WithAtomicMoves):
+    old = THIRD_RELEASE
+
+    def test_nodes_of_all_versions_form_a_cluster_by_their_seeds(self):
+        kinds = [EIR, RELEASED, SECOND_RELEASE, THIRD_RELEASE]
+        cluster = self.start_cluster(programs=[program_of(kind) for kind in kinds])
+        wait_agreed(cluster.nodes, 6)
+        fill(cluster.nodes)
+
+    def replace_the_only(self, kind, others):
+        """In consensus mode, where one shard can fail over."""
+        cluster = self.start_cluster(shards=1, replicas=2, repl_diskless_sync_delay=0,
+                                     programs=list(map(program_of, (kind, others, others))))
+        only = cluster.nodes[0]
+        if not voters.is_primary(only):
+            voters.promote(cluster, only)
+        voters.wait_voters(cluster, 3)
+        with self.under_load(cluster.nodes):
+            only.kill()
+            successor = voters.wait_writer(cluster.running())
+            voters.wait_follows(only.start(), successor)
+            voters.wait_voters(cluster, 3)
+
+    def test_nodes_of_today_replace_a_released_primary_by_consensus(self):
+        self.replace_the_only(self.old, EIR)
+
+    def test_released_nodes_replace_a_primary_of_today_by_consensus(self):
+        self.replace_the_only(EIR, self.old)
+
+
+del WithRelease, WithAtomicMoves  # or unittest would run them without a release
 
 if __name__ == "__main__":
     eirtest.main()

@@ -2,7 +2,7 @@
 import eirtest
 from eirtest import key_in_slot, wait_until
 from mixed import (EIR, VALKEY, TestCase, content, dumps, fill, info, node_id, wait_agreed,
-                   wait_caught_up, wait_serving)
+                   wait_caught_up)
 
 
 class Stories:
@@ -101,13 +101,11 @@ class Stories:
         self.assertIn("I can only replicate", str(refused))
         third.call("CLUSTER", "REPLICATE", node_id(first))
         wait_agreed(nodes, 7)
-        wait_serving(nodes)
         # The replica takes over: the third and the old primary follow it without full syncs.
         full = [int(info(node, "stats")["sync_full"]) for node in (first, replica)]
         replica.call("CLUSTER", "FAILOVER")
         wait_until(lambda: info(replica)["connected_slaves"] == "2", 20)
         wait_agreed(nodes, 7)
-        wait_serving(nodes)
         with replica.client() as client:
             client.call("SET", key_in_slot(3), "behind the change")
         self.check_equal(replica, third)

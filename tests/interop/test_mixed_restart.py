@@ -4,7 +4,7 @@ import os
 import eirtest
 from eirtest import wait_until
 from mixed import (EIR, VALKEY, TestCase, content, info, node_id, view_of, wait_agreed,
-                   wait_caught_up, wait_role, wait_serving)
+                   wait_caught_up, wait_role)
 
 
 @eirtest.needs_peer
@@ -20,23 +20,26 @@ class EmptyRestart(TestCase):
         primary.kill()
         primary.start()
         wait_role(replica, "master", 40)
-        wait_serving([replica])  # Valkey may report its role before its cluster state is ok
+        # Valkey may report its role before its cluster state is ok.
+        wait_until(lambda: eirtest.Cluster.node_is_ok(replica))
         self.assertEqual(content(replica), before)
         wait_role(primary, "slave", 40)
         view = wait_agreed(nodes, len(nodes))
         self.assertEqual(view[node_id(primary)][2], node_id(replica))
-        wait_serving(nodes)
+        eirtest.wait_settled(nodes)
         wait_caught_up(replica, primary)
         self.assertEqual(content(primary), before)
         with eirtest.ClusterClient([node.port for node in nodes]) as client:
             self.assertEqual(client.call("GET", "key:0"), b"text-0")
 
+    @eirtest.long
     def test_a_valkey_replica_takes_over_among_valkey_voters(self):
         self.check([EIR, VALKEY, VALKEY], VALKEY)
 
     def test_a_valkey_replica_takes_over_among_eir_voters(self):
         self.check([EIR, EIR, EIR], VALKEY)
 
+    @eirtest.long
     def test_a_valkey_replica_takes_over_among_both(self):
         self.check([EIR, EIR, VALKEY], VALKEY)
 
@@ -61,7 +64,6 @@ class Restart(TestCase):
         for node in (replica, primary):
             save_and_kill(node)
             node.start()
-            wait_serving(nodes)
             wait_agreed(nodes, len(nodes))
         wait_caught_up(primary, replica)
         self.assertEqual(view_of(replica), view, "the same roles, epochs and addresses")
@@ -86,7 +88,7 @@ class Restart(TestCase):
             node.start(wait=False)
         for node in cluster.nodes:
             node.wait_ready()
-        wait_serving(cluster.nodes, 60)
+        eirtest.wait_settled(cluster.nodes, 60)
         self.assertEqual(wait_agreed(cluster.nodes, 6), view)
         with cluster.client() as client:
             for number in range(300):

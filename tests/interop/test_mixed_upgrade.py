@@ -3,7 +3,7 @@ import eirtest
 import mixed_stories
 from eirtest import wait_until
 from mixed import (EIR, VALKEY, TestCase, Writer, fill, info, kind_of, node_id, wait_agreed,
-                   wait_role, wait_serving)
+                   wait_role)
 from mixed_stories import primaries_and_replicas
 
 
@@ -26,7 +26,6 @@ class Replace(TestCase):
         wait_role(new, "master")
         wait_role(old, "slave")
         wait_agreed(nodes, len(nodes))
-        wait_serving(nodes)
 
     def remove(self, nodes, node):
         gone = node_id(node)
@@ -57,10 +56,12 @@ class Replace(TestCase):
             for number in range(0, 400, 5):
                 self.assertEqual(client.call("GET", "key:%d" % number), b"text-%d" % number)
 
+    @eirtest.long
     def test_valkey_is_replaced_by_eir(self):
         cluster = self.start_mixed([VALKEY], replicas=1)
         self.replace_all(list(cluster.nodes), EIR)
 
+    @eirtest.long
     def test_eir_that_formed_by_its_seeds_is_replaced_by_valkey(self):
         cluster = self.start_cluster(shards=3, replicas=1)
         self.replace_all(list(cluster.nodes), VALKEY)
@@ -86,6 +87,7 @@ class InPlace(mixed_stories.InPlace):
     def test_valkey_becomes_eir_and_valkey_again(self):
         self.there_and_back(self.start_mixed([VALKEY], replicas=1).nodes, [EIR, VALKEY])
 
+    @eirtest.long
     def test_eir_that_formed_by_its_seeds_becomes_valkey_and_eir_again(self):
         self.there_and_back(self.start_cluster(shards=3, replicas=1).nodes, [VALKEY, EIR])
 

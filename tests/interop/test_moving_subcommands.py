@@ -5,7 +5,7 @@ import subprocess
 
 import eirtest
 from eirtest import key_in_slot, wait_until
-from slot_moves import BY_KEYS, reshard, wait_whole
+from slot_moves import BY_KEYS, reshard
 
 
 class Subcommands(eirtest.TestCase):
@@ -16,7 +16,7 @@ class Subcommands(eirtest.TestCase):
             self.assertEqual(done.returncode, 0, done.stdout[-2000:] + done.stderr)
 
         def expect_all_keys():
-            wait_whole(cluster)
+            cluster.wait_ok()
             self.assertEqual(sum(node.call("DBSIZE") for node in cluster.nodes), len(keys))
             with cluster.client() as client:
                 self.assertEqual([client.call("GET", key).decode() for key in keys], keys)

@@ -62,6 +62,7 @@ class SameEvents(eirtest.TestCase):
     def test_subscribers_of_resp3_get_pushes(self):
         self.compare("KEAnm", 3)
 
+    @eirtest.long
     def test_the_classes_choose_the_same_events(self):
         for classes in CLASSES[1:]:
             self.compare(classes, 2)

@@ -9,7 +9,7 @@ import eirtest
 import redis_data
 
 # Seed 1 has Redis's default limits for compact encodings, and seed 2 very low ones.
-SEEDS = [int(seed) for seed in os.environ.get("EIR_SEEDS", "1 2").split()]
+SEEDS = [int(seed) for seed in os.environ.get("EIR_SEEDS", eirtest.by_depth("1", "1 2")).split()]
 KEYS_PER_KIND = 15
 
 

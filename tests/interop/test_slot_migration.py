@@ -6,7 +6,7 @@ import pathlib
 import eirtest
 from eirtest import wait_until
 from slot_moves import (ENDS, Appender, begin, fill_types, jobs, move, read_types, reshard,
-                        wait_state, wait_whole)
+                        wait_state)
 
 
 def contents(node):
@@ -19,7 +19,6 @@ class Mixed(eirtest.TestCase):
         self.cluster = self.start_cluster(shards=2, form="commands", cluster_databases=2,
                                           programs=[ours, other, other, ours],
                                           repl_diskless_sync_delay=0)
-        wait_whole(self.cluster)
         self.ours, self.theirs = self.cluster.nodes[:2]
         self.replica = dict(zip(self.cluster.nodes, self.cluster.nodes[2:]))
         self.ways = [(self.ours, self.theirs), (self.theirs, self.ours)]
@@ -50,7 +49,7 @@ class WithValkey(Mixed):
                 self.assertEqual(here[field], there[field])
             self.assertEqual(wait_state(self.replica[target], "success")["name"], here["name"])
         for source, target in self.ways:
-            wait_whole(self.cluster)
+            self.cluster.wait_ok()
             reshard(eirtest.peer("valkey-cli"), source, target, 3)
             self.expect_at(target, data)
 
@@ -68,7 +67,7 @@ class WithValkey(Mixed):
             pathlib.Path(self.replica[primary].folder, "dump.rdb").unlink(missing_ok=True)
             self.replica[primary].start()
             wait_until(lambda: primary.client().info("stats")["sync_full"] != before)
-            wait_whole(self.cluster)
+            eirtest.wait_replicated(primary)
 
         for (source, target), slot in zip(self.ways, (1, 9000)):
             replica = self.replica[target]
@@ -130,7 +129,7 @@ class WithTheFirstRelease(Mixed):
         self.replica[successor] = self.theirs
         successor.call("CLUSTER", "FAILOVER")
         wait_until(lambda: self.cluster.replicas_of(successor))
-        wait_whole(self.cluster)
+        self.cluster.wait_ok()
         move(self.ours, successor, 1, 1)
         self.expect_at(successor, data)
 

@@ -112,8 +112,8 @@ class SameTypes(eirtest.TestCase):
             one.close()
 
     def test_every_scenario_in_both_protocols(self):
-        for name in SCENARIOS:
-            for protocol in 2, 3:
+        for number, name in enumerate(SCENARIOS):
+            for protocol in eirtest.by_depth([2 + number % 2], [2, 3]):
                 self.compare(name, protocol)
 
     def test_payloads_that_nobody_may_take(self):

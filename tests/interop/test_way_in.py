@@ -299,6 +299,7 @@ class Online(WayIn):
         primary.kill()
         self.expect_everywhere(shard, writer)
 
+    @eirtest.long
     def test_over_tls_as_a_user_with_a_planned_failover_and_restarts_of_all_nodes(self):
         user = ("mover", "on", ">word", "+psync", "+replconf", "+ping", "+info", "+client",
                 "+config|set")

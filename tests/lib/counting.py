@@ -6,18 +6,20 @@ import socket
 import threading
 
 from resp_client import encode
+from waiting import pace
 
 PIPELINE = 100
 
 
 class Counter(threading.Thread):
-    """Sends INCR for one key without a pause, until end() or until the server disconnects."""
+    """Sends INCR for one key, until end() or until the server disconnects."""
 
-    def __init__(self, server, key, pipeline=PIPELINE):
+    def __init__(self, server, key, pipeline=PIPELINE, is_paced=False):
         super().__init__(daemon=True)
         self.key = key
         self.requests = encode("INCR", key) * pipeline
         self.pipeline = pipeline
+        self.is_paced = is_paced
         self.client = server.client(timeout=60.0)
         self.acknowledged = 0
         self.errors = []
@@ -37,6 +39,8 @@ class Counter(threading.Thread):
                 for _ in range(lines // self.pipeline):
                     connection.sendall(self.requests)
                 lines %= self.pipeline
+                if self.is_paced:
+                    pace(0.01)
         except OSError:
             pass
 

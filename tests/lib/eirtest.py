@@ -16,6 +16,7 @@ Nothing here sleeps for luck: wait_until polls a condition against a deadline.
 
 Servers that a test starts end with it, and die with the test process whatever happens.
 """
+import binascii
 import ctypes
 import fcntl
 import functools
@@ -25,14 +26,16 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import threading
 import time
 import unittest
 
+from cases import CRASH, SKIPPED, by_depth, long, long_except, main, quiet  # noqa: F401
 from resp_client import (Client, ClusterClient, Pairs, ProtocolError, Push,  # noqa: F401
                          ReplyError, Set, SLOT_COUNT, Verbatim, encode, key_in_slot, key_slot)
+from settled import wait_settled
+from waiting import PATIENCE, NotYet, OutOfTime, pace, wait_until  # noqa: F401
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUS_OFFSET = 10000
@@ -40,12 +43,7 @@ BUS_OFFSET = 10000
 # eir-benchmark (os/probe.h) and unit tests take ports without knowing of our locks. The bus ports
 # are then below theirs, too, and below the ephemeral range.
 PORT_FIRST, PORT_LAST = 17200, 19900
-SKIPPED = 77
-
-# Deadlines are written down as a quiet machine could need at the very most; one with two cores,
-# sanitizers and other tests beside us gets so many times as long. They only decide how late a test
-# fails, so that only a test which claims a time itself says patience=1.
-PATIENCE = 4
+CRASH_SIGNALS = (signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGSEGV)
 
 _locks = {}  # ports of this process
 
@@ -139,7 +137,7 @@ def has_ip6():
 
 def _lock_port(port):
     """Takes the port for this process: False when somebody uses it, or a test beside us has it."""
-    folder = os.path.join(tempfile.gettempdir(), "eirtest-ports-%d" % os.getuid())
+    folder = "/tmp/eirtest-ports-%d" % os.getuid()  # not in TMPDIR, which each test has for itself
     os.makedirs(folder, exist_ok=True)
     if port in _locks:
         return False
@@ -187,28 +185,6 @@ def replace_port(text, port, name):
     return re.sub(r"\b%d\b" % port, name, text)
 
 
-def wait_until(condition, seconds=15.0, what=None, patience=PATIENCE):
-    """The first true value of condition(). Its exceptions of connections and replies mean: not yet.
-    AssertionError with `what` (or the last value) after `seconds` times the patience."""
-    seconds *= patience
-    start = time.monotonic()
-    deadline = start + seconds
-    while True:
-        try:
-            value = condition()
-        except (OSError, ReplyError) as error:
-            value, last = None, error
-        else:
-            last = value
-        if value:
-            return value
-        if time.monotonic() > deadline:
-            raise AssertionError("not within %.1f s: %s (last: %r)"
-                                 % (seconds, what or condition, last))
-        # Whoever has waited long can wait a little longer; other tests need the processor.
-        time.sleep(min(max((time.monotonic() - start) / 20, 0.01), 0.1))
-
-
 def wait_replicated(primary, replicas=1, seconds=20.0):
     """So many replicas have acknowledged all that the primary has. (WAIT knows only of the writes
     of its own connection.)"""
@@ -230,8 +206,11 @@ def is_dead(pid):
         return True
 
 
+_prctl = ctypes.CDLL(None).prctl
+
+
 def _die_with_parent():
-    ctypes.CDLL(None).prctl(1, signal.SIGKILL)  # PR_SET_PDEATHSIG
+    _prctl(1, signal.SIGKILL)  # PR_SET_PDEATHSIG
 
 
 class Server:
@@ -254,6 +233,7 @@ class Server:
         self.words, self.input_text = words, input_text
         self.environment = environment or {}
         self.process = None
+        self.may_crash = False  # else a crash fails the test, even if that has not noticed it
         self.log_path = os.path.join(self.folder, self.name + ".log")
 
     def fill(self, text):
@@ -317,7 +297,19 @@ class Server:
         except FileNotFoundError:
             return ""
 
+    def crash(self):
+        """The report of a crash that the test has not asked for, or None."""
+        if self.may_crash or not self.process:
+            return None
+        log = self.log()
+        found = CRASH.search(log)
+        if found or -(self.process.poll() or 0) in CRASH_SIGNALS:
+            start = max((found.start() if found else len(log)) - 1000, 0)
+            return "%s has crashed:\n%s" % (self.name, log[start:start + 6000])
+        return None
+
     def signal(self, number):
+        self.may_crash |= number in CRASH_SIGNALS
         self.process.send_signal(number)
 
     def begin_endless_save(self):
@@ -353,8 +345,8 @@ class Server:
             return self.process.wait(seconds)
         except subprocess.TimeoutExpired:
             self.kill()
-            raise AssertionError("%s did not end within %.0f s of SIGTERM:\n%s"
-                                 % (self.name, seconds, self.log()[-3000:]))
+            raise OutOfTime("%s did not end within %.0f s of SIGTERM:\n%s"
+                            % (self.name, seconds, self.log()[-3000:]))
 
     def restart(self):
         self.stop()
@@ -426,10 +418,8 @@ class Cluster:
         first.close()
 
     def wait_ok(self, seconds=40.0):
-        """Every running node serves all slots and every replica's link is up."""
-        for node in self.nodes:
-            if node.is_running():
-                wait_until(lambda: self.node_is_ok(node), seconds, "%s is ok" % node.name)
+        """The running nodes have settled: see settled.py."""
+        wait_settled(self.running(), seconds)
 
     @staticmethod
     def node_is_ok(node):
@@ -500,12 +490,13 @@ def owned_slots(client):
 def keys_of_slots(slots=range(SLOT_COUNT), prefix="key"):
     """{slot: a key in it}, found together: one pass over numbers instead of one for each slot."""
     wanted, found, number = set(slots), {}, 0
+    assert "{" not in prefix
+    start = binascii.crc_hqx(prefix.encode() + b":", 0)
     while wanted:
-        key = "%s:%d" % (prefix, number)
-        slot = key_slot(key)
+        slot = binascii.crc_hqx(b"%d" % number, start) % SLOT_COUNT
         if slot in wanted:
             wanted.remove(slot)
-            found[slot] = key
+            found[slot] = "%s:%d" % (prefix, number)
         number += 1
     return found
 
@@ -571,6 +562,7 @@ class Writer(threading.Thread):
     def run(self):
         number = 0
         while not self.ends.is_set():
+            pace()
             number += 1
             key = self.keys[number % len(self.keys)]
             started = time.monotonic()
@@ -627,10 +619,14 @@ class TestCase(unittest.TestCase):
         failed = any(error for _, error in getattr(self._outcome, "errors", [])) or \
             any(case is self for case, _ in getattr(self._outcome.result, "failures", []) +
                 getattr(self._outcome.result, "errors", []))
+        crashes = list(filter(None, (server.crash() for server in self._servers)))
         for server in self._servers:
-            if failed:
-                print("---- end of %s\n%s" % (server.log_path, server.log()[-4000:]))
+            if failed or self in getattr(self._outcome.result, "late", []):
+                log = re.sub(r"(?m)^.* - (Accepted|Client closed) .*\n", "", server.log())  # polls
+                print("---- end of %s\n%s" % (server.log_path, log[-4000:]))
             server.cleanup()
+        if crashes:
+            self.fail("\n".join(crashes))
 
     def new_server(self, **options):
         """A server that is not started yet."""
@@ -661,17 +657,3 @@ class TestCase(unittest.TestCase):
         cluster = Cluster(**options)
         self._servers += cluster.nodes
         return cluster.start()
-
-
-def main():
-    """Runs the cases of the calling file; exits with 77 when every one was skipped."""
-    program = unittest.main(module="__main__", exit=False, verbosity=2)
-    result = program.result
-    for case, reason in result.skipped:  # for summary.py
-        print("\nSkipped %s: %s" % (case.id().split()[0].removeprefix("__main__."), reason))
-    if not result.wasSuccessful():
-        sys.exit(1)
-    if result.testsRun > 0 and len(result.skipped) == result.testsRun:
-        print("skipped")
-        sys.exit(SKIPPED)
-    sys.exit(0)

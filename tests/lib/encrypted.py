@@ -55,7 +55,8 @@ class ClusterCase(EncryptedCase):
     def begin_counting(self, cluster):
         """Starts a client at each primary that never retries."""
         keys = [key_in_slot(slot) for slot in (0, 8000, 16000)]
-        counters = [counting.Counter(cluster.primary_of(key_slot(key)), key, 1) for key in keys]
+        counters = [counting.Counter(cluster.primary_of(key_slot(key)), key, 1, is_paced=True)
+                    for key in keys]
         for counter in counters:
             counter.start()
             self.addCleanup(counter.end)
@@ -64,5 +65,7 @@ class ClusterCase(EncryptedCase):
     def expect_counting(self, counters):
         for counter in counters:
             goal = counter.acknowledged + 100
+            counter.is_paced = False
             wait_until(lambda: counter.acknowledged > goal or counter.errors)
+            counter.is_paced = True
             self.assertEqual(counter.errors[:3], [])

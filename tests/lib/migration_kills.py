@@ -4,7 +4,7 @@ import time
 from typing import Any, Callable
 
 from eirtest import Cluster, Server, wait_until
-from slot_moves import ENDS, Appender, begin, jobs, wait_whole
+from slot_moves import ENDS, Appender, begin, jobs
 
 SLOTS = 1000
 
@@ -14,7 +14,7 @@ def kill_and_restart(cluster: Cluster, victim: Server, chance: random.Random) ->
     time.sleep(chance.uniform(0, 0.4))  # it returns before its replica has taken over, or after
     victim.start()
     wait_until(lambda: all(job["state"] in ENDS for node in cluster.nodes for job in jobs(node)))
-    wait_whole(cluster)
+    cluster.wait_ok()
 
 
 def move_to(cluster: Cluster, home: int, during: Callable[[Server, Server], None]) -> None:
@@ -32,7 +32,7 @@ def move_to(cluster: Cluster, home: int, during: Callable[[Server, Server], None
             wait_until(lambda: all(job["state"] in ENDS for job in jobs(source)))
         return source is target
     wait_until(is_there, 30, "the slots have moved")
-    wait_whole(cluster)
+    cluster.wait_ok()
 
 
 def moves_with_kills(cluster: Cluster, rounds: int, is_within: bool, seed: int,

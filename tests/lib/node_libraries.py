@@ -19,8 +19,8 @@ def modules(libraries=LIBRARIES):
     """The directory with the libraries, installed once per user; None if that fails."""
     if not shutil.which("npm") or not shutil.which("node"):
         return None
-    name = "eirtest-npm-%d-%08x" % (os.getuid(), zlib.crc32(" ".join(libraries).encode()))
-    folder = os.path.join(tempfile.gettempdir(), name)
+    cache = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
+    folder = os.path.join(cache, "eir", "npm-%08x" % zlib.crc32(" ".join(libraries).encode()))
     os.makedirs(folder, exist_ok=True)
     with open(os.path.join(folder, "lock"), "w", encoding="utf-8") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)

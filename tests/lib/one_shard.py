@@ -48,8 +48,7 @@ class Shard(eirtest.Cluster):
             return (len(primaries) == 1 and len(self.replicas_of(primaries[0])) == len(holders) - 1
                     and primaries[0].client().ask("DEL", "no such key") == 0)
         eirtest.wait_until(is_ready, seconds, "the shard has a primary and its replicas")
-        for node in self.replicas_of(self.primary()):
-            eirtest.wait_until(lambda: self.node_is_ok(node), seconds, "%s is ok" % node.name)
+        super().wait_ok(seconds)
 
 
 class TestCase(eirtest.TestCase):

@@ -117,7 +117,8 @@ def other_voters(cluster: Any, primary: Any) -> list[Any]:
     return [node for node in cluster.nodes if node.port in ports and node is not primary]
 
 
-def wait_whole(cluster: Any) -> None:
+def wait_heartbeats(cluster: Any) -> None:
+    """The cluster has settled, and heartbeats renew all its leases."""
     cluster.wait_ok()
     for node in cluster.primaries():
         wait_until(lambda: lease_of(node)["by_heartbeat"] == len(other_voters(cluster, node)), 20,
@@ -144,7 +145,7 @@ def wired_cluster(**options: Any) -> Iterator[Any]:
     cluster = eirtest.Cluster(node_timeout_ms=15000, **options)
     wire(cluster)
     try:
-        wait_whole(cluster.start())
+        wait_heartbeats(cluster.start())
         yield cluster
     except AssertionError:
         for node in cluster.nodes:
@@ -203,7 +204,7 @@ def replace_once(cluster: Any, fault: Any, wait_for_writes: Callable[[], None]) 
                 assert client.ask("SET", KEY, "stale") != "OK", "two nodes accept writes"
         wait_for_writes()
     wait_until(lambda: cluster.replicas_of(successor) == [old], 30, "the returning node follows")
-    wait_whole(cluster)
+    wait_heartbeats(cluster)
     return seconds
 
 

@@ -33,10 +33,7 @@ def wait_plan(node: Server, seconds: float = 30, **fields: Any) -> Plan:
         values = [(wanted, seen[0][name.replace("_", "-")]) for name, wanted in fields.items()]
         return all(wanted(value) if callable(wanted) else wanted == value
                    for wanted, value in values)
-    try:
-        wait_until(look, seconds, "a plan with %s" % fields)
-    except AssertionError as error:
-        raise AssertionError("%s; it is %s" % (error, seen[0])) from None
+    wait_until(look, seconds, lambda: "a plan with %s; it is %s" % (fields, seen[0]))
     return seen[0]
 
 

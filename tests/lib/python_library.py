@@ -2,7 +2,7 @@
 import logging
 import threading
 
-from eirtest import wait_until
+from eirtest import pace, wait_until
 
 try:
     import redis
@@ -29,6 +29,7 @@ class LibraryWriter(threading.Thread):
     def run(self):
         number = 0
         while not self.ends.is_set():
+            pace()
             number += 1
             key = "%s:%d" % (self.prefix, number % 200)
             try:

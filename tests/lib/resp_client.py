@@ -6,7 +6,9 @@ kept in client.raw, for comparing two servers byte by byte.
 """
 import binascii
 import functools
+import itertools
 import socket
+import threading
 import time
 
 
@@ -44,8 +46,20 @@ class Pairs(list):
     """A map whose keys cannot be keys of a dict: a list of [key, value]."""
 
 
+class Sent(threading.local):
+    """What this thread has asked of servers, for wait_until."""
+    data_requests = 0
+
+
+sent = Sent()
+# Their replies tell the state of a server or a connection. All others count as reading data.
+STATE_COMMANDS = ("INFO", "CLUSTER", "PING", "ROLE", "CLIENT", "AUTH", "HELLO", "SENTINEL", "WAIT")
+
+
 def encode(*args):
     """One request on the wire. Arguments: bytes, str, int, float."""
+    if args and args[0] not in STATE_COMMANDS:
+        sent.data_requests += 1
     out = [b"*%d\r\n" % len(args)]
     for arg in args:
         data = arg if isinstance(arg, (bytes, bytearray)) else str(arg).encode()
@@ -185,7 +199,7 @@ class Client:
     # The wire.
 
     def _more(self):
-        piece = self.socket.recv(262144)
+        piece = self.socket.recv(65536)  # for more, malloc would map and unmap memory each time
         if not piece:
             raise ConnectionError("the server closed the connection")
         self.buffer += piece
@@ -278,12 +292,14 @@ def key_slot(key):
 
 
 @functools.lru_cache(maxsize=None)
+def _tag_of_slot(slot):
+    return next(number for number in itertools.count()
+                if binascii.crc_hqx(b"%d" % number, 0) % SLOT_COUNT == slot)
+
+
 def key_in_slot(slot, prefix="key"):
     """Some key that belongs to this slot."""
-    number = 0
-    while key_slot("%s{%d}" % (prefix, number)) != slot:
-        number += 1
-    return "%s{%d}" % (prefix, number)
+    return "%s{%d}" % (prefix, _tag_of_slot(slot))
 
 
 class ClusterClient:

@@ -62,7 +62,7 @@ def wait_named(nodes, primary):
                    "%s names %s" % (node.name, primary.name))
 
 
-def wait_settled(shard):
+def wait_all_shown(shard):
     """Every node names the primary, and shows the others as healthy."""
     shard.wait_ok()
     primary, nodes = shard.primary(), shard.running()
@@ -109,7 +109,7 @@ class TestCase(one_shard.TestCase):
 
     def start_sentinels(self, **options):
         shard = self.new_sentinels(**options).start()
-        wait_settled(shard)
+        wait_all_shown(shard)
         return shard
 
     def start_alone(self, **options):

@@ -47,18 +47,6 @@ def reshard(cli: str, source: Server, target: Server, count: int, *words: str) -
                    check=True, stdout=subprocess.DEVNULL)
 
 
-def wait_whole(cluster: eirtest.Cluster) -> None:
-    """Waits until all nodes agree on the owners, and every replica is online."""
-    def is_whole() -> bool:
-        views = {str([(row[0], row[1], row[2][2]) for row in node.call("CLUSTER", "SLOTS")])
-                 for node in cluster.nodes}
-        online = sum(node.call("INFO", "replication").count(b"state=online")
-                     for node in cluster.nodes)
-        return (len(views) == 1 and online == cluster.shards * cluster.replicas
-                and all(map(cluster.node_is_ok, cluster.nodes)))
-    wait_until(is_whole, 30, "the cluster is whole")
-
-
 def fill_types(node: Server, slot: int, db: int = 0) -> None:
     """Writes eight keys: every type, small and large, with expiry times."""
     tag = eirtest.key_in_slot(slot)
@@ -136,6 +124,7 @@ class Appender(threading.Thread):
                     port = None
                     while port is None and not self.ends.is_set():
                         port = self._write(client)
+                        eirtest.pace(0.01)
             except OSError:
                 self.errors.add("connection")
                 port = None

@@ -1,8 +1,9 @@
-"""Adds up what `meson test` has left in its logs: summary.py [--allowed-skips FILE] BUILD_FOLDER...
+"""Adds up what tools/test has left in its logs: summary.py [--allowed-skips FILE] BUILD_FOLDER...
 
 A meson test is a program with several cases in it: where its output says how many there were
-(Check, unittest), those are counted, else the program counts as one. Prints a line for each suite
-and, last, "N passed, N failed, N skipped"; exits with 1 when anything failed or nothing ran.
+(Check, unittest), those are counted, else the program counts as one. Prints a line for each suite,
+the ten slowest tests, those that passed only when they were repeated, and, last,
+"N passed, N failed, N skipped"; exits with 1 when anything failed or nothing ran.
 With --allowed-skips, a skipped test or case that FILE does not list counts as failed.
 """
 import argparse
@@ -28,8 +29,8 @@ def count_check(text):
 def count_unittest(text):
     """Cases of unittest: "Ran 9 tests in 7.4s" and "FAILED (failures=1, skipped=2)"."""
     ran = sum(int(number) for number in re.findall(r"^Ran (\d+) tests? in", text, re.M))
-    if not ran:
-        return None
+    if not ran:  # all its cases may belong to a greater depth
+        return [0, 0, 0] if "\nRan 0 tests in" in text else None
     counts = {"failures": 0, "errors": 0, "skipped": 0}
     for line in re.findall(r"^(?:OK|FAILED) \(([^)]*)\)", text, re.M):
         for name, number in re.findall(r"(\w+)=(\d+)", line):
@@ -45,6 +46,8 @@ def count(entry):
     text = entry.get("stdout", "") + "\n" + entry.get("stderr", "")
     counts = count_check(text) or count_unittest(text)
     result = entry["result"]
+    if result == "LATE":  # its repetition counts
+        return [0, 0, 0]
     if result in ("SKIP", "IGNORED"):
         return [0, 0, max(1, counts[SKIPPED] if counts else 0)]
     if result in ("OK", "EXPECTEDFAIL"):
@@ -92,11 +95,15 @@ def unlisted_skips(entry, folder, allowed):
 def summarize(folders, allowed_skips=None):
     """(lines to print, exit status)"""
     total, suites, broken = [0, 0, 0], {}, []
+    flaky, times = [], []
     for folder in folders:
         for entry in read(folder):
             counts = count(entry)
             if counts[FAILED]:
                 broken.append("%s (%s) in %s" % (entry["name"], entry["result"], folder))
+            elif entry.get("is_repetition"):
+                flaky.append("%s in %s" % (entry["name"], folder))
+            times.append((entry.get("duration", 0), entry["name"].partition(" / ")[2]))
             if allowed_skips is not None:
                 for skip in unlisted_skips(entry, folder, allowed_skips):
                     counts[SKIPPED] = max(counts[SKIPPED] - 1, 0)
@@ -107,8 +114,10 @@ def summarize(folders, allowed_skips=None):
             for index, number in enumerate(counts):
                 total[index] += number
                 suite[index] += number
-    lines = ["%-12s %d passed, %d failed, %d skipped" % (name, *counts)
-             for name, counts in sorted(suites.items())]
+    lines = ["The slowest tests:"] + ["%7.1f s  %s" % row for row in sorted(times)[:-11:-1]]
+    lines += ["%-12s %d passed, %d failed, %d skipped" % (name, *counts)
+              for name, counts in sorted(suites.items())]
+    lines += ["flaky: %s ran out of time, and passed alone" % line for line in flaky]
     lines += ["failed: %s" % line for line in broken]
     lines.append("%d passed, %d failed, %d skipped" % tuple(total))
     return lines, 1 if total[FAILED] or not total[PASSED] else 0

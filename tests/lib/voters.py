@@ -4,6 +4,7 @@ import os
 
 import eirtest
 import outages
+import settled
 from eirtest import wait_until
 
 METADATA_FILE = "nodes.conf.meta"
@@ -40,18 +41,22 @@ def leader_of(cluster):
 
 
 def wait_voters(cluster, count):
-    """All running nodes have the same metadata and leader, and reach `count` of `count` voters."""
-    def look():
-        views = {tuple(fields.get(name) for name in (
-            "eir_consensus", "eir_voters", "eir_voters_reachable", "eir_consensus_leader",
-            "eir_metadata_version")) for fields in map(info, cluster.running())}
-        look.views = views
-        (mode, voters, reachable, leader, _), *others = views
-        return not others and (mode, voters, reachable) == ("on", str(count), str(count)) and leader
-    try:
-        wait_until(look, 20, "%d voters" % count)
-    except AssertionError as error:
-        raise AssertionError("%s; the nodes say %s" % (error, getattr(look, "views", ""))) from None
+    """The cluster has settled in consensus mode, with `count` voters."""
+    def has_them():
+        cluster.wait_ok()
+        fields = info(cluster.running()[0])
+        return (fields["eir_consensus"], fields["eir_voters"]) == ("on", str(count))
+    wait_until(has_them, 20, "%d voters" % count)
+
+
+def wait_all_vote(cluster):
+    """Only the voters, for a cluster that a test keeps from settling."""
+    def do_all_vote():
+        reports = list(map(settled.Report, cluster.running()))
+        settled.check_voters(reports)
+        fields = reports[0].info
+        return (fields["eir_consensus"], fields["eir_voters"]) == ("on", str(len(reports)))
+    wait_until(do_all_vote, 20, "all running nodes vote")
 
 
 def wait_classic(cluster):
@@ -126,7 +131,6 @@ class VotersCase(eirtest.TestCase):
 
     def settle(self, cluster):
         """Waits for the most voters that the running nodes allow, and writes "before"."""
-        cluster.wait_ok()
         wait_voters(cluster, min(7, (len(cluster.running()) - 1) | 1))
         write_everywhere(cluster, "before")
         return cluster

@@ -64,7 +64,7 @@ def figure_hiccup(arguments: argparse.Namespace) -> dict[str, Any]:
         before = outages.epochs_of(cluster)
 
         def once() -> float:
-            outages.wait_whole(cluster)
+            outages.wait_heartbeats(cluster)
             return outages.hiccup_once(cluster, 3)
         return {"writes again after": _rounds(arguments.rounds or 10, once),
                 "any election": outages.epochs_of(cluster) != before}

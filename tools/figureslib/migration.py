@@ -17,7 +17,7 @@ from typing import Any, Callable, Iterator
 import eirtest
 from eirtest import Cluster, Server, wait_until
 from migration_kills import SLOTS, moves_with_kills
-from slot_moves import BY_KEYS, ENDS, begin, jobs, reshard, wait_state, wait_whole
+from slot_moves import BY_KEYS, ENDS, begin, jobs, reshard, wait_state
 
 from .programs import Variant, variants, wait_mode
 
@@ -41,7 +41,7 @@ def filled_cluster(variant: Variant, count: int) -> Iterator[Cluster]:
                       loglevel="notice", repl_diskless_sync_delay=0, **variant.options)
     try:
         wait_mode(cluster.start(), variant)
-        wait_whole(cluster)
+        cluster.wait_ok()
         names = key_names(count)
         with cluster.nodes[0].client() as client:
             for at in range(0, count, 5000):
@@ -101,7 +101,7 @@ def summary(rounds: list[Figure]) -> Figure:
 
 
 def move_once(cluster: Cluster, rate: int, size: int, count: int) -> Figure:
-    wait_whole(cluster)
+    cluster.wait_ok()
     source = cluster.primary_of(0)
     target = cluster.nodes[1 - cluster.nodes.index(source)]
     wait_until(lambda: all(job["state"] in ENDS for job in jobs(target)))

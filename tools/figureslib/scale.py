@@ -10,7 +10,7 @@ from typing import Any
 import eirtest
 from eirtest import SLOT_COUNT, Cluster, Server
 from planner import wait_plan
-from slot_moves import jobs, wait_whole
+from slot_moves import jobs
 
 from .migration import VALUE, Figure, progress
 from .programs import wait_all_voters
@@ -61,7 +61,7 @@ def grow(cluster: Cluster, count: int) -> Figure:
     seconds = time.monotonic() - start
     time.sleep(REST_SECONDS)
     cluster.shards += 1
-    wait_whole(cluster)
+    cluster.wait_ok()
     assert sum(node.call("DBSIZE") for node in cluster.primaries()) == count
     least = SLOT_COUNT // (SHARDS + 1)
     return {"seconds until the fourth shard has its share": round(seconds, 2),

@@ -67,6 +67,7 @@ class Chains(eirtest.TestCase):
     def test_in_consensus_mode(self):
         self.check_chains(BACKUPS)
 
+    @eirtest.long
     def test_in_classic_mode(self):
         self.check_chains(BACKUPS // 5, form="commands")
 

@@ -29,6 +29,7 @@ def kill_primary(cluster, read_replies=lambda: None):
     primary.kill()
 
 
+@eirtest.long
 class OfNode(eirtest.TestCase):
     def work(self, kind, servers, in_the_middle):
         folder = modules(PACKAGES)

@@ -3,6 +3,7 @@ import eirtest
 from node_libraries import NodeClientTests
 
 
+@eirtest.long_except("test_ioredis")
 class NodeClients(NodeClientTests, eirtest.TestCase):
     pass
 

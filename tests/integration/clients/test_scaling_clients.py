@@ -37,7 +37,7 @@ class PythonCounter(threading.Thread):
                     found = self.client.incr(key)
                     assert found == self.counts[key], (key, found, self.counts[key])
                     self.total += 1
-                    self.ends.wait(0.001)
+                    eirtest.pace()
         except Exception as error:  # whatever it is, the test must see it
             self.failure = error
 
@@ -57,6 +57,7 @@ class Scaling(PlannerCase):
         self.addCleanup(client.cleanup)
         return client
 
+    @eirtest.long
     def test_from_one_shard_to_three_six_two_and_three(self):
         if redis is None or modules() is None:
             self.skipTest("skipped: python3-redis or npm is missing")

@@ -46,6 +46,7 @@ class Payer(threading.Thread):
             except (OSError, ReplyError) as error:
                 self.errors.append(error)
             self.count += 1
+            eirtest.pace(0.01)
 
 
 class AllAtOnce(EncryptedCase):
@@ -75,13 +76,6 @@ class AllAtOnce(EncryptedCase):
         chance.choice(cluster.primaries()).client().pipeline(
             [("DEBUG", "CHANGE-REPL-ID")] * 2 + [("CLIENT", "KILL", "TYPE", "replica")])
 
-    def settle(self, cluster):
-        def views():
-            return {str([(*row[:2], row[2][1], len(row)) for row in node.call("CLUSTER", "SLOTS")])
-                    for node in cluster.nodes}
-        wait_until(lambda: len(views()) == 1, 30)
-        cluster.wait_ok()
-
     def expect_whole(self, cluster, payers):
         with cluster.client() as client:
             for slot in SLOTS:
@@ -94,6 +88,7 @@ class AllAtOnce(EncryptedCase):
             replica, = cluster.replicas_of(primary)
             self.assertEqual(replica.call("DEBUG", "DIGEST"), primary.call("DEBUG", "DIGEST"))
 
+    @eirtest.long
     def test_nothing_is_lost_or_half_done(self):
         chance = random.Random(int(os.environ.get("EIR_SEED", 1)))
         cluster = self.start_encrypted_cluster(
@@ -107,8 +102,9 @@ class AllAtOnce(EncryptedCase):
             payer.start()
             self.addCleanup(payer.ends.set)
         steps = [self.save, self.move, self.full_sync, self.kill_replica, self.restart]
-        for step in steps + chance.choices(steps, k=int(os.environ.get("EIR_STEPS", 3))):
-            self.settle(cluster)
+        more = int(os.environ.get("EIR_STEPS", eirtest.by_depth(0, 3)))
+        for step in steps + chance.choices(steps, k=more):
+            cluster.wait_ok()
             goal = payers[0].count + 10
             wait_until(lambda: payers[0].count > goal)
             step(cluster, chance)
@@ -119,7 +115,7 @@ class AllAtOnce(EncryptedCase):
         self.expect_whole(cluster, payers)
         for node in cluster.nodes:
             node.kill()
-        self.settle(cluster.start())
+        cluster.start()
         self.expect_whole(cluster, payers)
 
 

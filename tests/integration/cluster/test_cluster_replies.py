@@ -157,6 +157,7 @@ class Beside(eirtest.TestCase):
                     if "messages" not in name and "bytes" not in name and "eir" not in name}
         self.same("CLUSTER", "INFO", order=ordered)
 
+    @eirtest.long
     def test_slot_stats(self):
         for words in (("SLOTSRANGE", 0, 5), ("SLOTSRANGE", 5460, 5462),
                       ("ORDERBY", "KEY-COUNT", "LIMIT", 3), ("ORDERBY", "KEY-COUNT", "ASC"),

@@ -43,6 +43,7 @@ class Reasons(PagesCase):
             self.expect_reason(node, 503, "seed 127.0.0.1:%d has another cluster-secret" % port)
         self.expect_reason(seed, 200, "a node at 127.0.0.1 connects with another cluster-secret")
 
+    @eirtest.long
     def test_a_silent_seed_may_be_one_that_cannot_prove_the_secret(self):
         port = eirtest.free_port()
         with socket.create_server(("127.0.0.1", port + 10000)):

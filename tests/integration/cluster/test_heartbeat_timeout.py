@@ -29,7 +29,7 @@ class Silence(eirtest.TestCase):
         with outages.wired_cluster() as cluster:
             before = outages.epochs_of(cluster)
             outages.hiccup_once(cluster, 3)
-            outages.wait_whole(cluster)
+            outages.wait_heartbeats(cluster)
             self.assertEqual(outages.epochs_of(cluster), before)
             node = cluster.primary_of(0)
             self.assertIn("more than a quarter of cluster-silence-timeout", node.log())
@@ -67,7 +67,7 @@ class Silence(eirtest.TestCase):
                     other.call("DEBUG", "SLEEP", 4)  # twice the silence timeout
                     outages.wait_for_write(primary, outages.KEY)
                     self.assertEqual(outages.epochs_of(cluster), before)
-                outages.wait_whole(cluster)
+                outages.wait_heartbeats(cluster)
 
     def test_busy_voters_stop_nobody_and_are_not_replaced(self):
         with outages.wired_cluster(cluster_secret="0123456789abcdef" * 2) as cluster:

@@ -28,14 +28,14 @@ class Identity(eirtest.TestCase):
                              cluster_shards=3, cluster_replicas_per_shard=0)
             self._servers.append(node)
             nodes.append(node.start())
+        eirtest.wait_settled(nodes)
         for node in nodes:
-            wait_until(lambda: eirtest.Cluster.node_is_ok(node), 10)
             wait_until(lambda: {row["address"].split(":")[0]
                                 for row in eirtest.cluster_nodes(node.client())} == set(hosts), 10)
         nodes[0].restart()
-        wait_until(lambda: eirtest.Cluster.node_is_ok(nodes[0]), 10)
+        eirtest.wait_settled(nodes)
         moves = [line for line in nodes[1].log().splitlines() if "now 127.0.0.1:" in line]
-        self.assertLessEqual(len(moves), 2, moves)  # before it had heard where it is
+        self.assertEqual(moves, [])
 
     def test_of_a_node_and_a_copy_of_its_directory_the_first_serves(self):
         cluster = self.start_cluster(save=["3600 1"])

@@ -28,14 +28,10 @@ def slots_of(node):
         return set(eirtest.owned_slots(client))
 
 
-def wait_settled(nodes):
-    """Every node is in consensus mode, has the same metadata, and reaches three voters or more."""
-    def is_settled():
-        views = [consensus(node) for node in nodes]
-        return all((view["mode"], view["version"]) == (b"consensus", views[0]["version"])
-                   and view["voters-reachable"] == len(view["voters"]) >= 3
-                   for view in views) and all(map(eirtest.Cluster.node_is_ok, nodes))
-    wait_until(is_settled, 30, "%d nodes agree on the metadata" % len(nodes))
+def wait_consensus(nodes):
+    wait_until(lambda: all(consensus(node)["mode"] == b"consensus" for node in nodes), 30)
+    eirtest.wait_settled(nodes)
+    assert len(consensus(nodes[0])["voters"]) >= 3
 
 
 class Verbs:
@@ -61,23 +57,23 @@ class Verbs:
         nodes = [self.start_node() for _ in range(3)]
         first, second, _ = nodes
         self.tool("create", *map(address, nodes), "--cluster-yes")
-        wait_settled(nodes)
+        wait_consensus(nodes)
         keys = eirtest.keys_of_slots(range(10))
         for key in keys.values():
             first.call("SET", key, key)
 
         added, replica = self.start_node(), self.start_node()
         self.tool("add-node", address(added), address(first))
-        wait_settled(nodes + [added])
+        wait_consensus(nodes + [added])
         self.tool("add-node", address(replica), address(first), "--cluster-slave",
                   "--cluster-master-id", id_of(added))
-        wait_settled(nodes + [added, replica])
+        wait_consensus(nodes + [added, replica])
         self.move_slots(first, added, 5, "--cluster-pipeline", 10)
         self.assertEqual(slots_of(added), set(range(5)))
         wait_until(lambda: replica.call("DBSIZE") == 5)
 
         # An interrupted move, and a slot without an owner.
-        wait_settled(nodes + [added, replica])
+        wait_consensus(nodes + [added, replica])
         second.call("CLUSTER", "SETSLOT", 7, "IMPORTING", id_of(first))
         first.call("MIGRATE", "127.0.0.1", second.port, keys[7], 0, 5000)
         self.tool("fix", address(first), "--cluster-yes")
@@ -85,12 +81,12 @@ class Verbs:
         wait_until(lambda: all(node.client().cluster_info()["cluster_slots_assigned"] == "16383"
                                for node in nodes + [added, replica]))
         self.tool("fix", address(first), "--cluster-yes", answer="yes\n")
-        wait_settled(nodes + [added, replica])
+        wait_consensus(nodes + [added, replica])
 
         self.tool("del-node", address(first), id_of(replica))
         self.move_slots(added, first, len(slots_of(added)))
         self.tool("del-node", address(first), id_of(added))
-        wait_settled(nodes)
+        wait_consensus(nodes)
         self.assertIn("All 16384 slots covered", self.tool("check", address(first)))
         self.assertEqual(len(eirtest.cluster_nodes(second.client())), 3)
         self.assertEqual(sum(node.call("DBSIZE") for node in nodes), len(keys))
@@ -112,7 +108,7 @@ class Orders(eirtest.TestCase):
     def form(self, shards, replicas, **options):
         cluster = self.start_cluster(shards=shards, replicas=replicas, repl_diskless_sync_delay=0,
                                      **options)
-        wait_settled(cluster.nodes)
+        wait_consensus(cluster.nodes)
         return cluster
 
     def test_a_transaction_of_orders_has_each_outcome_in_its_place(self):
@@ -143,7 +139,7 @@ class Orders(eirtest.TestCase):
             self.assertEqual(primary.call("CLIENT", "KILL", "ID", client_id), 1)
         wait_until(lambda: primary.call("CLUSTER", "BUMPEPOCH"))
         primary.client().ask("CLUSTER", "ADDSLOTS", 5)  # whether or not it was deleted
-        wait_settled(cluster.nodes)
+        wait_consensus(cluster.nodes)
         self.assertEqual(len(slots_of(primary)), 16384)
 
     def test_after_a_restart_the_commit_of_a_move_decides_who_keeps_the_keys(self):
@@ -159,13 +155,13 @@ class Orders(eirtest.TestCase):
             shutil.copy(name, name + ".before")
         source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", id_of(target))
         wait_until(lambda: target.call("DBSIZE") == 1)
-        wait_settled(cluster.nodes)
+        wait_consensus(cluster.nodes)
 
         # The source's data are older than the move.
         source.kill()
         source.start()
         wait_until(lambda: source.call("KEYS", "*") == [kept.encode()])
-        wait_settled(cluster.nodes)
+        wait_consensus(cluster.nodes)
         # The target's view is older than the move.
         target.call("SAVE")
         target.kill()

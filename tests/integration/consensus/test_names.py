@@ -64,6 +64,7 @@ class Successors(NamesCase):
     def test_one_shard_of_three_restarts_in_turn_without_disks(self):
         self.restart_all_without_disks(self.form_named(1, 3))
 
+    @eirtest.long
     def test_three_shards_of_two_restart_in_turn_without_disks(self):
         self.restart_all_without_disks(self.form_named(3, 2))
 

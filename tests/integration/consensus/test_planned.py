@@ -32,10 +32,10 @@ class Planned(voters.VotersCase):
                 self.assertEqual(node.stop(), 0)
                 writer.wait_progress(50)
                 node.start()
-                cluster.wait_ok()
                 voters.wait_voters(cluster, 3)
         self.expect_nothing_lost(cluster, writer)
 
+    @eirtest.long
     def test_three_nodes_are_scaled_to_one_without_a_pause_between_the_stops(self):
         for role in "primary", "replica":
             with self.subTest(stops=role):
@@ -89,7 +89,7 @@ class Planned(voters.VotersCase):
                 version = int(voters.info(source)["eir_metadata_version"])
                 slot_moves.move(source, target, 0, 99)
                 self.assertGreater(int(voters.info(source)["eir_metadata_version"]), version)
-                slot_moves.wait_whole(cluster)
+                cluster.wait_ok()
             appender.wait_progress()
         self.assertLessEqual(appender.errors, {"MOVED"})
         second.kill()

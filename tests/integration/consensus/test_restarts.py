@@ -110,7 +110,7 @@ class Survival(voters.VotersCase):
         for node in cluster.replicas_of(primary):
             node.stop()
             node.start()
-            voters.wait_voters(cluster, 3)
+            voters.wait_all_vote(cluster)
         for node in cluster.nodes:
             eirtest.wait_until(lambda: "no other node that could take over"
                                in str(node.call("CLUSTER", "CONSENSUS")))
@@ -130,7 +130,7 @@ class Leaving(voters.VotersCase):
         remove(node)
         os.remove(voters.metadata_path(node).removesuffix(".meta"))
         node.start()
-        voters.wait_voters(cluster, 3)
+        voters.wait_all_vote(cluster)
 
     def test_replicas_that_are_reset_leave_the_vote_to_their_primary(self):
         cluster = self.new_patient_cluster()

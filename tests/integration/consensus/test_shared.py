@@ -86,8 +86,9 @@ class Users(SharedCase):
         self.assertIn("differ from the cluster in the shared setting users", late.log())
 
         # A restart without the others still knows the shared users.
+        cluster.nodes.append(late)
         self.settle(cluster)
-        for node in cluster.nodes + [late]:
+        for node in cluster.nodes:
             node.kill()
         down.start()
         self.assertFalse(admits(down, "app", "first"))

@@ -21,7 +21,6 @@ class Settings(voters.VotersCase):
     def restart_with(self, cluster, node, *wanted):
         node.options.update(zip(NAMES, wanted))
         node.restart()
-        cluster.wait_ok()
         voters.wait_voters(cluster, 3)
 
     def test_most_files_raise_them_and_do_not_lower_them(self):

@@ -4,7 +4,6 @@ import pathlib
 
 import eirtest
 from eirtest import key_in_slot, wait_replicated, wait_until
-from slot_moves import wait_whole
 
 UNHEARD = 0  # the first slot of the source
 KEY = key_in_slot(6000)
@@ -21,7 +20,6 @@ class DeposedTarget(eirtest.TestCase):
     def test_keys_that_it_dropped_before_it_followed_come_back_with_the_sync(self):
         """It may hear the two in either order, and in one iteration of its loop or in two."""
         cluster = self.start_cluster(form="commands", appendonly="yes", repl_diskless_sync_delay=0)
-        wait_whole(cluster)
         source = cluster.nodes[0]
         for count in range(1, 13):
             target = cluster.primary_of(6000)
@@ -34,7 +32,7 @@ class DeposedTarget(eirtest.TestCase):
             add_unheard_slot(target)
             target.start()
             wait_until(lambda: cluster.replicas_of(successor) == [target])
-            wait_whole(cluster)
+            cluster.wait_ok()
             wait_replicated(successor)
             with target.client() as client:
                 client.call("READONLY")

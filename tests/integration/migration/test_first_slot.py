@@ -30,9 +30,7 @@ class FirstSlot(eirtest.TestCase):
                 node.call("CLUSTER", "MEET", "127.0.0.1", other.port)
         target_id = target.call("CLUSTER", "MYID")
         wait_until(lambda: replica.call("CLUSTER", "REPLICATE", target_id))
-        for node in cluster.nodes + pair:
-            wait_until(lambda: node.call("CLUSTER", "REPLICAS", target_id))
-            wait_until(lambda: eirtest.Cluster.node_is_ok(node))
+        eirtest.wait_settled(cluster.nodes + pair)
         target.call("CLUSTER", "SETSLOT", SLOT, "IMPORTING", source.call("CLUSTER", "MYID"))
         source.call("CLUSTER", "SETSLOT", SLOT, "MIGRATING", target_id)
         source.call("MIGRATE", "127.0.0.1", target.port, KEY, 0, 20000)

@@ -2,7 +2,7 @@
 """A slot migration brings the function libraries that its target lacks."""
 import eirtest
 from eirtest import key_in_slot, wait_until
-from slot_moves import begin, move, wait_state, wait_whole
+from slot_moves import begin, move, wait_state
 
 KEY = key_in_slot(1)
 
@@ -20,7 +20,6 @@ class Libraries(eirtest.TestCase):
     def form(self, replicas=0, **options):
         self.cluster = self.start_cluster(shards=2, replicas=replicas, form="commands",
                                           repl_diskless_sync_delay=0, **options)
-        wait_whole(self.cluster)
         self.source, self.target = self.cluster.nodes[:2]
 
     def test_missing_libraries_are_added_and_no_other_is_changed(self):

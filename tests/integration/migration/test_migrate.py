@@ -6,7 +6,6 @@ import socket
 import eirtest
 from eirtest import wait_until
 from resp_client import encode
-from slot_moves import wait_whole
 
 
 class Migrate(eirtest.TestCase):
@@ -64,7 +63,6 @@ class OpenSlot(eirtest.TestCase):
     def test_clients_are_redirected_also_by_the_successors_of_both_ends(self):
         cluster = self.start_cluster(shards=2, form="commands", repl_diskless_sync_delay=0,
                                      appendonly="yes")
-        wait_whole(cluster)
         source, target, *successors = cluster.nodes
         gone, left = (eirtest.key_in_slot(1) + name for name in "ab")
         source.call("MSET", gone, 1, left, 1)
@@ -74,7 +72,7 @@ class OpenSlot(eirtest.TestCase):
         for successor in successors:
             successor.call("CLUSTER", "FAILOVER")
             wait_until(lambda: cluster.replicas_of(successor))
-            wait_whole(cluster)
+            cluster.wait_ok()
         here, there = (successor.client() for successor in successors)
         wait_until(lambda: str(here.ask("GET", gone)) == "ASK 1 127.0.0.1:%d" % successors[1].port)
         self.assertEqual(here.ask("MGET", gone, left).code, "TRYAGAIN")

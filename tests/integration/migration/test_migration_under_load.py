@@ -8,7 +8,7 @@ import os
 import eirtest
 from eirtest import wait_until
 from migration_kills import moves_with_kills
-from slot_moves import BY_KEYS, move, reshard, wait_whole
+from slot_moves import BY_KEYS, move, reshard
 from node_libraries import NodeProcess, modules
 from python_library import LibraryWriter, redis
 
@@ -17,7 +17,6 @@ class UnderLoad(eirtest.TestCase):
     def setUp(self):
         super().setUp()
         self.cluster = self.start_cluster(form="commands", repl_diskless_sync_delay=0)
-        wait_whole(self.cluster)
 
     def test_nothing_confirmed_is_lost_by_kills_between_moves(self):
         counts = moves_with_kills(self.cluster, rounds=1, is_within=False, seed=1)
@@ -32,7 +31,7 @@ class UnderLoad(eirtest.TestCase):
         self.cluster.nodes.append(new)
         wait_until(lambda: all(new.call("CLUSTER", "MYID") in node.call("CLUSTER", "NODES")
                                for node in self.cluster.nodes))
-        wait_whole(self.cluster)
+        self.cluster.wait_ok()
         keys = [eirtest.key_in_slot(slot) + str(n) for slot in range(5) for n in range(100)]
         path = os.path.join(one.folder, "keys.json")
         with open(path, "w", encoding="ascii") as file:
@@ -53,7 +52,7 @@ class UnderLoad(eirtest.TestCase):
             wanted = python.count + 50
             wait_until(lambda: python.count >= wanted)
             node.wait_progress(50)
-            wait_whole(self.cluster)
+            self.cluster.wait_ok()
         python.ends.set()
         python.join()
         node.end()

@@ -8,7 +8,7 @@ import socket
 
 import eirtest
 from eirtest import encode, key_in_slot, owned_slots, wait_until
-from slot_moves import BY_KEYS, ENDS, begin, fill_types, jobs, move, reshard, wait_state, wait_whole
+from slot_moves import BY_KEYS, ENDS, begin, fill_types, jobs, move, reshard, wait_state
 
 KEY = key_in_slot(1)
 
@@ -17,7 +17,6 @@ class Moves(eirtest.TestCase):
     def form(self, shards=2, replicas=0, **options):
         self.cluster = self.start_cluster(shards=shards, replicas=replicas, form="commands",
                                           repl_diskless_sync_delay=0, **options)
-        wait_whole(self.cluster)
         self.source, self.target = self.cluster.nodes[:2]
 
     def halt_midway(self):
@@ -144,7 +143,7 @@ class Meanwhile(Moves):
             self.assertEqual([client.read() for client in clients], ["OK"] * 3)
             wait_until(lambda: all(job["state"] in ENDS for node in nodes for job in jobs(node)))
             self.assertEqual({job["message"] for node in nodes for job in jobs(node)}, {""})
-            wait_whole(self.cluster)
+            self.cluster.wait_ok()
             slots.insert(0, slots.pop())
         self.assertEqual(eirtest.read_slots(self.cluster, keys), {s: str(s) for s in slots})
 
@@ -407,7 +406,7 @@ class Ends(Moves):
         conf = pathlib.Path(self.target.folder, "nodes.conf")
         conf.write_text(conf.read_text().replace(" 0-8191", ""))
         self.target.start()
-        wait_whole(self.cluster)
+        self.cluster.wait_ok()
         wait_state(self.source, "failed")
         self.assertNotIn("Taking responsibility", self.target.log())
         self.assertEqual(self.target.call("CLUSTER", "COUNTKEYSINSLOT", 1), 0)

@@ -344,6 +344,7 @@ class Reports(eirtest.TestCase):
     def test_a_broken_invariant_ends_the_process_with_a_report(self):
         for word, said in (("ASSERT", "ensure failed"), ("PANIC", "Panic requested")):
             server = self.start_server()
+            server.may_crash = True
             with server.client() as client:
                 client.send("DEBUG", word)
                 self.assertEqual(client.read_until_closed(), b"")

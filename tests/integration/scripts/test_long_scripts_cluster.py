@@ -12,7 +12,7 @@ from eirtest import wait_replicated, wait_until
 from long_scripts import (BOTH, KEYS, LOOP, NONE, SLOT, TWO_WRITES, begin, between_writes, error_of,
                           info, release, written)
 
-IS_FULL = bool(os.environ.get("EIR_FULL"))
+IS_FULL = bool(os.environ.get("EIR_FULL", eirtest.by_depth(False, False, True)))
 TIMEOUT_MS, LOOP_MS = (15000, 20000) if IS_FULL else (2000, 2700)
 CROWD_S, SCRIPT_S = (60, 0.1) if IS_FULL else (2, 0.01)
 

@@ -17,6 +17,7 @@ from encrypted import ClusterCase, epochs
 from resp_client import Client, key_in_slot
 
 
+@eirtest.long
 class NodeClients(NodeClientTests, ClusterCase):
     def start_cluster(self):
         files = json.dumps([self.authority.ca, *self.authority.identity])
@@ -27,13 +28,14 @@ class NodeClients(NodeClientTests, ClusterCase):
 class Clusters(ClusterCase):
     def test_heartbeats_are_answered_beside_a_busy_loop(self):
         cluster = self.start_encrypted_cluster()
-        outages.wait_whole(cluster)
+        outages.wait_heartbeats(cluster)
         free = cluster.primary_of(0)
         busy = outages.other_voters(cluster, free)[0]
         with busy.client() as client:
             client.send("DEBUG", "SLEEP", 20)
             wait_until(lambda: outages.lease_of(free)["busy"] == 1)
 
+    @eirtest.long
     def test_python_redis_over_a_failover(self):
         try:
             import redis.cluster
@@ -50,6 +52,7 @@ class Clusters(ClusterCase):
         self.assertEqual([client.incr(at) for at in range(100)], [2] * 100)
 
     @eirtest.needs_peer
+    @eirtest.long
     def test_beside_valkey(self):
         programs = [eirtest.eir_server(), eirtest.peer("valkey-server")]
         cluster = self.start_encrypted_cluster(form="commands", programs=programs,
@@ -135,6 +138,7 @@ class Clusters(ClusterCase):
         wait_until(lambda: "certificate verify failed" in replica.log())
         self.assertEqual(primary.client().info("stats")["sync_full"], "0")
 
+    @eirtest.long
     def test_all_certificates_end_at_once(self):
         cluster = self.start_encrypted_cluster()
         counters, before = self.begin_counting(cluster), epochs(cluster)
@@ -153,6 +157,7 @@ class Clusters(ClusterCase):
         counters[0].end()
         self.fail_over(cluster)
 
+    @eirtest.long
     def test_from_plain_to_the_secret_to_tls_and_back_under_load(self):
         cluster = self.start_cluster()
         counters, before = self.begin_counting(cluster), epochs(cluster)

@@ -12,6 +12,7 @@ FRAME = r"\(%s(\.[\w.]+)?\+0x"  # the optimizer appends to names
 class Crashes(eirtest.TestCase):
     def crash(self, server, number):
         """What the log says since, of a server that has to die of this signal."""
+        server.may_crash = True
         self.assertEqual(server.process.wait(60), -number, server.log())
         return server.log()
 

@@ -158,7 +158,7 @@ class Clusters(Stops):
             self.assertEqual(primary.call("SHUTDOWN", "ABORT"), "OK")
             wait_until(lambda: primary.call("SET", key, "after") == "OK", 20)
         replica.signal(signal.SIGCONT)
-        wait_until(lambda: cluster.node_is_ok(replica), 30)
+        cluster.wait_ok()
         primary.signal(signal.SIGTERM)
         self.assertEqual(primary.process.wait(240), 0)
         wait_until(lambda: replica.call("GET", key) == b"after", 30)

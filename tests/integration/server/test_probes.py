@@ -43,6 +43,7 @@ class Probes(PagesCase):
         status, text = ask(server.pages, "/metrics", headers=wait)
         return (status, text) if "\nredis_up 0\n" in text else None
 
+    @eirtest.quiet  # it has four seconds to ask
     def test_a_long_command_holds_up_no_probe(self):
         server = self.start_with_pages()
         with server.client(timeout=60) as client:
@@ -146,8 +147,7 @@ class Probes(PagesCase):
                        cluster_seeds=tuple("127.0.0.1:%d" % port for port in ports),
                        repl_diskless_sync_delay=0)
         nodes = [self.start_with_pages(port=port, **options) for port in ports]
-        for node in nodes:
-            wait_until(lambda: eirtest.Cluster.node_is_ok(node), 40)
+        eirtest.wait_settled(nodes)
         return nodes
 
     def expect_not_ready_after_a_look_round(self, node):
@@ -198,8 +198,7 @@ class Probes(PagesCase):
         for node in nodes:
             if "data are missing" in node.log():
                 node.client().ask("CLUSTER", "SERVE-EMPTY")
-        for node in nodes:
-            wait_until(lambda: eirtest.Cluster.node_is_ok(node), 40)
+        eirtest.wait_settled(nodes)
 
     def test_who_asks_wrongly_is_told(self):
         server = self.start_with_pages()

@@ -138,7 +138,7 @@ class ClientMode(one_shard.TestCase):
     def test_a_primary_without_its_voters_serves_no_data(self):
         shard = self.start_shard(cluster_silence_timeout=1000, cluster_node_timeout=30000)
         primary = shard.primary()
-        outages.wait_whole(shard)
+        outages.wait_heartbeats(shard)
         client = primary.application()
         client.call("SET", "a", 1)
         writes = [["SET", "a", 2], ["FLUSHALL"], ["SWAPDB", 0, 1], ["PUBLISH", "news", "lost"],

@@ -210,6 +210,7 @@ class Stalls(RelayCase):
         self.start(requirepass="sesame", **options)
         self.primary.call("SET", "big", bytes(MIB))
 
+    @eirtest.long
     def test_only_a_client_that_reads_nothing_is_closed_and_only_after_its_primary(self):
         """All cases share one wait, since the relay's patience is half a minute."""
         gets, login = encode("GET", "big") * 32, {"password": "sesame"}

@@ -81,7 +81,7 @@ class Failover(sentinels.TestCase):
                 self.expect_switch(subscriber, old, new)
             self.assertEqual(idle.read_until_closed(), b"")
             writer.join()
-            sentinels.wait_settled(shard)
+            sentinels.wait_all_shown(shard)
             self.assertEqual(old.application().ask("SET", "k", "v").code, "READONLY")
             self.assertGreaterEqual(int(new.call("GET", "count")), counts[-1])
             self.assertIn("SENTINEL FAILOVER from 127.0.0.1:", asked.log())
@@ -90,7 +90,7 @@ class Failover(sentinels.TestCase):
         shard = self.new_sentinels(cluster_replicas_per_shard=1, cluster_shards=1,
                                    each=lambda index: {"cluster_voter_only": "yes"} if index == 2
                                    else {"cluster_member_name": "pod-%d" % index}).start()
-        sentinels.wait_settled(shard)
+        sentinels.wait_all_shown(shard)
         witness, old = shard.nodes[2], shard.primary()
         new, = shard.replicas_of(old)
         wait_until(lambda: ask(witness, "CKQUORUM", NAME) == "OK 3 usable Sentinels. Quorum and "
@@ -105,7 +105,7 @@ class Failover(sentinels.TestCase):
         for name in os.listdir(old.folder):
             os.remove(os.path.join(old.folder, name))
         old.start()
-        sentinels.wait_settled(shard)
+        sentinels.wait_all_shown(shard)
         subscriber.wait("+sentinel", "sentinel " + old.call("CLUSTER", "MYID").decode())
 
     def test_a_spare_is_no_replica_and_a_restarted_node_names_nobody_until_it_is_sure(self):
@@ -135,14 +135,14 @@ class Failover(sentinels.TestCase):
     def test_a_node_that_is_cut_off_or_wakes_up_names_no_primary(self):
         shard = self.new_sentinels()
         outages.wire(shard)
-        sentinels.wait_settled(shard.start())
+        sentinels.wait_all_shown(shard.start())
         old = shard.primary()
         replica = shard.replicas_of(old)[0]
         with outages.cut(replica):
             wait_until(lambda: named_port(replica) is None, what="the replica doubts")
             self.assertEqual(named_port(old), old.port)
         for fault in outages.cut, outages.stopped:
-            sentinels.wait_settled(shard)
+            sentinels.wait_all_shown(shard)
             old = shard.primary()
             others = shard.replicas_of(old)
             wait_until(lambda: str(ask(old, "CKQUORUM", NAME)).startswith("OK 3")

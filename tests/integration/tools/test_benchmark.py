@@ -241,6 +241,7 @@ class Comparison(eirtest.TestCase):
             low, middle, high = row["ratios"][0]["cpu_us_per_request"]
             self.assertTrue(0 < low <= middle <= high)
 
+    @eirtest.long
     def test_a_server_against_itself(self):
         self.check_rows(eirtest.eir_server())
 
@@ -314,6 +315,7 @@ class Comparison(eirtest.TestCase):
         self.check_replicas(eirtest.eir_server())
 
     @eirtest.needs_peer
+    @eirtest.long
     def test_a_replica_of_each_beside_a_real_valkey(self):
         self.check_replicas(eirtest.peer("valkey-server"))
 

@@ -58,6 +58,7 @@ class Chaos(unittest.TestCase):
         if not any(text in line for line in process.stderr):
             self.fail(self.finish(process))
 
+    @eirtest.long
     def test_a_round_of_all_faults_finds_no_violation(self):
         """Two runs side by side take half of them each."""
         listed = self.finish(self.start("--help"))[1].partition("\nfaults:\n")[2]
@@ -78,6 +79,7 @@ class Chaos(unittest.TestCase):
             self.assertGreater(result["operations"]["reads"], 0)
         self.assertEqual(os.listdir(self.directory), [])
 
+    @eirtest.long
     def test_scaling_and_draining_with_faults_end_in_the_shape(self):
         status, output, errors = self.finish(self.start(
             "--shards", "2", "--spares", "3", "--seed", "1", "--rounds", "1", "--faults",
@@ -96,6 +98,7 @@ class Chaos(unittest.TestCase):
         for name in "relayed_writes", "sentinel_writes", "confirmed_writes", "reads":
             self.assertGreater(operations[name], 0)
 
+    @eirtest.long
     def test_synchronous_clients_are_linearizable(self):
         shapes = (["--shards", "1", "--faults", "kill,isolate,failover"],
                   ["--shards", "2", "--faults", "migrate,migrate-fault"])

@@ -167,6 +167,7 @@ class Beside(Files):
             for form in ("table", "info", "csv"):
                 self.compare(path, "--stats", "--format", form)
 
+    @eirtest.long
     def test_files_that_end_early(self):
         with open(self.saved_by(self.start_peer()), "rb") as file:
             content = file.read()
@@ -178,6 +179,7 @@ class Beside(Files):
             if "stream" not in theirs[1]:
                 self.assertEqual(ours, theirs, size)
 
+    @eirtest.long
     def test_flipped_bits(self):
         with open(self.saved_by(self.start_peer()), "rb") as file:
             content = file.read()

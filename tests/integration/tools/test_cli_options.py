@@ -95,6 +95,7 @@ class Options(cli.TestCase):
             with self.subTest(server=server.name, words=filled, data=data):
                 self.same(server, *filled, data=data, before=self.scene(server), mask=sorted_lines)
 
+    @eirtest.long
     def test_arguments_print_the_same_as_in_valkey_cli(self):
         self.servers_with_sockets = self.servers(unixsocket="socket")
         for words in SAME:

@@ -115,6 +115,7 @@ class Typing(PromptCase):
         self.assertEqual(os.stat("/dev/null").st_mode, before.st_mode)
         self.assertNotIn(".eircli_history", os.listdir(self.home))
 
+    @eirtest.long
     def test_hints_are_those_of_valkey_cli(self):
         for server in self.servers():
             for line in HINTED:

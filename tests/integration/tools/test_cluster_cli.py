@@ -10,7 +10,7 @@ import eirtest
 import voters
 from cli import Mock, stay_silent
 from cluster_cli import Tool, eir, node_id, place, run
-from eirtest import cluster_nodes, owned_slots, wait_until
+from eirtest import owned_slots, wait_until
 
 
 def has_ipv6():
@@ -36,21 +36,8 @@ class TestCase(eirtest.TestCase):
     def create(self, count=3, replicas=0, **options):
         nodes = self.start_nodes(count, **options)
         eir("create", *map(place, nodes), "--cluster-replicas", replicas, "--cluster-yes")
-        self.settle(nodes)
+        eirtest.wait_settled(nodes)
         return nodes
-
-    @staticmethod
-    def settle_views(nodes):
-        def views():
-            return {tuple(sorted((row["id"], row["primary"], *row["slots"])
-                                 for row in cluster_nodes(node.client()))) for node in nodes}
-        wait_until(lambda: len(views()) == 1, 30, "the nodes agree")
-
-    def settle(self, nodes):
-        """All nodes agree when the next subcommand runs."""
-        self.settle_views(nodes)
-        for node in nodes:
-            wait_until(lambda: eirtest.Cluster.node_is_ok(node), 30, "%s is ok" % node.name)
 
     def document(self, *words, status=0):
         """Standard output as a program reads it: one document and nothing else."""
@@ -97,7 +84,7 @@ class Subcommands(TestCase):
         words = ["reshard", self.first, "--cluster-from", names[0], "--cluster-to", names[1],
                  "--cluster-slots"]
         eir(*words, 3, "--cluster-yes")
-        self.settle(self.nodes)
+        eirtest.wait_settled(self.nodes)
         self.assertTrue({0, 1, 2} < owned_slots(two.client()))
 
         key = eirtest.key_in_slot(4)
@@ -111,15 +98,15 @@ class Subcommands(TestCase):
         primary, replica = self.start_server(cluster_enabled="yes", cluster_node_timeout=4000), \
             self.start_server(cluster_enabled="yes", cluster_node_timeout=4000)
         eir("add-node", place(primary), self.first)
-        self.settle(nodes + [primary])
+        eirtest.wait_settled(nodes + [primary])
         eir("add-node", place(replica), self.first, "--cluster-replica")
-        self.settle(nodes + [primary, replica])
+        eirtest.wait_settled(nodes + [primary, replica])
         self.assertIn(replica.call("ROLE")[2], [node.port for node in nodes])
         self.assertIn("is not empty", eir("del-node", self.first, node_id(nodes[1]), status=1))
         for gone in (replica, primary):
             eir("del-node", self.first, node_id(gone))
             self.assertEqual(known_nodes(gone), 1)
-        self.settle(nodes)
+        eirtest.wait_settled(nodes)
         self.assertEqual([known_nodes(node) for node in nodes], [3, 3, 3])
 
     def test_slots_are_closed_and_covered(self):
@@ -132,7 +119,7 @@ class Subcommands(TestCase):
         self.assertEqual((found["open_slots"], found["uncovered_slots"]),
                          ([[1, 1]], [[7, 7], [9, 9]]))
         eir("fix", self.first, answers=["yes"])
-        self.settle(self.nodes)
+        eirtest.wait_settled(self.nodes)
         self.assertTrue(self.document("check", self.first)["ok"])
 
     def test_a_backup_holds_every_key(self):
@@ -185,11 +172,12 @@ class SubcommandsInConsensusMode(Subcommands):
         nodes = self.create()
         witness = self.start_server(cluster_enabled="yes", cluster_voter_only="yes")
         eir("add-node", place(witness), self.first)
-        self.settle([*nodes, witness])
+        eirtest.wait_settled([*nodes, witness])
         self.assertIn("No rebalancing needed",
                       eir("rebalance", self.first, "--cluster-use-empty-primaries"))
         nodes[0].call("CLUSTER", "DELSLOTS", 7)
-        self.settle_views([*nodes, witness])
+        for node in *nodes, witness:
+            wait_until(lambda: node.client().cluster_info()["cluster_slots_assigned"] == "16383")
         eir("fix", self.first, answers=["yes"])
         self.assertEqual(owned_slots(witness.client()), set())
         self.assertTrue(self.document("check", self.first)["ok"])
@@ -299,7 +287,7 @@ class Creating(TestCase):
         self.assertIn("Node %s is not empty" % place(full),
                       self.refuse(*map(place, nodes), "--cluster-yes"))
         eir("create", *map(place, nodes[:3]), "--cluster-yes")
-        self.settle(nodes[:3])
+        eirtest.wait_settled(nodes[:3])
         other = self.start_server(cluster_enabled="yes")
         for node in (full, nodes[1]):
             self.assertIn("is not empty", eir("add-node", place(node), self.first, status=1))
@@ -326,7 +314,7 @@ class Creating(TestCase):
             self.refuse(*places[:2], answers=answers)  # two primaries are a question of their own
         self.assertEqual([known_nodes(node) for node in self.nodes], [1, 1, 1])
         eir("create", *places, answers=["yes"])
-        self.settle(self.nodes)
+        eirtest.wait_settled(self.nodes)
         reshard = ["reshard", self.first, "--cluster-slots", 3, "--cluster-from", "all"]
         self.assertIn("receiving node", eir(*reshard, status=1))
         self.assertIn("(yes/no)?", eir(*reshard, "--cluster-to", node_id(self.nodes[0]), status=1))
@@ -337,7 +325,7 @@ class Creating(TestCase):
             self.skipTest("this machine has no IPv6")
         nodes = self.start_nodes(3, bind=("127.0.0.1", "::1"))
         eir("create", *["[::1]:%d" % node.port for node in nodes], "--cluster-yes")
-        self.settle(nodes)
+        eirtest.wait_settled(nodes)
         for words in (["[::1]:%d" % nodes[1].port], ["::1", nodes[1].port],
                       ["localhost:%d" % nodes[1].port], ["localhost", nodes[1].port]):
             self.assertIn("[OK] All 16384 slots covered", eir("check", *words))
@@ -374,14 +362,14 @@ class DeadNodes(TestCase):
         options = {"cluster_enabled": "yes", "cluster_node_timeout": 4000}
         primary, replica = self.start_server(**options), self.start_server(**options)
         eir("add-node", place(primary), self.first)
-        self.settle(nodes + [primary])
+        eirtest.wait_settled(nodes + [primary])
         gone = node_id(primary)
         eir("add-node", place(replica), self.first, "--cluster-replica", "--cluster-primary-id",
             gone)
-        self.settle(nodes + [primary, replica])
+        eirtest.wait_settled(nodes + [primary, replica])
         primary.vanish()
         self.assertIn("unable to send CLUSTER RESET", eir("del-node", self.first, gone))
-        self.settle(nodes + [replica])
+        eirtest.wait_settled(nodes + [replica])
         self.assertEqual([known_nodes(node) for node in nodes], [4, 4, 4])
         self.assertIn(replica.call("ROLE")[2], [node.port for node in nodes])
         full = node_id(nodes[2])
@@ -392,7 +380,7 @@ class DeadNodes(TestCase):
         nodes = self.create()
         spare = self.start_server(cluster_enabled="yes", cluster_node_timeout=4000)
         eir("add-node", place(spare), self.first)
-        self.settle(nodes + [spare])
+        eirtest.wait_settled(nodes + [spare])
         gone = node_id(spare)
         spare.vanish()
         newcomer = self.start_server(cluster_enabled="yes", cluster_node_timeout=4000)

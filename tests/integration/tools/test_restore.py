@@ -34,6 +34,7 @@ class TestCase(eirtest.TestCase):
 
 
 class Shapes(TestCase):
+    @eirtest.long
     def test_five_shards_come_back_to_two_to_seven_and_to_one_server(self):
         source = self.start_cluster(shards=5, replicas=0, cluster_databases=4)
         fill(source.primaries(), databases=(0, 3))

@@ -54,8 +54,7 @@ class Verbs:
                            "--cluster-replicas", replicas, "--cluster-yes")
         self.assertIn("[OK] All nodes agree about slots configuration.", output)
         self.assertIn("[OK] All 16384 slots covered.", output)
-        for node in nodes:
-            wait_until(lambda: eirtest.Cluster.node_is_ok(node), 30, "%s is ok" % node.name)
+        eirtest.wait_settled(nodes)
         return nodes
 
     def check(self, node):
@@ -103,7 +102,7 @@ class Verbs:
                   "--cluster-replica" if self.is_new() else "--cluster-slave",
                   "--cluster-primary-id" if self.is_new() else "--cluster-master-id", primary)
         wait_until(lambda: replica.call("ROLE")[0] == b"slave", 20)
-        wait_until(lambda: eirtest.Cluster.node_is_ok(replica), 20)
+        eirtest.wait_settled(self._servers)
         output = self.check(nodes[0])
         self.assertEqual(output.count("\nS: "), 1)
         for node in (extra, replica):

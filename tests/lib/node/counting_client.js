@@ -33,7 +33,7 @@ async function lane(client, first) {
         counts[index]++;
         expect(index, await client.incr(keys[index]));
         if (++total % 50 === 0) console.log(`count ${total}`);
-        await new Promise((resolve) => setTimeout(resolve, 1));
+        await new Promise((resolve) => setTimeout(resolve, 5));
     }
 }
 

@@ -69,6 +69,7 @@ async function main() {
             if (errors <= 20) console.log(`error ${error.message}`);
             await pause(20);
         }
+        if (number % 4 === 0) await pause(5); // or it takes a whole core
         if (count % 50 === 0) console.log(`count ${count} errors ${errors}`);
     }
     let lost = 0;

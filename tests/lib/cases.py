@@ -1,0 +1,171 @@
+"""Runs the unittest cases of one file: those of the chosen depth, each within a time limit.
+
+tools/test passes its order as JSON in EIR_ORDER (see tools/testlib/process.py), and gets a report
+of the cases that it has to run alone: those marked `quiet`, and those that only ran out of time.
+Without an order all of them run here, and running out of time is a failure like any other.
+"""
+import fnmatch
+import json
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import traceback
+import unittest
+
+from waiting import OutOfTime
+
+SKIPPED = 77
+DEPTHS = ("usual", "all", "soak")
+DEPTH = DEPTHS.index(os.environ.get("EIR_DEPTH", "usual"))
+TIMEOUTS = (OutOfTime, TimeoutError, subprocess.TimeoutExpired)
+CRASH = re.compile(r"BUG REPORT START|ensure failed|(?:ERROR|WARNING): \w+Sanitizer"
+                   r"|\.[ch]:\d+:\d+: runtime error")
+
+
+def long(decorated):
+    """Marks a case or class that only `tools/test --all` runs."""
+    decorated.eir_long = True
+    return decorated
+
+
+def long_except(*names):
+    """Marks a class as long, but for these of its cases, which may be inherited."""
+    def decorate(decorated):
+        assert all(hasattr(decorated, name) for name in names)
+        decorated.eir_usual = names
+        return long(decorated)
+    return decorate
+
+
+def quiet(decorated):
+    """Marks a case or class whose result depends on a quiet machine. It runs alone."""
+    decorated.eir_quiet = True
+    return decorated
+
+
+def by_depth(*values):
+    """A number of seeds or rounds: the usual one, that of --all, and perhaps that of --soak."""
+    return values[min(DEPTH, len(values) - 1)]
+
+
+def name_of(case):
+    return case.id().split()[0].removeprefix("__main__.")
+
+
+def has_mark(case, mark):
+    return hasattr(case, mark) or hasattr(getattr(case, case._testMethodName), mark)
+
+
+def flatten(suite):
+    for item in suite:
+        yield from flatten(item) if isinstance(item, unittest.TestSuite) else [item]
+
+
+def only_ran_out_of_time(case, error):
+    """Asked before the case cleans up. A server that has died also makes its test wait in vain, and
+    a timeout during the handling of a failure must not hide that failure."""
+    if not isinstance(error, TIMEOUTS):
+        return False
+    while error := error.__context__:
+        if not isinstance(error, TIMEOUTS):
+            return False
+    processes = [server.process for server in getattr(case, "_servers", []) if server.process]
+    if any(process.poll() not in (None, 0, -signal.SIGKILL) for process in processes):
+        return False
+    logs = pathlib.Path(tempfile.gettempdir()).rglob("*.log")  # also of servers that tools started
+    return not any(CRASH.search(log.read_text(errors="replace")) for log in logs if log.is_file())
+
+
+class Result(unittest.TextTestResult):
+    """Keeps the cases that only ran out of time apart from the failures."""
+    order = {}
+
+    def __init__(self, *words, **options):
+        super().__init__(*words, **options)
+        self.late, self.seconds = [], {}
+        self.case = None
+
+    def problem_count(self):
+        return len(self.failures) + len(self.errors)
+
+    def startTest(self, case):
+        super().startTest(case)
+        self.case, self.problems_before = case, self.problem_count()
+        self.started = time.monotonic(), sum(os.times()[:4])
+        limit = self.order.get("seconds", 0)
+        signal.setitimer(signal.ITIMER_REAL, limit, limit)
+
+    def stopTest(self, case):
+        signal.setitimer(signal.ITIMER_REAL, 0)
+        self.case = None
+        self.seconds[name_of(case)] = [round(time.monotonic() - self.started[0], 1),
+                                       round(sum(os.times()[:4]) - self.started[1], 1)]
+        if case in self.late and self.problem_count() > self.problems_before:
+            self.late.remove(case)
+        elif case in self.late:
+            self.testsRun -= 1  # its repetition counts
+        super().stopTest(case)
+
+    def is_late(self, case, error):
+        if not (error and case is self.case and self.order.get("defers")
+                and only_ran_out_of_time(case, error[1])):
+            return False
+        print("ran out of time\n" + "".join(traceback.format_exception(*error)), file=sys.stderr)
+        if case not in self.late:
+            self.late.append(case)
+        return True
+
+    def addFailure(self, case, error):
+        if not self.is_late(case, error):
+            super().addFailure(case, error)
+
+    def addError(self, case, error):
+        if not self.is_late(case, error):
+            super().addError(case, error)
+
+    def addSubTest(self, case, subtest, error):
+        if not self.is_late(case, error):
+            super().addSubTest(case, subtest, error)
+
+
+def end_case(*_):
+    raise OutOfTime("the case has reached its time limit")
+
+
+def choose(patterns):
+    """A case that is asked for by its class, its name or both runs at any depth."""
+    cases = list(flatten(unittest.defaultTestLoader.loadTestsFromModule(sys.modules["__main__"])))
+    if not patterns:
+        return [case for case in cases if DEPTH > 0 or not has_mark(case, "eir_long")
+                or case._testMethodName in getattr(case, "eir_usual", ())]
+
+    def fits(case, pattern):
+        return fnmatch.filter([name_of(case), *name_of(case).split(".")], pattern)
+    for pattern in patterns:
+        if not any(fits(case, pattern) for case in cases):
+            sys.exit("%s has no case %s" % (sys.argv[0], pattern))
+    return [case for case in cases if any(fits(case, pattern) for pattern in patterns)]
+
+
+def main():
+    """Runs the cases of the calling file; exits with 77 when every one was skipped."""
+    order = Result.order = json.loads(os.environ.pop("EIR_ORDER", "{}"))
+    cases = choose(sys.argv[1:])[order.get("part", 0)::order.get("parts", 1)]
+    deferred = [case for case in cases if order.get("defers") and has_mark(case, "eir_quiet")]
+    signal.signal(signal.SIGALRM, end_case)
+    result = unittest.TextTestRunner(verbosity=2, resultclass=Result).run(
+        unittest.TestSuite(case for case in cases if case not in deferred))
+    for case, reason in result.skipped:  # for summary.py
+        print("\nSkipped %s: %s" % (name_of(case), reason))
+    if order:
+        with open(order["report"], "w", encoding="utf-8") as file:
+            json.dump({"quiet": list(map(name_of, deferred)), "seconds": result.seconds,
+                       "late": list(map(name_of, result.late))}, file)
+    if result.failures or result.errors or result.unexpectedSuccesses:
+        sys.exit(1)
+    sys.exit(SKIPPED if 0 < result.testsRun == len(result.skipped) else 0)

@@ -1,0 +1,52 @@
+"""Waiting for a condition, and what it means when the deadline passes."""
+import os
+import time
+
+import resp_client
+from resp_client import ReplyError
+
+# Deadlines are written down as a quiet machine could need at the very most; one with two cores,
+# sanitizers and other tests beside us gets so many times as long. They only decide how late a test
+# fails, so that only a test which claims a time itself says patience=1.
+PATIENCE = 4
+
+
+class OutOfTime(AssertionError):
+    """A deadline has passed, and nothing else is known to be wrong. tools/test repeats the case."""
+
+
+class NotYet(Exception):
+    """Raised by a condition, to say why it does not hold."""
+
+
+def wait_until(condition, seconds=15.0, what=None, patience=PATIENCE, pause=0.01):
+    """The first true value of condition(). NotYet, and errors of connections and replies, count as
+    false. Fails after `seconds` times the patience; `what` is a text, or a function that gives one.
+
+    A condition that reads data and stays false may have met a lost write or a wrong reply, so its
+    failure is not an OutOfTime."""
+    seconds *= patience
+    start = time.monotonic()
+    data_requests = resp_client.sent.data_requests
+    while True:
+        try:
+            value = last = condition()
+        except (OSError, ReplyError, NotYet) as error:
+            value, last = None, error
+        if value:
+            return value
+        waited = time.monotonic() - start
+        if waited > seconds:
+            reads_data = resp_client.sent.data_requests > data_requests
+            raise (AssertionError if reads_data else OutOfTime)(
+                "not within %.1f s: %s (last: %r)"
+                % (seconds, what() if callable(what) else what or condition, last))
+        # Whoever has waited long can wait a little longer; other tests need the processor.
+        time.sleep(max(min(waited / 8, 0.1), pause))
+
+
+def pace(seconds=0.003):
+    """Between the requests of a client that writes in the background. Without a pause each takes a
+    whole core, as it does under `tools/test --soak` and in measurements."""
+    if os.environ.get("EIR_DEPTH", "soak") != "soak":
+        time.sleep(seconds)
