@@ -2,15 +2,20 @@ tests_inc = include_directories('.')
 tests_data = meson.current_source_dir() / 'data'
 python = find_program('/usr/bin/python3')
 
-# `meson test --suite huge` runs what takes minutes and many gigabytes. Under sanitizers, simulators are
-# four times slower: there the long runs and the searches for planted bugs run only if named likewise.
-add_test_setup('usual', is_default: true,
-  exclude_suites: ['huge'] + (sanitized ? ['long', 'plants'] : []))
+# tools/test runs these tests. The first suite of a test is its kind, and the others are marks:
+#   long, soak   it runs only with --all or --soak; only with --soak
+#   short        it is the beginning of a long run, which takes its place under --all
+#   quick        --quick runs it although it is slow
+#   waits        it runs in real time, like integration and interop tests
+#   plants       it searches for a planted bug
+add_test_setup('usual', is_default: true, exclude_suites: ['long', 'soak'])
 
 # Programs of tests link what the compiler made of each file: doing the optimization of a whole program
 # (b_lto) again for each of them took a third of a build. Programs that ship have it, and they are what
 # integration, interop and differential tests run.
-test_link_args = whole_program ? ['-fno-lto'] : []
+test_c_args = whole_program ? ['-fno-lto'] : []
+# There are over two hundred of them, and gold links one in less than half the time.
+test_link_args = test_c_args + cc.get_supported_link_arguments('-fuse-ld=gold')
 
 # Takes a directory, relative to the meson.build that asks, and a pattern; prints the files in it and
 # below it that fit. A new file is seen after `meson setup --reconfigure`, which tools/test does.
@@ -29,4 +34,9 @@ subdir('fuzz')
 subdir('integration')
 subdir('interop')
 subdir('differential')
-subdir('tree')
+if not sanitized # these read the same files whatever is built
+  subdir('tree')
+  test('builds/clang-and-image', find_program('../tools/builds'), suite: ['builds', 'soak', 'waits'],
+    args: ['--tools', meson.project_build_root(), 'clang', 'image'], depends: process_programs,
+    timeout: 7200)
+endif

@@ -1,8 +1,10 @@
 # The same streams to Eir and to Valkey; skipped, visibly, without a peer.
 foreach protocol : ['2', '3']
-  test('differential/stream' + protocol, python,
-    args: [files('differential.py'), '--seed', '1', '--commands', '20000', '--protocol', protocol],
-    suite: 'interop', env: process_env, depends: process_programs, timeout: 600)
+  foreach length, commands : {'short': '2000', 'long': '20000'}
+    test('differential/stream@0@-@1@'.format(protocol, length), python,
+      args: [files('differential.py'), '--seed', '1', '--commands', commands, '--protocol', protocol],
+      suite: ['interop', length], env: process_env, depends: process_programs, timeout: 600)
+  endforeach
   test('differential/scripts' + protocol, python,
     args: [files('scripts.py'), '--seed', protocol, '--scripts', '2000', '--protocol', protocol],
     suite: 'interop', env: process_env, depends: process_programs, timeout: 600)

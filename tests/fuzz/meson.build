@@ -1,5 +1,5 @@
 # One harness a parser: fuzz_<name>.c defines LLVMFuzzerTestOneInput, corpus/<name>/ holds inputs
-# worth keeping, and one line here names it and what it links. `meson test --suite fuzz` replays
+# worth keeping, and one line here names it and what it links. `tools/test fuzz` replays
 # the corpus and runs a fixed number of seeded mutations; for a longer hunt see driver.c.
 # Keep entries sorted, each on a line of its own; a third word gives a slow one fewer runs.
 fuzz_harnesses = [
@@ -47,14 +47,13 @@ endif
 fuzz_driver = static_library('fuzz_driver', 'driver.c',
   include_directories: src_inc, dependencies: [base_dep])
 
+fuzzers = [] # name, program, runs
 foreach harness : fuzz_harnesses
-  test('fuzz/' + harness[0],
+  fuzzers += [[harness[0],
     executable('fuzz_' + harness[0], 'fuzz_' + harness[0] + '.c',
       include_directories: [src_inc, tests_inc], link_whole: fuzz_driver,
       dependencies: [harness[1], base_dep], link_args: test_link_args),
-    args: [meson.current_source_dir() / 'corpus' / harness[0],
-      '--runs', harness.get(2, '20000'), '--seed', '1'],
-    suite: 'fuzz', timeout: 300)
+    harness.get(2, '20000').to_int()]]
 endforeach
 
 # Each run is two handshakes, so there are fewer; the key is made here, that none stands in the tree.
@@ -63,11 +62,19 @@ if openssl.found() and openssl_dep.found()
   identity = custom_target(output: ['fuzz.crt', 'fuzz.key'],
     command: [openssl, 'req', '-x509', '-newkey', 'ed25519', '-nodes', '-subj', '/CN=fuzz',
       '-out', '@OUTPUT0@', '-keyout', '@OUTPUT1@'])
-  test('fuzz/tls',
+  fuzzers += [['tls',
     executable('fuzz_tls', 'fuzz_tls.c', identity, link_whole: fuzz_driver, dependencies: os_dep,
       c_args: ['-DCERTIFICATE="@0@"'.format(identity[0].full_path()),
         '-DKEY="@0@"'.format(identity[1].full_path())],
       link_args: test_link_args),
-    args: [meson.current_source_dir() / 'corpus/tls', '--runs', '2000', '--seed', '1'],
-    suite: 'fuzz', timeout: 300)
+    2000]]
 endif
+
+# Sanitizers find most of what a fuzzer causes, so under them it always has all its runs.
+foreach fuzzer : fuzzers
+  foreach length, runs : {'short': fuzzer[2] / (sanitized ? 1 : 10), 'long': fuzzer[2]}
+    test('fuzz/@0@-@1@'.format(fuzzer[0], length), fuzzer[1],
+      args: [meson.current_source_dir() / 'corpus' / fuzzer[0], '--runs', runs.to_string(), '--seed', '1'],
+      suite: ['fuzz', length], timeout: 300)
+  endforeach
+endforeach

@@ -8,7 +8,7 @@ hooks_deps = {}
 foreach directory, product : {'cluster': cluster_dep, 'keyspace': keyspace_dep, 'node': node_dep}
   hooked = static_library('hooked_' + directory,
     run_command(list_hooked, directory, check: true).stdout().split(),
-    c_args: ['-DEIR_TEST_HOOKS'] + test_link_args, dependencies: product)
+    c_args: ['-DEIR_TEST_HOOKS'] + test_c_args, dependencies: product)
   hooks_deps += {directory: declare_dependency(link_whole: hooked, dependencies: product,
     compile_args: '-DEIR_TEST_HOOKS')}
 endforeach

@@ -28,7 +28,7 @@ sim_world = static_library('sim_world',
     'world.c',
   ),
   include_directories: [src_inc, tests_inc], dependencies: [hooks_deps['cluster'], base_dep],
-  c_args: test_link_args)
+  c_args: test_c_args)
 
 sim_program = executable('sim', 'main.c',
   include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,
@@ -47,20 +47,21 @@ foreach name : ['failover', 'names', 'planner', 'plants', 'rescue', 'switch', 's
     executable('sim_group' + name, 'group/test_' + name + '.c',
       include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,
       dependencies: [hooks_deps['cluster'], base_dep, check_dep]),
-    suite: 'sim', env: ['CK_DEFAULT_TIMEOUT=60'], timeout: 300)
+    suite: name == 'rescue' ? ['sim', 'long'] : 'sim',
+    env: ['CK_DEFAULT_TIMEOUT=60'], timeout: 300)
 endforeach
 
 test('sim/losses',
   executable('sim_losses', 'group/losses.c',
     include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,
     dependencies: [hooks_deps['cluster'], base_dep]),
-  suite: 'sim', timeout: 300)
+  suite: ['sim', 'long'], timeout: 300)
 
 test('sim/cuts',
   executable('sim_cuts', 'group/cuts.c',
     include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,
     dependencies: [hooks_deps['cluster'], base_dep]),
-  suite: 'sim', timeout: 300)
+  suite: ['sim', 'long'], timeout: 300)
 
 # A planted bug must be caught by the invariant that main.c names for it.
 plants = [
@@ -78,7 +79,7 @@ plants = [
 foreach plant : plants
   test('sim/plant-' + plant[0], sim_program,
     args: ['--no-consensus', '--histories', '1000', '--plant'] + plant,
-    suite: ['sim', 'plants'], timeout: 300)
+    suite: ['sim', 'plants', 'long'], timeout: 300)
 endforeach
 
 # The same bugs in consensus mode. Those of its own rules are in group/test_plants.c.
@@ -86,7 +87,7 @@ foreach plant : [['election-late', 'service-in-time'], ['rank-ignored', 'best-re
   test('sim/plant-consensus-' + plant[0], sim_program,
     args: ['--consensus', '--histories', '1000', '--only', 'crash', '--primaries', '1',
            '--replicas', '3', '--plant', plant[0], '--expect', plant[1]],
-    suite: ['sim', 'plants'], timeout: 300)
+    suite: ['sim', 'plants', 'long'], timeout: 300)
 endforeach
 
 # Random histories notice bugs of the planner too. group/test_planner.c has all of them.
@@ -95,27 +96,25 @@ foreach plant : ['first-slots-fill', 'leaving-changes', 'pins-ignored', 'pause-i
   test('sim/plant-' + plant, sim_program,
     args: ['--shape', '--only', 'lag', '--primaries', '3', '--replicas', '1', '--seed', '33',
            '--histories', '300', '--plant', plant],
-    suite: ['sim', 'plants'], timeout: 300)
+    suite: ['sim', 'plants', 'long'], timeout: 300)
 endforeach
 
-# Owners that come back empty, and an operator who tells them, or others, to serve.
-test('sim/histories-serve-empty', sim_program,
-  args: ['--no-consensus', '--histories', '100', '--only', 'serve-empty'],
-  suite: 'sim', timeout: 600)
-test('sim/histories', sim_program, args: ['--no-consensus', '--histories', '300'],
-  suite: 'sim', timeout: 600)
-test('sim/histories-consensus', sim_program, args: ['--consensus', '--histories', '200'],
-  suite: 'sim', timeout: 600)
-test('sim/histories-rescue', sim_program, args: ['--rescue', '--histories', '30'],
-  suite: 'sim', timeout: 600)
-test('sim/histories-rescue-names', sim_program, args: ['--rescue', '--names', '--histories', '30'],
-  suite: 'sim', timeout: 600)
-test('sim/histories-names', sim_program, args: ['--names', '--histories', '40'],
-  suite: 'sim', timeout: 600)
-test('sim/histories-sync', sim_program, args: ['--sync', '--histories', '40'],
-  suite: 'sim', timeout: 600)
-test('sim/histories-shape', sim_program, args: ['--shape', '--histories', '30'],
-  suite: 'sim', timeout: 600)
+foreach name, run : {
+  'classic': [300, '--no-consensus'],
+  # Owners that come back empty, and an operator who tells them, or others, to serve.
+  'serve-empty': [100, ['--no-consensus', '--only', 'serve-empty']],
+  'consensus': [200, '--consensus'],
+  'rescue': [30, '--rescue'],
+  'rescue-names': [30, ['--rescue', '--names']],
+  'names': [40, '--names'],
+  'sync': [40, '--sync'],
+  'shape': [30, '--shape'],
+}
+  foreach length, count : {'short': run[0] / 10, 'long': run[0]}
+    test('sim/histories-@0@-@1@'.format(name, length), sim_program,
+      args: [run[1], '--histories', count.to_string()], suite: ['sim', length], timeout: 600)
+  endforeach
+endforeach
 # The last proposal before a rescue has admitted a successor, which is not in the group yet.
 test('sim/history-rescue-83', sim_program,
   args: ['--rescue', '--names', '--seed', '83', '--histories', '1'], suite: 'sim')
@@ -182,13 +181,10 @@ foreach history : [
     args: [history[0], '--seed', history[1], '--histories', '1'], suite: 'sim')
 endforeach
 
-# A thousand nodes. Sanitizers would make that too long for one test: there the cluster is smaller, and
-# the name of the test says so.
 sim_huge = executable('sim_huge', 'test_huge.c',
   include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,
   dependencies: [hooks_deps['cluster'], base_dep])
-huge = sanitized ? ['three-hundred', '300', ['sim']] : ['thousand', '1000', ['sim', 'long']]
-test('sim/' + huge[0] + '-nodes', sim_huge, args: [huge[1]], suite: huge[2],
-  timeout: 900, priority: 10)
+test('sim/three-hundred-nodes', sim_huge, args: ['300'], suite: ['sim', 'long'], timeout: 600)
+test('sim/thousand-nodes', sim_huge, args: ['1000'], suite: ['sim', 'soak'], timeout: 900)
 # The same with consensus, where a zone is lost. A thousand nodes take ten minutes.
-test('sim/zone-lost', sim_huge, args: ['120', '--consensus'], suite: 'sim', timeout: 600)
+test('sim/zone-lost', sim_huge, args: ['120', '--consensus'], suite: ['sim', 'long'], timeout: 600)

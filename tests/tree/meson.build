@@ -2,7 +2,7 @@
 tree_env = environment()
 tree_env.set('PYTHONDONTWRITEBYTECODE', '1')
 test('tree/rules', python, args: [files('check_tree.py'), meson.project_source_root()],
-  suite: 'tree', env: tree_env)
+  suite: ['tree', 'quick'], env: tree_env, timeout: 120)
 test('tree/config', python, args: [files('check_config.py'), meson.project_source_root()],
   suite: 'tree', env: tree_env)
 test('tree/events', python, args: [files('check_events.py'), meson.project_source_root()],
@@ -12,17 +12,28 @@ test('tree/docs', python, args: [files('check_docs.py'), meson.project_source_ro
   suite: 'tree', env: tree_env)
 test('tree/docs_checker', python, args: [files('test_check_docs.py')], suite: 'tree', env: tree_env)
 test('tree/summary', python, args: [files('test_summary.py')], suite: 'tree', env: tree_env)
+test('tree/testlib', python, args: [files('test_testlib.py')], suite: ['tree', 'waits'], env: tree_env,
+  timeout: 300)
 test('tree/lint', python, args: [files('test_lint.py')], suite: 'tree', env: tree_env)
 test('tree/chaos_checker', python, args: [files('test_chaos_checker.py')], suite: 'tree', env: tree_env)
 test('tree/chaos_linearizability', python, args: [files('test_chaos_linearizability.py')],
   suite: 'tree', env: tree_env)
 test('tree/old_files', python, args: [files('../../tools/lint'), 'list'], suite: 'tree', env: tree_env)
 
-# Linters read the same files whatever is built; a build under sanitizers, which CI has beside the
-# plain one, leaves them out.
-if not sanitized
-  foreach name : ['clang-tidy', 'clang-format', 'flake8', 'shellcheck', 'mypy']
-    test('lint/' + name, python, suite: 'lint', env: tree_env, timeout: 1200, priority: 10,
-      args: [files('../../tools/lint'), '--build', meson.project_build_root(), name])
-  endforeach
-endif
+lint = [files('../../tools/lint'), '--build', meson.project_build_root()]
+last_release = run_command('bash', '-c', '. "$0" && echo "${releases[-1]}"',
+  files('../../tools/prepare'), check: true).stdout().strip()
+# The marks, and the arguments.
+foreach name, run : {
+  'changed': [['short', 'quick'], '--since=HEAD~1'],
+  'clang-format': ['long', 'clang-format'],
+  'flake8': ['long', 'flake8'],
+  'shellcheck': [[], 'shellcheck'],
+  'mypy': ['long', 'mypy'],
+  'clang-tidy': ['long', ['--no-analyzer', 'clang-tidy']],
+  'analyzer': ['long', ['--since', last_release, 'clang-tidy']],
+  'analyzer-everywhere': ['soak', 'clang-tidy'],
+}
+  test('lint/' + name, python, args: [lint, run[1]], suite: ['lint', run[0]], env: tree_env,
+    timeout: 1200)
+endforeach

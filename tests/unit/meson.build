@@ -1,4 +1,4 @@
-# One program a tested file; `meson test --suite unit` runs them all within seconds.
+# One program a tested file; `tools/test unit` runs them all.
 # Every test_<name>.c is one; each directory is listed with what its tests may link.
 toy_net = static_library('toy_net', 'cluster/toy_net.c',
   include_directories: [src_inc, tests_inc], dependencies: hooks_deps['cluster'])
@@ -30,11 +30,12 @@ foreach directory, links : unit_directories
   foreach file : run_command(list_names, directory, 'test_*.c', check: true).stdout().split()
     name = file.replace('/test_', '/').substring(0, -2)
     shares = get_option('b_sanitize') != 'none' and name not in end_by_signals
-    test(name,
+    test('unit/' + name,
       executable('unit_' + name.underscorify(), file,
         include_directories: [src_inc, tests_inc], dependencies: [links, test_lib_dep, check_dep],
         link_args: test_link_args, override_options: ['optimization=0'],
-        c_args: ['-DTESTS_DATA="@0@"'.format(tests_data)] + test_link_args),
-      suite: 'unit', env: ['CK_DEFAULT_TIMEOUT=60', 'CK_FORK=' + (shares ? 'no' : 'yes')], timeout: 120)
+        c_args: ['-DTESTS_DATA="@0@"'.format(tests_data)] + test_c_args),
+      suite: directory == 'os' ? ['unit', 'waits'] : 'unit',
+      env: ['CK_DEFAULT_TIMEOUT=60', 'CK_FORK=' + (shares ? 'no' : 'yes')], timeout: 120)
   endforeach
 endforeach

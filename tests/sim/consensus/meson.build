@@ -8,10 +8,12 @@ test('consensus/scenarios',
     include_directories: [src_inc, tests_inc],
     dependencies: [hooks_deps['cluster'], base_dep, check_dep], link_args: test_link_args),
   suite: 'sim', env: ['CK_DEFAULT_TIMEOUT=60'])
-test('consensus/histories', consensus_program, args: ['--histories', '1000'], suite: 'sim',
-  timeout: 300)
+foreach length, count : {'short': '100', 'long': '1000'}
+  test('consensus/histories-' + length, consensus_program, args: ['--histories', count],
+    suite: ['sim', length], timeout: 300)
+endforeach
 foreach plant : ['alone-among-three', 'answer-before-save', 'change-in-first-proposal',
     'lost-store-keeps-identity', 'second-proposal', 'two-voters-at-once', 'vote-by-version']
   test('consensus/plant-' + plant, consensus_program,
-    args: ['--plant', plant, '--histories', '20000'], suite: ['sim', 'plants'], timeout: 300)
+    args: ['--plant', plant, '--histories', '20000'], suite: ['sim', 'plants', 'long'], timeout: 300)
 endforeach

@@ -5,7 +5,7 @@ deep_program = executable('deep',
     'main.c', 'members.c', 'moves.c', 'node.c', 'operator.c', 'reshape.c', 'restarts.c',
     'restoring.c', 'sharing.c', 'storm.c', 'sync_client.c', 'syncs.c', 'trace.c', 'trap.c',
     'way_in.c', 'wire.c', 'world.c'),
-  include_directories: [src_inc, tests_inc], c_args: test_link_args, link_args: test_link_args,
+  include_directories: [src_inc, tests_inc], c_args: test_c_args, link_args: test_link_args,
   dependencies: [hooks_deps['node'], hooks_deps['cluster'], hooks_deps['keyspace'],
     admin_dep, os_dep, test_lib_dep, base_dep])
 
@@ -95,10 +95,15 @@ foreach plant : ['source-resumes', 'target-discards', 'source-revision', 'target
   point += 1
 endforeach
 foreach name, arguments : deep_runs
+  is_search = '--sweep' in arguments or '--plant' in arguments
   suites = ['sim']
-  suites += '--sweep' in arguments ? ['long'] : [] # tools/test --quick leaves out long
+  suites += is_search or '--histories' in arguments ? ['long'] : []
   suites += '--plant' in arguments ? ['plants'] : []
   test('deep ' + name, deep_program, args: arguments, timeout: 600, suite: suites)
+  if '--histories' in arguments and not is_search # the last --histories counts
+    test('deep ' + name + ', short', deep_program, args: arguments + ['--histories', '2'],
+      timeout: 600, suite: ['sim', 'short'])
+  endif
 endforeach
 
 hooks_env = process_env

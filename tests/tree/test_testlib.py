@@ -1,0 +1,176 @@
+"""The scheduler of tools/test, on made-up builds: what it chooses, what it repeats, and that no
+failure gets lost."""
+import dataclasses
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import tempfile
+import textwrap
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+PATHS = [str(ROOT / "tools"), str(ROOT / "tests" / "lib")]
+sys.path[:0] = PATHS
+import eirtest  # noqa: E402
+from testlib import UsageError, catalog, durations  # noqa: E402
+
+HEAD = """
+import os, signal, sys, time, eirtest, resp_client
+def note(word):
+    "Whether it is the first time."
+    with open("notes", "a+") as file:
+        print(word, file=file)
+        file.seek(0)
+        return file.read().split().count(word) == 1
+def time_out(condition=lambda: False):
+    eirtest.wait_until(condition, 0)
+"""
+
+
+class Runs(unittest.TestCase):
+    def setUp(self):
+        self.build = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (self.build / "meson-info").mkdir()
+        (self.build / "notes").touch()
+        self.rows = []
+
+    def add_program(self, text, suite="sim", timeout=60):
+        path = self.build / ("made_up_%d.py" % len(self.rows))
+        path.write_text(HEAD + text)
+        self.rows.append({"name": path.stem, "cmd": [sys.executable, str(path)], "env": {},
+                          "suite": ["eir:" + suite], "timeout": timeout, "depends": []})
+
+    def add_cases(self, *lines, **options):
+        self.add_program("class A(eirtest.TestCase):\n%s\neirtest.main()\n"
+                         % textwrap.indent("\n".join(lines), " "), "integration", **options)
+
+    def start(self, *words):
+        for subject, rows in ("tests", self.rows), ("targets", []), ("buildoptions", []):
+            (self.build / "meson-info" / ("intro-%s.json" % subject)).write_text(json.dumps(rows))
+        return self.enterContext(subprocess.Popen(
+            [sys.executable, "-m", "testlib", "--build", self.build, *words], text=True,
+            env={**os.environ, "PYTHONPATH": os.pathsep.join(PATHS)},
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
+
+    def notes(self):
+        return (self.build / "notes").read_text().split()
+
+    def expect(self, *words, passed=0, failed=0, flaky=0):
+        process = self.start(*words)
+        output = process.communicate()[0]
+        self.assertEqual((output.splitlines()[-1], output.count("\nflaky: "), process.returncode),
+                         ("%d passed, %d failed, 0 skipped" % (passed, failed), flaky,
+                          min(failed, 1)), output)
+
+    def test_only_the_case_that_ran_out_of_time_is_repeated_and_it_is_named(self):
+        self.add_cases("def test_a(self): note('a') and time_out()", "def test_ab(self): note('b')")
+        self.expect(passed=2, flaky=1)
+        self.assertEqual(self.notes(), ["a", "b", "a"])
+
+    def test_what_hangs_is_repeated_once(self):
+        self.add_cases("def test_a(self): note('a'), signal.raise_signal(signal.SIGALRM)")
+        self.add_program("signal.pause()", timeout=0.1)
+        self.expect(failed=2)
+        self.assertEqual(self.notes(), ["a", "a"])
+        log = (self.build / "meson-logs" / "testlog.json").read_text().splitlines()
+        self.assertEqual([row["result"] for row in map(json.loads, log) if "sim" in row["name"]],
+                         ["LATE", "TIMEOUT"])
+
+    def test_nothing_else_is_repeated(self):
+        def server(text):
+            return "self.new_server(program='sh', words=['-c', %r]).start(0).process.wait()" % text
+        bodies = [
+            "self.assertEqual(1, 2)",
+            "time_out(lambda: not resp_client.encode('GET', 'lost'))",
+            "try: self.fail()\n finally: time_out()",
+            "self.addCleanup(time_out), self.fail()",
+            "self.addCleanup(self.fail), time_out()",
+            server("kill -SEGV $$"),
+            server("exit 1") + ", time_out()",
+            server("echo ERROR: AddressSanitizer") + ", time_out()",
+            "os.system('echo ERROR: LeakSanitizer > ${ASAN_OPTIONS##*=}.1'), time_out()",
+            "os._exit(0)",
+        ]
+        for number, body in enumerate(bodies):
+            self.add_cases("def test_a(self):", " note('%d')" % number, " " + body)
+        self.expect(failed=len(bodies))
+        self.assertEqual(len(self.notes()), len(bodies))
+
+    def test_a_quiet_case_runs_last_and_a_long_one_on_request(self):
+        self.add_cases("@eirtest.quiet", "def test_a(self): note('quiet')",
+                       "@eirtest.long", "def test_b(self): note('long')",
+                       "def test_c(self): note('usual')")
+        self.expect(passed=2)
+        self.expect("test_b", passed=1)
+        self.expect("--all", "--loop=epoll", passed=3)
+        self.assertEqual(self.notes(), ["usual", "quiet", "long", "long", "usual", "quiet"])
+
+    def test_all_adds_the_second_loop(self):
+        self.add_cases("def test_a(self): note(os.environ.get('EIR_LOOP', 'auto'))")
+        os.environ.pop("EIR_LOOP", None)
+        self.expect("--all", passed=2)
+        self.assertEqual(sorted(self.notes()), ["auto", "epoll"])
+
+    def test_what_computes_has_the_lowest_priority_in_our_session(self):
+        self.add_program("assert (os.sched_getscheduler(0), os.getsid(0)) == (os.SCHED_IDLE, %d)"
+                         % os.getsid(0))
+        self.expect(passed=1)
+
+    def test_an_interrupt_leaves_no_process_and_no_file(self):
+        self.add_cases("def test_a(self):", " os.fork() or os.setsid()",
+                       " note('%d %s' % (os.getpid(), os.environ['TMPDIR'])), signal.pause()")
+        process = self.start()
+        eirtest.wait_until(lambda: len(self.notes()) == 4)
+        process.send_signal(signal.SIGINT)
+        self.assertEqual(process.wait(), 130)
+        eirtest.wait_until(lambda: all(eirtest.is_dead(int(pid)) for pid in self.notes()[::2]))
+        self.assertFalse(os.path.exists(self.notes()[1]))
+
+    def test_the_parts_of_a_file_have_each_case_once(self):
+        self.add_cases(*("def test_%s(self): note('%s')" % (name, name) for name in "abcde"))
+        self.rows[0]["name"] = max((seconds, name) for (depth, name), seconds
+                                   in durations.read().items() if depth == "usual")[1]
+        self.expect(passed=5)
+        self.assertEqual(sorted(self.notes()), list("abcde"))
+
+
+def made_up(name, source, *suites):
+    return catalog.Test(name, suites, (), {}, 1, (str(ROOT / "tests" / source),))
+
+
+class Choice(unittest.TestCase):
+    tests = [made_up("unit/repl/pair", "unit/repl/test_pair.c", "unit"),
+             made_up("unit/base/bytes", "unit/base/test_bytes.c", "unit"),
+             *(made_up("sim/" + mark, "sim/main.c", "sim", mark)
+               for mark in ("short", "long", "soak"))]
+
+    def chosen(self, *words, depth="usual"):
+        return " ".join(test.name.rpartition("/")[2]
+                        for test in catalog.choose(self.tests, list(words), depth))
+
+    def test_by_depth(self):
+        self.assertEqual([self.chosen("sim", depth=depth) for depth in ("usual", "all", "soak")],
+                         ["short", "long", "long soak"])
+
+    def test_by_suite_path_and_pattern(self):
+        for word, names in {"unit": "pair bytes", "tests/unit/repl/": "pair", "b*es": "bytes",
+                            "src/repl/backlog.c": "pair short", "src/base": "bytes",
+                            "test_pair.c": "pair", "sim/long": "long"}.items():
+            self.assertEqual(self.chosen(word), names, word)
+        self.assertEqual(self.chosen("pair", "unit"), "pair bytes")
+
+    def test_a_word_that_fits_nothing_is_refused(self):
+        self.assertRaisesRegex(UsageError, "'pear'", self.chosen, "unit", "pear")
+
+    def test_the_longest_starts_first_and_a_long_file_is_divided(self):
+        tests = [dataclasses.replace(self.tests[0], has_cases=True), *self.tests[1:3]]
+        known = {("usual", "unit/repl/pair"): 100, ("usual", "sim/short"): 70}
+        self.assertEqual([test.title for test in durations.longest_first(tests, known)], [
+            "sim/short", "unit/repl/pair (1 of 2)", "unit/repl/pair (2 of 2)", "unit/base/bytes"])
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,18 @@
+"""The scheduler behind tools/test. Meson defines the tests, and this package runs them.
+
+`meson test` has one limit for all tests, and gives each a session of its own. Linux shares the
+processor equally between sessions (sched(7), "The autogroup feature"), so there a simulator cannot
+be made to yield to a cluster.
+
+    catalog.py     which tests there are, and which of them are asked for
+    durations.py   how long they took before
+    process.py     runs one
+    schedule.py    runs all: what waits, what computes, and what must be alone
+"""
+import os
+
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.realpath(__file__))))
+
+
+class UsageError(Exception):
+    """What is wrong with the arguments."""

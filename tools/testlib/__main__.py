@@ -1,0 +1,98 @@
+"""Runs the tests of a build that is set up. tools/test calls it, and explains the options."""
+import argparse
+import dataclasses
+import os
+import signal
+import sys
+
+import summary
+
+from . import UsageError, catalog, durations, process, schedule
+from .catalog import Test
+
+
+def parse() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="tools/test", usage="see tools/test --help")
+    parser.add_argument("--build", required=True)
+    depths = parser.add_mutually_exclusive_group()
+    depths.add_argument("--quick", action="store_true")
+    for depth in "all", "soak":
+        depths.add_argument("--" + depth, action="store_const", dest="depth", const=depth,
+                            default="usual")
+    parser.add_argument("--loop", choices=["epoll", "io_uring"])
+    parser.add_argument("--jobs", type=int)
+    parser.add_argument("--list", action="store_true")
+    parser.add_argument("--record", action="store_true")
+    # For tools/builds: an eir-server of another build, and another directory for the results.
+    parser.add_argument("--server")
+    parser.add_argument("--results")
+    parser.add_argument("words", nargs="*")
+    options = parser.parse_intermixed_args()
+    options.build = os.path.realpath(options.build)
+    if options.jobs is None:
+        # A cluster takes about a tenth of a core, and twice that under sanitizers.
+        options.jobs = min((3 if catalog.is_sanitized(options.build) else 6) * schedule.CORES, 24)
+    if options.jobs < 1:
+        parser.error("--jobs must be at least 1")
+    return options
+
+
+def varied(tests: list[Test], variant: str, **settings: str | None) -> list[Test]:
+    given = {name: value for name, value in settings.items() if value}
+    return [dataclasses.replace(test, variant=variant, environment={**test.environment, **given})
+            for test in tests]
+
+
+def quick_ones(tests: list[Test]) -> list[Test]:
+    slow = {name for _, name in durations.read()}
+    return [test for test in tests if "quick" in test.suites
+            or test.suites[0] in catalog.QUICK_SUITES and test.name not in slow]
+
+
+def plan(tests: list[Test], options: argparse.Namespace) -> list[Test]:
+    tests = catalog.choose(tests, options.words, options.depth)
+    if options.quick:
+        tests = quick_ones(tests)
+    if not tests:
+        raise UsageError("none of these tests is quick")
+    tests = varied(tests, os.path.basename(options.results or ""), EIR_DEPTH=options.depth,
+                   EIR_LOOP=options.loop, EIR_SERVER=options.server)
+    if options.depth != "usual" and not options.loop:  # by itself a server chooses io_uring
+        tests += varied([test for test in tests if test.suites == ("integration",)], "epoll",
+                        EIR_DEPTH="usual", EIR_LOOP="epoll")
+    return tests
+
+
+def main() -> int:
+    options = parse()
+    known = catalog.read_tests(options.build)
+    try:
+        tests = plan(known, options)
+    except UsageError as error:
+        print("tools/test: %s" % error, file=sys.stderr)
+        return 2
+    if options.list:
+        print("\n".join(sorted(test.title for test in tests)))
+        return 0
+    results = options.results or options.build
+    path = os.path.join(results, "meson-logs", "testlog.json")
+    os.makedirs(os.path.dirname(path), exist_ok=True)
+    with open(path, "w", encoding="utf-8") as log:
+        run = schedule.Schedule(options.build, log, options.jobs)
+        for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
+            if signal.getsignal(number) != signal.SIG_IGN or number == signal.SIGINT:
+                signal.signal(number, lambda *_: run.interrupt.set())
+        try:
+            run.run(durations.longest_first(tests, durations.read()))
+        except process.Interrupted:
+            print("Interrupted", file=sys.stderr)
+            return 130
+    if options.record:
+        durations.record(run.measured, {test.name for test in known})
+    lines, status = summary.summarize([results])
+    print("\n" + "\n".join(lines))
+    return status
+
+
+if __name__ == "__main__":
+    sys.exit(main())

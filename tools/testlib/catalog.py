@@ -1,0 +1,125 @@
+"""The tests of a build, and the choice among them by depth, suite, path and pattern."""
+import dataclasses
+import fnmatch
+import json
+import os
+import re
+from typing import Any
+
+from . import ROOT, UsageError
+
+QUICK_SUITES = {"unit", "sim", "tree"}
+PROCESS_SUITES = {"integration", "interop"}
+# Further suites of a test are marks, which tests/meson.build explains.
+LEFT_OUT = {"usual": {"long", "soak"}, "all": {"short", "soak"}, "soak": {"short"}}
+
+
+@dataclasses.dataclass(frozen=True)
+class Test:
+    name: str
+    suites: tuple[str, ...]
+    command: tuple[str, ...]
+    environment: dict[str, str]
+    seconds_max: float  # of each case, if it has cases
+    sources: tuple[str, ...] = ()  # absolute
+    targets: tuple[str, ...] = ()  # for ninja
+    has_cases: bool = False  # it runs them by tests/lib/cases.py
+    cases: tuple[str, ...] = ()  # patterns; none: all of the depth
+    part: int = 0
+    parts: int = 1
+    variant: str = ""
+
+    @property
+    def waits(self) -> bool:
+        """It runs in real time, so it must get the processor when it wants it."""
+        return self.suites[0] in PROCESS_SUITES or "waits" in self.suites
+
+    @property
+    def title(self) -> str:
+        return (self.name + (":" + ",".join(self.cases) if self.cases else "")
+                + (" (%d of %d)" % (self.part + 1, self.parts) if self.parts > 1 else "")
+                + (" (%s)" % self.variant if self.variant else ""))
+
+
+def text_of(path: str) -> str:
+    with open(path, encoding="utf-8") as file:
+        return file.read()
+
+
+def introspect(build: str, subject: str) -> Any:
+    return json.loads(text_of(os.path.join(build, "meson-info", "intro-%s.json" % subject)))
+
+
+def is_sanitized(build: str) -> bool:
+    return any(option["name"] == "b_sanitize" and option["value"] not in ("none", [])
+               for option in introspect(build, "buildoptions"))
+
+
+def read_tests(build: str) -> list[Test]:
+    targets = {target["id"]: target for target in introspect(build, "targets")}
+    slowness = 4 if is_sanitized(build) else 1
+    tests = []
+    for row in introspect(build, "tests"):
+        needed = [targets[name] for name in row["depends"]]
+        scripts = [word for word in row["cmd"][1:2] if os.path.isfile(word)]
+        sources = scripts or [path for target in needed for group in target["target_sources"]
+                              for path in group.get("sources", [])]
+        tests.append(Test(
+            row["name"], tuple(suite.partition(":")[2] for suite in row["suite"]),
+            tuple(row["cmd"]), row["env"], row["timeout"] * slowness,
+            tuple(map(os.path.realpath, sources)),
+            tuple(os.path.relpath(target["filename"][0], build) for target in needed),
+            any(re.search(r"^ *eirtest\.main\(\)", text_of(path), re.M) for path in scripts)))
+    return tests
+
+
+def below(tests: list[Test], path: str) -> list[Test]:
+    return [test for test in tests
+            if any((source + "/").startswith(path + "/") for source in test.sources)]
+
+
+def about(tests: list[Test], path: str) -> list[Test]:
+    """For a place in src/: the tests that have one of its directories in their names. Those of the
+    layers that the simulators run come with the simulators."""
+    words = os.path.relpath(path if os.path.isdir(path) else os.path.dirname(path),
+                            os.path.join(ROOT, "src")).split("/")
+    if words == ["."]:
+        return tests
+    is_simulated = words[0] in ("cluster", "node", "repl")
+    return [test for test in tests if any("/" + word in test.name for word in words)
+            or is_simulated and "sim" in test.suites]
+
+
+def matching(tests: list[Test], word: str) -> list[Test]:
+    in_suite = [test for test in tests if word in test.suites]
+    if in_suite:
+        return in_suite
+    for path in (os.path.realpath(os.path.join(start, word)) for start in (".", ROOT)):
+        if os.path.exists(path) and (path + "/").startswith(ROOT + "/src/"):
+            return about(tests, path)
+        if os.path.exists(path) and (path == ROOT or (path + "/").startswith(ROOT + "/tests/")):
+            return below(tests, path)
+    return ([test for test in tests if test.name == word]
+            or [test for test in tests if fnmatch.fnmatchcase(test.name, "*%s*" % word)]
+            or [test for test in tests if fnmatch.filter(
+                (os.path.relpath(source, ROOT) for source in test.sources), "*%s*" % word)]
+            or [dataclasses.replace(test, cases=(word + "*",)) for test in tests if test.has_cases
+                and word.startswith("test_") and "def " + word in text_of(test.sources[0])])
+
+
+def choose(tests: list[Test], words: list[str], depth: str) -> list[Test]:
+    """A word that fits only tests of a greater depth gets those."""
+    def within_depth(found: list[Test]) -> list[Test]:
+        return [test for test in found if not LEFT_OUT[depth].intersection(test.suites)]
+
+    chosen = {}
+    for word in words:
+        name, _, cases = word.partition(":")
+        found = matching(tests, name)
+        if cases:
+            found = [dataclasses.replace(test, cases=tuple(cases.split(",")))
+                     for test in found if test.has_cases]
+        if not found:
+            raise UsageError("no test fits '%s'; --list shows them" % word)
+        chosen.update({test.title: test for test in within_depth(found) or found})
+    return list(chosen.values()) if words else within_depth(tests)

@@ -1,0 +1,49 @@
+"""How long tests took, so that the longest start first, also in a fresh clone.
+
+The figures decide the order, into how many processes a file's cases are divided, and what is too
+slow for --quick. Stale ones cost time, and change no result.
+"""
+import dataclasses
+import math
+import os
+
+from . import ROOT
+from .catalog import Test, text_of
+
+PATH = os.path.join(ROOT, "tests", "durations.txt")
+HEADING = "# Seconds, depth and name of the slower tests. `tools/test --record` writes this file.\n"
+SECONDS_MIN = 1.5
+PART_SECONDS = 60
+
+Durations = dict[tuple[str, str], float]  # by depth and name
+
+
+def read() -> Durations:
+    rows = (line.split(None, 2) for line in text_of(PATH).splitlines()[1:])
+    return {(depth, name): float(seconds) for seconds, depth, name in rows}
+
+
+def record(measured: Durations, names: set[str]) -> None:
+    """Keeps the figures of tests that have not run, if they are among the names."""
+    with_old = {**read(), **measured}
+    with open(PATH, "w", encoding="utf-8") as file:
+        file.write(HEADING)
+        for (depth, name), seconds in sorted(with_old.items()):
+            if seconds >= SECONDS_MIN and name in names:
+                file.write("%4.0f %s %s\n" % (seconds, depth, name))
+
+
+def key_of(test: Test) -> tuple[str, str]:
+    is_deep = test.has_cases and test.environment.get("EIR_DEPTH", "usual") != "usual"
+    return "all" if is_deep else "usual", test.name
+
+
+def longest_first(tests: list[Test], durations: Durations) -> list[Test]:
+    """A long file is divided, or the run would end with it alone."""
+    timed = []
+    for test in tests:
+        seconds = durations.get(key_of(test), 1)
+        parts = math.ceil(seconds / PART_SECONDS) if test.has_cases and not test.cases else 1
+        timed += [(seconds / parts, dataclasses.replace(test, part=part, parts=parts))
+                  for part in range(parts)]
+    return [test for _, test in sorted(timed, key=lambda pair: -pair[0])]
