@@ -177,8 +177,13 @@ class Replacement(eirtest.TestCase):
         for shard in range(3):
             self.assertEqual(field(eir[shard], "eir_replica_diverged"), "0")
             self.fail_over(eir[shard], redis + eir)
-            for replica in redis[shard], redis[3 + shard], eir[3 + shard]:
+            for replica in redis[shard], eir[3 + shard]:
                 self.wait_following(replica, eir[shard])
+            # If Redis hears of the failover from the old primary first, it stays that one's replica
+            # and gets the new stream through it.
+            history = field(eir[shard], "master_replid")
+            wait_until(lambda: field(redis[3 + shard], "master_replid") == history
+                       and field(redis[3 + shard], "master_link_status") == "up")
             load.wait_progress()
         for node in eir:
             self.assertEqual(field(node, "sync_full"), "0")
