@@ -9,6 +9,8 @@ python = find_program('/usr/bin/python3')
 #   waits        it runs in real time, like integration and interop tests
 #   plants       it searches for a planted bug
 add_test_setup('usual', is_default: true, exclude_suites: ['long', 'soak'])
+# Sanitizers make simulated clusters five times slower. Random histories cover the same code there.
+long_if_sanitized = sanitized ? ['long'] : []
 
 # Programs of tests link what the compiler made of each file: doing the optimization of a whole program
 # (b_lto) again for each of them took a third of a build. Programs that ship have it, and they are what

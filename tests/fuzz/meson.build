@@ -70,9 +70,9 @@ if openssl.found() and openssl_dep.found()
     2000]]
 endif
 
-# Sanitizers find most of what a fuzzer causes, so under them it always has all its runs.
+# Sanitizers find most of what a fuzzer causes, so under them a short run is longer.
 foreach fuzzer : fuzzers
-  foreach length, runs : {'short': fuzzer[2] / (sanitized ? 1 : 10), 'long': fuzzer[2]}
+  foreach length, runs : {'short': fuzzer[2] / (sanitized ? 4 : 10), 'long': fuzzer[2]}
     test('fuzz/@0@-@1@'.format(fuzzer[0], length), fuzzer[1],
       args: [meson.current_source_dir() / 'corpus' / fuzzer[0], '--runs', runs.to_string(), '--seed', '1'],
       suite: ['fuzz', length], timeout: 300)

@@ -39,7 +39,8 @@ foreach name : ['failover', 'formation', 'members', 'owners', 'silence', 'world'
     executable('sim_' + name, 'test_' + name + '.c',
       include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,
       dependencies: [hooks_deps['cluster'], base_dep, check_dep]),
-    suite: 'sim', env: ['CK_DEFAULT_TIMEOUT=60'], timeout: 300)
+    suite: ['sim', name == 'formation' ? long_if_sanitized : []],
+    env: ['CK_DEFAULT_TIMEOUT=60'], timeout: 300)
 endforeach
 
 foreach name : ['failover', 'names', 'planner', 'plants', 'rescue', 'switch', 'sync']
@@ -47,7 +48,8 @@ foreach name : ['failover', 'names', 'planner', 'plants', 'rescue', 'switch', 's
     executable('sim_group' + name, 'group/test_' + name + '.c',
       include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,
       dependencies: [hooks_deps['cluster'], base_dep, check_dep]),
-    suite: name == 'rescue' ? ['sim', 'long'] : 'sim',
+    suite: ['sim', {'rescue': 'long', 'failover': long_if_sanitized,
+      'planner': long_if_sanitized}.get(name, [])],
     env: ['CK_DEFAULT_TIMEOUT=60'], timeout: 300)
 endforeach
 
@@ -178,7 +180,7 @@ foreach history : [
   ['--names', '4810905'], # as 4073892, with a spare
 ]
   test('sim/history-' + history[1], sim_program,
-    args: [history[0], '--seed', history[1], '--histories', '1'], suite: 'sim')
+    args: [history[0], '--seed', history[1], '--histories', '1'], suite: ['sim', long_if_sanitized])
 endforeach
 
 sim_huge = executable('sim_huge', 'test_huge.c',

@@ -24,6 +24,8 @@ unit_directories = {
 # Each case runs in a process of its own. To fork a sanitizer's memory takes longer than most cases, so
 # there they share one, except where a case ends by a signal.
 end_by_signals = ['base/memory', 'node/core/service', 'os/crash']
+many_clusters = ['cluster/election/transfer', 'cluster/group/switch', 'cluster/liveness/lease',
+  'cluster/placement/agreement']
 
 # The cases themselves are not optimized: that would take far longer than running them.
 foreach directory, links : unit_directories
@@ -35,7 +37,7 @@ foreach directory, links : unit_directories
         include_directories: [src_inc, tests_inc], dependencies: [links, test_lib_dep, check_dep],
         link_args: test_link_args, override_options: ['optimization=0'],
         c_args: ['-DTESTS_DATA="@0@"'.format(tests_data)] + test_c_args),
-      suite: directory == 'os' ? ['unit', 'waits'] : 'unit',
+      suite: ['unit', directory == 'os' ? 'waits' : [], name in many_clusters ? long_if_sanitized : []],
       env: ['CK_DEFAULT_TIMEOUT=60', 'CK_FORK=' + (shares ? 'no' : 'yes')], timeout: 120)
   endforeach
 endforeach
