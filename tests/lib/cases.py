@@ -13,10 +13,12 @@ import signal
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import traceback
 import unittest
 
+import resp_client
 from waiting import OutOfTime
 
 SKIPPED = 77
@@ -71,11 +73,13 @@ def only_ran_out_of_time(case, error):
     a timeout during the handling of a failure must not hide that failure."""
     if not isinstance(error, TIMEOUTS):
         return False
+    if isinstance(error, TimeoutError) and resp_client.sent.was_last_for_data:
+        return False
     while error := error.__context__:
         if not isinstance(error, TIMEOUTS):
             return False
-    processes = [server.process for server in getattr(case, "_servers", []) if server.process]
-    if any(process.poll() not in (None, 0, -signal.SIGKILL) for process in processes):
+    if any(server.process and not server.is_running() and not server.was_ended
+           for server in getattr(case, "_servers", [])):
         return False
     logs = pathlib.Path(tempfile.gettempdir()).rglob("*.log")  # also of servers that tools started
     return not any(CRASH.search(log.read_text(errors="replace")) for log in logs if log.is_file())
@@ -137,6 +141,18 @@ def end_case(*_):
     raise OutOfTime("the case has reached its time limit")
 
 
+def watch_threads():
+    """A list that gets the failed assertions of other threads, which unittest does not see."""
+    failures, show = [], threading.excepthook
+
+    def note(event):
+        show(event)
+        if issubclass(event.exc_type, AssertionError):
+            failures.append(event.exc_value)
+    threading.excepthook = note
+    return failures
+
+
 def choose(patterns):
     """A case that is asked for by its class, its name or both runs at any depth."""
     cases = list(flatten(unittest.defaultTestLoader.loadTestsFromModule(sys.modules["__main__"])))
@@ -158,6 +174,7 @@ def main():
     cases = choose(sys.argv[1:])[order.get("part", 0)::order.get("parts", 1)]
     deferred = [case for case in cases if order.get("defers") and has_mark(case, "eir_quiet")]
     signal.signal(signal.SIGALRM, end_case)
+    thread_failures = watch_threads()
     result = unittest.TextTestRunner(verbosity=2, resultclass=Result).run(
         unittest.TestSuite(case for case in cases if case not in deferred))
     for case, reason in result.skipped:  # for summary.py
@@ -166,6 +183,6 @@ def main():
         with open(order["report"], "w", encoding="utf-8") as file:
             json.dump({"quiet": list(map(name_of, deferred)), "seconds": result.seconds,
                        "late": list(map(name_of, result.late))}, file)
-    if result.failures or result.errors or result.unexpectedSuccesses:
+    if result.failures or result.errors or result.unexpectedSuccesses or thread_failures:
         sys.exit(1)
     sys.exit(SKIPPED if 0 < result.testsRun == len(result.skipped) else 0)

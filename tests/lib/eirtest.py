@@ -17,6 +17,7 @@ Nothing here sleeps for luck: wait_until polls a condition against a deadline.
 Servers that a test starts end with it, and die with the test process whatever happens.
 """
 import binascii
+import contextlib
 import ctypes
 import fcntl
 import functools
@@ -234,6 +235,7 @@ class Server:
         self.environment = environment or {}
         self.process = None
         self.may_crash = False  # else a crash fails the test, even if that has not noticed it
+        self.was_ended = False  # by kill() or stop()
         self.log_path = os.path.join(self.folder, self.name + ".log")
 
     def fill(self, text):
@@ -255,6 +257,7 @@ class Server:
 
     def start(self, wait=True):
         assert self.process is None or self.process.poll() is not None, "it runs already"
+        self.was_ended = False
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen([self.program] + self.arguments(), stdout=log,
                                             stderr=log, cwd=self.folder,
@@ -323,6 +326,7 @@ class Server:
     def kill(self):
         """As a crash: SIGKILL, waited for."""
         if self.is_running():
+            self.was_ended = True
             self.process.kill()
         if self.process:
             self.process.wait()
@@ -340,6 +344,7 @@ class Server:
     def stop(self, seconds=20.0 * PATIENCE):
         """As an operator: SIGTERM. Returns the exit status."""
         if self.is_running():
+            self.was_ended = True
             self.process.terminate()
         try:
             return self.process.wait(seconds)
@@ -359,10 +364,13 @@ class Server:
         self.port = free_port()
 
     def cleanup(self):
+        """Fails if a server of ours has crashed."""
         self.kill()
+        crash = self.program == eir_server() and self.crash()
         _unlock_port(self.port)
         if self.owns_folder:
             shutil.rmtree(self.folder, ignore_errors=True)
+        assert not crash, crash
 
 
 class Cluster:
@@ -468,8 +476,9 @@ class Cluster:
         return found
 
     def cleanup(self):
-        for node in self.nodes:
-            node.cleanup()
+        with contextlib.ExitStack() as stack:
+            for node in self.nodes:
+                stack.callback(node.cleanup)
 
 
 def owned_slots(client):
@@ -622,8 +631,9 @@ class TestCase(unittest.TestCase):
         crashes = list(filter(None, (server.crash() for server in self._servers)))
         for server in self._servers:
             if failed or self in getattr(self._outcome.result, "late", []):
-                log = re.sub(r"(?m)^.* - (Accepted|Client closed) .*\n", "", server.log())  # polls
+                log = re.sub(r"(?m)^.* - (Accepted|Client closed) .*\n", "", server.log()[-500000:])
                 print("---- end of %s\n%s" % (server.log_path, log[-4000:]))
+            server.may_crash = True  # it is reported below, when all have ended
             server.cleanup()
         if crashes:
             self.fail("\n".join(crashes))

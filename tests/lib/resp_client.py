@@ -49,6 +49,7 @@ class Pairs(list):
 class Sent(threading.local):
     """What this thread has asked of servers, for wait_until."""
     data_requests = 0
+    was_last_for_data = False
 
 
 sent = Sent()
@@ -58,8 +59,9 @@ STATE_COMMANDS = ("INFO", "CLUSTER", "PING", "ROLE", "CLIENT", "AUTH", "HELLO", 
 
 def encode(*args):
     """One request on the wire. Arguments: bytes, str, int, float."""
-    if args and args[0] not in STATE_COMMANDS:
-        sent.data_requests += 1
+    sent.was_last_for_data = (not args or args[0] not in STATE_COMMANDS
+                              or args[1:2] in (("keyspace",), ("COUNTKEYSINSLOT",)))
+    sent.data_requests += sent.was_last_for_data
     out = [b"*%d\r\n" % len(args)]
     for arg in args:
         data = arg if isinstance(arg, (bytes, bytearray)) else str(arg).encode()

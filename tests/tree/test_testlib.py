@@ -18,7 +18,7 @@ import eirtest  # noqa: E402
 from testlib import UsageError, catalog, durations  # noqa: E402
 
 HEAD = """
-import os, signal, sys, time, eirtest, resp_client
+import os, signal, sys, threading, eirtest, resp_client
 def note(word):
     "Whether it is the first time."
     with open("notes", "a+") as file:
@@ -38,7 +38,7 @@ class Runs(unittest.TestCase):
         self.rows = []
 
     def add_program(self, text, suite="sim", timeout=60):
-        path = self.build / ("made_up_%d.py" % len(self.rows))
+        path = self.build / ("test_made_up_%d.py" % len(self.rows))
         path.write_text(HEAD + text)
         self.rows.append({"name": path.stem, "cmd": [sys.executable, str(path)], "env": {},
                           "suite": ["eir:" + suite], "timeout": timeout, "depends": []})
@@ -89,14 +89,17 @@ class Runs(unittest.TestCase):
             "self.addCleanup(time_out), self.fail()",
             "self.addCleanup(self.fail), time_out()",
             server("kill -SEGV $$"),
-            server("exit 1") + ", time_out()",
+            server("exit 0") + ", time_out()",
+            server("kill -KILL $$") + ", time_out()",
+            "resp_client.encode('BLPOP', 'lost', 0); raise TimeoutError",
+            "thread = threading.Thread(target=self.fail); thread.start(), thread.join()",
             server("echo ERROR: AddressSanitizer") + ", time_out()",
             "os.system('echo ERROR: LeakSanitizer > ${ASAN_OPTIONS##*=}.1'), time_out()",
             "os._exit(0)",
         ]
         for number, body in enumerate(bodies):
             self.add_cases("def test_a(self):", " note('%d')" % number, " " + body)
-        self.expect(failed=len(bodies))
+        self.expect(failed=len(bodies), passed=1)  # the thread fails the file, and not its case
         self.assertEqual(len(self.notes()), len(bodies))
 
     def test_a_quiet_case_runs_last_and_a_long_one_on_request(self):

@@ -64,6 +64,7 @@ def plan(tests: list[Test], options: argparse.Namespace) -> list[Test]:
 
 
 def main() -> int:
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)
     options = parse()
     known = catalog.read_tests(options.build)
     try:
@@ -79,12 +80,12 @@ def main() -> int:
     os.makedirs(os.path.dirname(path), exist_ok=True)
     with open(path, "w", encoding="utf-8") as log:
         run = schedule.Schedule(options.build, log, options.jobs)
-        for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
-            if signal.getsignal(number) != signal.SIG_IGN or number == signal.SIGINT:
+        for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGPIPE:
+            if (number, signal.getsignal(number)) != (signal.SIGHUP, signal.SIG_IGN):  # nohup
                 signal.signal(number, lambda *_: run.interrupt.set())
         try:
             run.run(durations.longest_first(tests, durations.read()))
-        except process.Interrupted:
+        except (process.Interrupted, BrokenPipeError):
             print("Interrupted", file=sys.stderr)
             return 130
     if options.record:

@@ -64,18 +64,24 @@ def read_tests(build: str) -> list[Test]:
         scripts = [word for word in row["cmd"][1:2] if os.path.isfile(word)]
         sources = scripts or [path for target in needed for group in target["target_sources"]
                               for path in group.get("sources", [])]
+        suites = tuple(suite.partition(":")[2] for suite in row["suite"])
         tests.append(Test(
-            row["name"], tuple(suite.partition(":")[2] for suite in row["suite"]),
-            tuple(row["cmd"]), row["env"], row["timeout"] * slowness,
+            row["name"], suites, tuple(row["cmd"]), row["env"], row["timeout"] * slowness,
             tuple(map(os.path.realpath, sources)),
             tuple(os.path.relpath(target["filename"][0], build) for target in needed),
-            any(re.search(r"^ *eirtest\.main\(\)", text_of(path), re.M) for path in scripts)))
+            suites[0] in PROCESS_SUITES and os.path.basename(sources[0]).startswith("test_")))
     return tests
 
 
 def below(tests: list[Test], path: str) -> list[Test]:
     return [test for test in tests
             if any((source + "/").startswith(path + "/") for source in test.sources)]
+
+
+def importers(tests: list[Test], path: str) -> list[Test]:
+    line = r"^(import|from) %s\b" % re.escape(os.path.basename(path).removesuffix(".py"))
+    return [test for test in tests
+            if test.has_cases and re.search(line, text_of(test.sources[0]), re.M)]
 
 
 def about(tests: list[Test], path: str) -> list[Test]:
@@ -98,7 +104,7 @@ def matching(tests: list[Test], word: str) -> list[Test]:
         if os.path.exists(path) and (path + "/").startswith(ROOT + "/src/"):
             return about(tests, path)
         if os.path.exists(path) and (path == ROOT or (path + "/").startswith(ROOT + "/tests/")):
-            return below(tests, path)
+            return below(tests, path) or importers(tests, path)
     return ([test for test in tests if test.name == word]
             or [test for test in tests if fnmatch.fnmatchcase(test.name, "*%s*" % word)]
             or [test for test in tests if fnmatch.filter(
@@ -115,7 +121,7 @@ def choose(tests: list[Test], words: list[str], depth: str) -> list[Test]:
     chosen = {}
     for word in words:
         name, _, cases = word.partition(":")
-        found = matching(tests, name)
+        found = matching(tests, name) if name else []
         if cases:
             found = [dataclasses.replace(test, cases=tuple(cases.split(",")))
                      for test in found if test.has_cases]

@@ -18,6 +18,7 @@ from cases import CRASH, SKIPPED
 from .catalog import Test
 
 LOWEST_PRIORITY = ("chrt", "--idle", "0")
+DIES_WITH_US = ("setpriv", "--pdeathsig", "KILL")
 # A file's cases have limits of their own. This many of them end a file that does not react.
 LIMITS_OF_A_FILE = 4
 GRACE_SECONDS = 5
@@ -102,7 +103,8 @@ def run(test: Test, build: str, *, is_alone: bool, clock: Callable[[], float],
     """The time limit is measured by `clock`."""
     if interrupt.is_set():
         raise Interrupted
-    command = (*(() if test.waits or is_alone else LOWEST_PRIORITY), *test.command, *test.cases)
+    command = (*DIES_WITH_US, *(() if test.waits or is_alone else LOWEST_PRIORITY),
+               *test.command, *test.cases)
     started = time.monotonic()
     deadline = clock() + test.seconds_max * (LIMITS_OF_A_FILE if test.has_cases else 1)
     with tempfile.TemporaryDirectory(prefix="eir-", ignore_cleanup_errors=True) as directory:
@@ -126,5 +128,5 @@ def run(test: Test, build: str, *, is_alone: bool, clock: Callable[[], float],
     if CRASH.search(findings):
         result, report["late"] = "FAIL", []
     elif result == "OK" and test.has_cases and not report:
-        result, output = "FAIL", output + "Exited before its cases had run\n"
+        result, output = "FAIL", output + "Exited without finishing eirtest.main()\n"
     return Outcome(result, output, time.monotonic() - started, cpu_seconds, report)

@@ -54,9 +54,10 @@ class Schedule:
                           "is_repetition": is_repetition, "stdout": outcome.output}),
               file=self.log, flush=True)
         self.done_count += 1
-        print("%4d/%d %-7s %6.1f s  %s" % (self.done_count, self.total_count, outcome.result,
+        shown = "LATE" if outcome.result == "OK" and outcome.report.get("late") else outcome.result
+        print("%4d/%d %-7s %6.1f s  %s" % (self.done_count, self.total_count, shown,
                                            seconds, test.title), flush=True)
-        if outcome.result not in ("OK", "SKIP") or outcome.report.get("late"):
+        if shown not in ("OK", "SKIP"):
             print(outcome.output[-OUTPUT_SHOWN:], flush=True)
 
     def run_beside_others(self, test: Test) -> None:
