@@ -82,7 +82,8 @@ class Schedule:
         outcome = self.execute(step, is_alone)
         with self.lock:
             if outcome.result == "OK":
-                print(outcome.output, end="", flush=True)  # warnings
+                warnings = outcome.output.removeprefix("ninja: no work to do.\n")
+                print(warnings, end="", flush=True)
             else:
                 self.note(step, outcome)
         return outcome.result == "OK"

@@ -134,6 +134,7 @@ class Relaying(RelayCase):
 
         # A client that has closed its side, and does not read.
         reader = door(self.replica)
+        reader.call("PING")  # from now on it may take its time to close
         reader.send_bytes(encode("GET", "big") * 64)
         reader.socket.shutdown(socket.SHUT_WR)
         wait_stalled("eir_relay_reply_bytes")
@@ -152,11 +153,15 @@ class Relaying(RelayCase):
         self.assertEqual([writer.read() for _ in range(65)], [[b"go", b"1"]] + [0] * 64)
         sender.join()
 
-        for node in self.replica, self.primary:
-            once = door(node)
-            once.send_bytes(b"SET half closed\r\nGET half\r\n")
-            once.socket.shutdown(socket.SHUT_WR)
-            self.assertEqual(once.read_until_closed(), b"+OK\r\n$6\r\nclosed\r\n")
+    @eirtest.quiet  # a new client that closes later than after 100 ms counts as having given up
+    def test_a_client_that_closes_its_side_at_once_is_answered(self):
+        for backend in "epoll", "io_uring":
+            self.start(loop_backend=backend)
+            for node in self.replica, self.primary:
+                once = door(node)
+                once.send_bytes(b"SET half closed\r\nGET half\r\n")
+                once.socket.shutdown(socket.SHUT_WR)
+                self.assertEqual(once.read_until_closed(), b"+OK\r\n$6\r\nclosed\r\n")
 
     def test_a_slow_side_slows_the_other_with_epoll(self):
         self.check_flow("epoll")
@@ -472,6 +477,7 @@ class Encryption(RelayCase):
         wait_until(lambda: str(door(self.replica, tls=self.alice).ask("PING"))
                    == "ERR The primary has no tls-port")
 
+    @eirtest.quiet  # a new client that closes later than after 100 ms counts as having given up
     def test_only_tls_and_no_password(self):
         self.shard = self.new_shard(each=lambda index: {"primary_port": eirtest.free_port()},
                                     tls_replication="yes", tls_cluster="yes",
