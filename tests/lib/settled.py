@@ -67,6 +67,7 @@ def check_agreement(reports):
             if not is_right:
                 raise NotYet("%s shows %s as %s, and %s as %s" % (
                     report.name, names.get(name, name), member, reports[0].name, first))
+    # Valkey gives up an election that a higher epoch overtakes, as after the end of consensus mode.
     check_same(reports, "cluster_current_epoch")
 
 

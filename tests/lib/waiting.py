@@ -42,7 +42,7 @@ def wait_until(condition, seconds=15.0, what=None, patience=PATIENCE, pause=0.01
                 "not within %.1f s: %s (last: %r)"
                 % (seconds, what() if callable(what) else what or condition, last))
         # Whoever has waited long can wait a little longer; other tests need the processor.
-        time.sleep(max(min(waited / 8, 0.1), pause))
+        time.sleep(max(min(waited / 20, 0.1), pause))
 
 
 def pace(seconds=0.003):
