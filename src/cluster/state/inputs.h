@@ -19,6 +19,7 @@ struct cluster_seed {
 };
 
 enum consensus_setting { CONSENSUS_AUTO, CONSENSUS_YES, CONSENSUS_NO }; /* cluster-consensus */
+enum loss_policy { LOSS_AUTO, LOSS_YES, LOSS_NO };                      /* cluster-accept-loss */
 
 /* Bugs planted on purpose: tests prove with them that the simulator would catch such a bug. Nothing
  * but a test sets one; no configuration leads here. */
@@ -66,6 +67,14 @@ enum cluster_plant {
     PLANT_HEARING_THE_GONE, /* a node that has voted for a rescue takes a value from before it */
     /* Names. */
     PLANT_NAMED_FORMS_EARLY, /* a named node forms although a seed has not answered */
+    /* Recovery: one for each row of its table. */
+    PLANT_RECOVERY_IGNORES_GONE,  /* 1: a node that is gone is awaited for ever */
+    PLANT_EMPTY_SHARD_WAITS,      /* 2: a shard without files does not serve empty */
+    PLANT_COMPLETE_COPY_WAITS,    /* 3: a complete primary waits for an absent replica */
+    PLANT_CURRENT_REPLICA_WAITS,  /* 4: so does an up-to-date replica */
+    PLANT_POWER_LOSS_WAITS,       /* 5: that wait has no bound */
+    PLANT_OLD_SNAPSHOT_WAITS,     /* 6: nor has this one */
+    PLANT_RESTARTED_REPLICA_WINS, /* 7: it does not wait for its unheard primary */
     /* In-sync sets. */
     PLANT_OUTSIDER_ELECTED,      /* a replica outside the set is promoted */
     PLANT_MEMBER_BY_NODE_ID,     /* a restarted node counts as the process that is in the set */
@@ -94,6 +103,7 @@ struct cluster_options {
     bool require_full_coverage;
     bool replica_no_failover;
     enum consensus_setting consensus;
+    enum loss_policy accept_loss; /* in consensus mode the metadata decide instead */
     bool is_witness;         /* cluster-voter-only */
     bool rebalances;         /* cluster-rebalance */
     bool has_secret;         /* cluster-secret is set, required or not */
@@ -106,6 +116,8 @@ struct cluster_options {
 
     /* Whether the files may lack acknowledged writes: lineage.c. */
     uint64_t boot_id;            /* of the machine, above 1; 0: unknown */
+    bool keeps_files;            /* it has an AOF or save points */
+    bool has_aof;                /* a crash of the process takes none */
     bool syncs_every_write;      /* a power loss takes none */
     bool has_interrupted_record; /* no AOF, and the last process died while it saved nodes.conf */
 

@@ -160,6 +160,7 @@ struct peer {
     struct node_id shard_id;
     uint64_t config_epoch;
     uint64_t offset; /* replication offset it showed last */
+    uint64_t former_offset; /* made a replica up to date before its last restart; 0: unknown */
     time_ms offset_heard_ms;
     time_ms offset_zero_ms; /* when it was last known to be 0 */
     struct slot_map *slots; /* owned, shared; drawn from `owner` when asked for (peer_slots) */
