@@ -3,6 +3,7 @@
 
 #include "cluster/group/group.h"
 #include "cluster/placement/rules.h"
+#include "cluster/recovery_view.h"
 
 size_t cluster_peer_count(const struct cluster *cluster)
 {
@@ -221,11 +222,10 @@ void cluster_status(const struct cluster *cluster, struct cluster_status *status
         .import_or_migration_open = cluster->move_count > 0,
     };
     status->serves = serves(cluster, &status->why_not);
-    status->needs_operator = cluster->is_duplicate_id ||
-                             (!status->serves && (cluster->formation.report.needs_operator ||
-                                                  status->why_not == lineage_why_known_loss ||
-                                                  status->why_not == group_why_sync_loss ||
-                                                  status->why_not == group_why_sync_loss_behind));
+    bool is_data_lost = cluster_recovery_wait(cluster).reason == RECOVERY_DATA_LOST;
+    status->needs_operator =
+        cluster->is_duplicate_id ||
+        (!status->serves && (cluster->formation.report.needs_operator || is_data_lost));
     status->looks_for_place = formation_looks_for_place(cluster);
     PEERS_EACH(cluster, peer)
     {
