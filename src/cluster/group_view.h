@@ -35,5 +35,7 @@ struct group_view {
 };
 
 void cluster_group_view(const struct cluster *cluster, struct group_view *view);
+/* Aborts if the group's state contradicts itself. The simulators call it between steps. */
+void cluster_check_group(const struct cluster *cluster);
 
 #endif

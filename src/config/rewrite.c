@@ -74,6 +74,15 @@ static void line_rewrite(struct rewrite *rewrite, struct bytes line)
     buffer_append_byte(rewrite->into, '\n');
 }
 
+/* Eir 0.3 refuses a file with an option that it does not know, so a value that an upgrade has only
+ * implied gets no line. */
+static bool needs_line(const struct config *config, const struct config_row *row)
+{
+    if (config->is_voter_preference_implied && strcmp(row->name, "cluster-voter-preference") == 0)
+        return false;
+    return !config_is_default(config, row);
+}
+
 void config_rewrite_text(const struct config *config, struct bytes old, bool writes_all,
                          struct buffer *into)
 {
@@ -87,7 +96,7 @@ void config_rewrite_text(const struct config *config, struct bytes old, bool wri
 
     for (size_t i = 0; i < count; i++) {
         const struct config_row *row = config_row_at(i);
-        if (rewrite.written[i] || (!writes_all && config_is_default(config, row))) continue;
+        if (rewrite.written[i] || (!writes_all && !needs_line(config, row))) continue;
         headline_append(&rewrite);
         row_append(config, row, into);
     }

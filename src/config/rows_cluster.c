@@ -22,6 +22,12 @@ static const struct config_word consensus_words[] = {
     { NULL, 0 },
 };
 
+static const struct config_word voters_words[] = {
+    { "primaries", CONFIG_VOTERS_PRIMARIES },
+    { "replicas", CONFIG_VOTERS_REPLICAS },
+    { NULL, 0 },
+};
+
 static const struct config_word client_mode_words[] = {
     { "cluster", CONFIG_CLIENTS_CLUSTER },
     { "standalone", CONFIG_CLIENTS_STANDALONE },
@@ -80,6 +86,13 @@ static const struct config_row rows[] = {
               "formed automatically or have a witness. One node with yes switches it on for the "
               "whole cluster, and one with no switches it off unless another says yes. Every node "
               "must support it. CLUSTER CONSENSUS shows the mode and the reason." },
+    { .name = "cluster-voter-preference", .kind = &config_enum,
+      CONFIG_FIELD(cluster_voter_preference), .preset = "primaries", .words = voters_words,
+      .flags = CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
+      .text = "Which nodes vote first if not all can, and so can go on without the others: "
+              "primaries or replicas.",
+      .more = "It is the same on all nodes. The file is read when consensus mode begins; after "
+              "that, CONFIG SET changes it. A cluster that Eir 0.3 has founded has replicas." },
     { .name = "cluster-voter-only", .kind = &config_bool, CONFIG_FIELD(cluster_voter_only),
       .preset = "no", .flags = CONFIG_IMMUTABLE | CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
       .text = "Makes this node a witness: it votes in consensus mode, and never holds data.",

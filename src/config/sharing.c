@@ -58,7 +58,8 @@ static bool add_name(struct names *names, struct bytes word, struct buffer *reas
 {
     /* These are shared whatever the list says. */
     if (bytes_is_word(word, "cluster-share") || bytes_is_word(word, "cluster-accept-loss") ||
-        bytes_is_word(word, "cluster-sync-copies") || bytes_is_word(word, "cluster-sync-default"))
+        bytes_is_word(word, "cluster-sync-copies") || bytes_is_word(word, "cluster-sync-default") ||
+        bytes_is_word(word, "cluster-voter-preference"))
         return true;
     const char *name = bytes_is_word(word, "users") ? "users" : NULL;
     if (bytes_is_word(word, "functions")) name = "functions";

@@ -23,6 +23,8 @@
 #define SHARED_SYNC_DEFAULT "cluster-sync-default"
 #define SHARED_USERS        "users"
 #define SHARED_FUNCTIONS    "functions"
+/* Always shared, from a group's first value on. Eir 0.3 wrote none, and prefers replicas. */
+#define SHARED_VOTER_PREFERENCE "cluster-voter-preference"
 /* Kept like an option that is always shared, but no file has it: see node/repl/source.h. */
 #define SHARED_SOURCE "cluster-source"
 

@@ -226,6 +226,7 @@ void options_cluster(const struct node *node, struct cluster_options *options,
         .replica_no_failover = config->cluster_replica_no_failover ||
                                (config_hides_cluster(config) && config->replica_priority == 0),
         .consensus = consensus_of(config),
+        .prefers_replica_voters = config->cluster_voter_preference == CONFIG_VOTERS_REPLICAS,
         .is_witness = config->cluster_voter_only,
         .rebalances = config->cluster_rebalance,
         .has_secret = config->cluster_secret.count > 0 ||
