@@ -139,6 +139,7 @@ void cluster_destroy(struct cluster *cluster)
     memory_free(cluster->moves);
     memory_free(cluster->banned);
     memory_free(cluster->tombstones.items);
+    losses_clear(cluster);
     memory_free(cluster->notices);
     memory_free(cluster->seeds);
     memory_free(cluster);

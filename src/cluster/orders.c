@@ -396,6 +396,7 @@ static void order_reset(struct cluster *cluster, const struct cluster_order *ord
     moves_clear(cluster);
     while (cluster->peer_count > 1) peer_forget(cluster, cluster->peers[cluster->peer_count - 1]);
     tombstones_clear(cluster);
+    losses_clear(cluster);
     cluster->had_slots_at_start = false;
     cluster->is_in_minority = false;
     cluster->minority_ms = 0;
@@ -456,6 +457,12 @@ static void order_share(struct cluster *cluster, const struct cluster_order *ord
     order_refuse(answer, "ERR Consensus mode has ended. The command may have taken effect");
 }
 
+static void order_acknowledge_loss(struct cluster *cluster, const struct cluster_order *order,
+                                   struct cluster_answer *answer)
+{
+    losses_acknowledge(cluster);
+}
+
 static void (*const handlers[])(struct cluster *, const struct cluster_order *,
                                 struct cluster_answer *) = {
     [ORDER_MEET] = order_meet,
@@ -485,6 +492,7 @@ static void (*const handlers[])(struct cluster *, const struct cluster_order *,
     [ORDER_SHARE] = order_share,
     [ORDER_NOTE_FILES] = order_share,
     [ORDER_SET_IN_SYNC] = group_on_in_sync_order,
+    [ORDER_ACKNOWLEDGE_LOSS] = order_acknowledge_loss,
 };
 
 /* A reshard tells every node of every slot, one after the other. Only the two primaries that it

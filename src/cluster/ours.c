@@ -17,6 +17,7 @@
  *   eir-rescue      its vote for a rescue of that group
  *   eir-durable     processes whose acknowledged writes the files hold (group/durability.c)
  *   eir-sync        cluster-sync-copies and cluster-sync-default (group/sync_settings.c)
+ *   eir-losses      records of losses of data (gossip/losses.c)
  *   eir-farewells   nodes that were forgotten for good, or asked back (gossip/tombstones.c) */
 #include "cluster/ours.h"
 #include "cluster/group/group.h"
@@ -75,6 +76,7 @@ static const struct field {
     { "eir-rescue", group_write_rescue, group_read_rescue },
     { "eir-durable", group_write_durable, group_read_durable },
     { "eir-sync", sync_settings_write, sync_settings_read },
+    { "eir-losses", losses_write, losses_read },
     { "eir-farewells", tombstone_write, tombstone_read },
 };
 

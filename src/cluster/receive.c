@@ -449,6 +449,7 @@ static void on_eir(struct cluster *cluster, struct arrival *arrival)
     case EIR_FAILOVER_REQUEST: failover_request_on_eir(cluster, message); break;
     case EIR_LINEAGE: lineage_on_eir(cluster, arrival->sender, message); break;
     case EIR_TOMBSTONE: tombstone_on_eir(cluster, arrival->sender, message); break;
+    case EIR_LOSSES: losses_on_eir(cluster, arrival->link, message); break;
     case EIR_DUPLICATE_ID: duplicate_id_on_eir(cluster, arrival->sender, message); break;
     default: break; /* of a later version */
     }

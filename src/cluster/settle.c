@@ -229,6 +229,7 @@ void step_end(struct cluster *cluster, bool is_order)
 {
     settle(cluster);
     first_slot_review(cluster);
+    losses_review(cluster);
     primary_check_review(cluster);
     if (cluster->pong_to_all || cluster->pong_to_voters || cluster->pong_to_shard)
         gossip_broadcast_pong(cluster);

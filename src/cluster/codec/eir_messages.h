@@ -24,6 +24,7 @@ enum eir_type {
     EIR_VERDICT = 18,  /* slot transfer: a voter's answer */
     EIR_INTRODUCTION = 21, /* in front of a PONG: cluster name, shape and state of the sender */
     EIR_FAILOVER_REQUEST = 24, /* payload: the primary's id (40); see failover_request.c */
+    EIR_LOSSES = 25,           /* records of losses, or their confirmation: gossip/losses.c */
 };
 
 /* Capabilities in the Eir header. */

@@ -43,6 +43,7 @@ bool cluster_primary_is_checked(const struct cluster *cluster, uint64_t connecti
 {
     ensure(connection != 0);
     if (cluster->terms.may_be_promoted || cluster->terms.may_be_removed) return false;
+    if (cluster->losses.is_given_up) return false;
     /* Only the started primary is known to have all that the set has acknowledged. One that was
      * downgraded would feed this replica whatever it has loaded. */
     const struct peer *primary = cluster->me->primary;

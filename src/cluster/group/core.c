@@ -169,6 +169,7 @@ static bool awaits_setting_aside(struct cluster *cluster, const struct consensus
     if ((cluster->positions.has_facts && !may_have_own) || !removes_me(cluster, value))
         return false;
     if (!cluster->positions.has_facts) return true;
+    if (cluster->losses.set_aside_awaited != 0) return true; /* that one counts even if it fails */
     if (group->set_aside_awaited == 0) {
         group->set_aside_awaited = facts->set_aside_count + 1;
         effects_add(cluster, CLUSTER_SET_ASIDE)->needs_save = false;

@@ -27,6 +27,8 @@ void group_on_link(struct cluster *cluster, const struct peer *peer); /* one has
 /* --- peers.c --- */
 void group_review_soon(struct cluster *cluster);
 bool group_has_quorum(const struct cluster *cluster);
+/* The cluster-accept-loss in force: that of the metadata, or without any this node's option. */
+enum loss_policy group_loss_policy(const struct cluster *cluster);
 /* With a declared shape the planner places all nodes, and none moves by itself. */
 bool group_has_shape(const struct cluster *cluster);
 const char *group_classic_reason(const struct cluster *cluster); /* a clause in lower case */

@@ -84,6 +84,16 @@ bool group_is_closed(const struct cluster *cluster)
     return consensus_value_stamp(accepted).version < group->rescue.promised;
 }
 
+enum loss_policy group_loss_policy(const struct cluster *cluster)
+{
+    const struct metadata *metadata = group_metadata(cluster);
+    if (metadata == NULL) return cluster->options.accept_loss;
+    const struct shared_item *item =
+        shared_items_find(&metadata->shared.items, SHARED_OPTION, BYTES(SHARED_ACCEPT_LOSS));
+    if (item == NULL) return LOSS_AUTO;
+    return bytes_equal(item->value, BYTES("yes")) ? LOSS_YES : LOSS_NO;
+}
+
 bool group_has_shape(const struct cluster *cluster)
 {
     const struct metadata *metadata = group_metadata(cluster);

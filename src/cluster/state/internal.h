@@ -30,6 +30,7 @@
 #include "cluster/election/primary_check.h"
 #include "cluster/election/vote.h"
 #include "cluster/gossip/duplicate_id.h"
+#include "cluster/gossip/losses.h"
 #include "cluster/gossip/tombstones.h"
 #include "cluster/liveness/promise.h"
 #include "cluster/liveness/successor.h"
@@ -114,6 +115,7 @@ struct cluster {
     uint32_t banned_count;
     uint32_t banned_capacity;
     struct tombstones tombstones;
+    struct losses losses;
 
     uint64_t current_epoch;   /* the highest epoch seen; never falls */
     uint64_t last_vote_epoch; /* the last epoch in which this node voted; never falls */

@@ -34,6 +34,8 @@ enum cluster_order_type {
     ORDER_SHARE,       /* change, change_id; it was computed from `revision` of `group_number` */
     ORDER_NOTE_FILES,  /* change: the note of this node (consensus/shared_files.h) */
     ORDER_SET_IN_SYNC, /* in_sync: by the node itself, see in_sync_view.h */
+
+    ORDER_ACKNOWLEDGE_LOSS, /* all that loss_view.h shows; it needs no quorum */
     ORDER_TYPE_COUNT
 };
 

@@ -1,9 +1,10 @@
-/* Setting data aside: a node that its cluster has removed saves what it has loaded to a snapshot of
- * its own, which nothing loads or replaces.
+/* Setting data aside: a node that its cluster has removed, or that its shard has given up, saves
+ * its data to a snapshot of its own, which nothing loads or replaces.
  *
  * One snapshot holds what the RDB file and all parts of the AOF held, and no file that is in use is
  * renamed. It is written in the foreground, since such a node serves nobody. Until it is on disk
- * the core does not act on the removal, so a failure or a crash loses nothing. */
+ * the core does not act on the removal, so a failure or a crash loses nothing. A node that was
+ * given up tries only once, because its shard needs the replica. */
 #include "node/bus/set_aside.h"
 
 #include "node/core/events.h"
@@ -15,14 +16,20 @@
 
 struct set_aside {
     bool is_wanted;
+    bool is_required; /* for a removal */
     time_ms retry_ms;
     unsigned count;
+    /* The data of the last snapshot. A node that was both given up and removed needs only one. */
+    char saved_id[REPL_ID_SIZE];
+    int64_t saved_offset;
 };
 
 static void set_aside_take_effect(struct node *node, const struct cluster_effect *effect)
 {
     struct set_aside *aside = service_state(node, &set_aside_service);
-    aside->is_wanted |= effect->type == CLUSTER_SET_ASIDE;
+    if (effect->type != CLUSTER_SET_ASIDE) return;
+    aside->is_wanted = true;
+    aside->is_required |= !effect->may_fail;
 }
 
 /* A node that keeps no data on disk must not begin to. */
@@ -31,16 +38,32 @@ static bool has_files(const struct node *node)
     return node->has_data_files || node->config->appendonly || node->config->save.count > 0;
 }
 
-static bool save(struct node *node)
+static void emit_outcome(struct node *node, bool is_required, struct bytes name, enum err err)
 {
+    if (!err && is_required)
+        node_emit(node, EVENT_DATA_SET_ASIDE, .name = name);
+    else if (!err)
+        node_emit(node, EVENT_GIVEN_UP_DATA_SAVED, .name = name);
+    else if (is_required)
+        node_emit(node, EVENT_SET_ASIDE_FAILED, .name = name, .cause = err_text(err));
+    else
+        node_emit(node, EVENT_GIVEN_UP_DATA_DROPPED, .cause = err_text(err));
+}
+
+static bool save(struct node *node, struct set_aside *aside)
+{
+    const char *id = backlog_lineage(node->backlog)->id;
+    int64_t offset = backlog_lineage(node->backlog)->offset;
+    if (offset == aside->saved_offset && memcmp(id, aside->saved_id, REPL_ID_SIZE) == 0)
+        return true;
     char name[sizeof("removed-18446744073709551615.rdb")];
     (void)snprintf(name, sizeof(name), "removed-%llu.rdb", (unsigned long long)node->clock.wall_ms);
     enum err err = snapshots_save_as(node, name);
-    if (err)
-        node_emit(node, EVENT_SET_ASIDE_FAILED, .name = bytes_text(name), .cause = err_text(err));
-    else
-        node_emit(node, EVENT_DATA_SET_ASIDE, .name = bytes_text(name));
-    return !err;
+    emit_outcome(node, aside->is_required, bytes_text(name), err);
+    if (err) return false;
+    memcpy(aside->saved_id, id, REPL_ID_SIZE);
+    aside->saved_offset = offset;
+    return true;
 }
 
 static void set_aside_cron(struct node *node)
@@ -48,11 +71,14 @@ static void set_aside_cron(struct node *node)
     struct set_aside *aside = service_state(node, &set_aside_service);
     if (!aside->is_wanted || node->clock.now_ms < aside->retry_ms) return;
     if (node_is_loading(node) || !node_keyspace_is_consistent(node)) return;
-    aside->is_wanted = has_files(node) && !save(node);
-    if (aside->is_wanted)
+    if (!has_files(node) && !aside->is_required)
+        node_emit(node, EVENT_GIVEN_UP_DATA_DROPPED, .cause = "it keeps no data on disk");
+    if (has_files(node) && !save(node, aside) && aside->is_required) {
         aside->retry_ms = node->clock.now_ms + RETRY_MS;
-    else
-        aside->count++;
+        return;
+    }
+    aside->is_wanted = aside->is_required = false;
+    aside->count++;
 }
 
 static void set_aside_add_facts(const struct node *node, struct cluster_facts *facts,

@@ -1,4 +1,4 @@
-/* Keeps the data of a node that its cluster has removed, before they are replaced. */
+/* Keeps the data of a node that its cluster has removed or given up, before they are replaced. */
 #ifndef EIR_NODE_BUS_SET_ASIDE_H
 #define EIR_NODE_BUS_SET_ASIDE_H
 

@@ -1,0 +1,279 @@
+/* Records of losses, and how they spread.
+ *
+ * They are not in the metadata: classic mode has none, and release 0.3 could not read them there.
+ * Nodes merge what they hear instead. A record only ever gains flags, so the order does not matter.
+ *
+ * A node sends its records in front of each PONG until the other end of that link confirms them. A
+ * replica syncs only after a PONG of its primary (election/primary_check.c), so it knows by then
+ * whether it was given up.
+ *
+ *   EIR_LOSSES  | version 4 | records |      the confirmation: | version 4 |
+ */
+#include "cluster/gossip/losses.h"
+
+#include "cluster/codec/cursor.h"
+#include "cluster/state/rules.h"
+
+#define SHOWN_MS ((time_ms)24 * 60 * 60 * 1000)
+
+bool losses_is_shown(const struct cluster *cluster, const struct loss_record *record)
+{
+    return !record->is_acknowledged && cluster->wall_ms - record->wall_ms < SHOWN_MS;
+}
+
+/* This node's bit for `returned`; 0 if the record does not name it. */
+static uint16_t my_bit(const struct cluster *cluster, const struct loss_record *record)
+{
+    for (uint32_t i = 0; i < record->given_up_count; i++)
+        if (node_id_equal(&record->given_up[i], &cluster->me->id)) return (uint16_t)(1u << i);
+    return 0;
+}
+
+static bool awaits_me(const struct cluster *cluster, const struct loss_record *record)
+{
+    return (my_bit(cluster, record) & ~record->returned) != 0;
+}
+
+/* --- the set of records --- */
+
+static int compare(const struct loss_record *a, const struct loss_record *b)
+{
+    if (a->wall_ms != b->wall_ms) return a->wall_ms < b->wall_ms ? -1 : 1;
+    return node_id_compare(&a->shard_id, &b->shard_id);
+}
+
+static bool names_my_shard(const struct cluster *cluster, const struct loss_record *record)
+{
+    return record->given_up_count > 0 && node_id_equal(&record->shard_id, &cluster->me->shard_id);
+}
+
+/* The oldest record goes, but half of the room is reserved for those that a returning node of this
+ * shard needs. The flags do not count: a record that went because of one would come back from a
+ * node that lacks it. Returns the index that it had. */
+static uint32_t evict(struct cluster *cluster)
+{
+    struct loss_records *records = &cluster->losses.records;
+    uint32_t own_count = 0, at = 0;
+    for (uint32_t i = 0; i < records->count; i++)
+        own_count += names_my_shard(cluster, &records->items[i]);
+    bool evicts_own = own_count > LOSS_RECORDS_MAX / 2;
+    while (names_my_shard(cluster, &records->items[at]) != evicts_own) at++;
+    ensure(at < records->count);
+    records->count--;
+    memmove(&records->items[at], &records->items[at + 1],
+            (records->count - at) * sizeof(*records->items));
+    return at;
+}
+
+enum merge { MERGE_NOTHING, MERGE_FLAGS, MERGE_RECORD };
+
+static enum merge merge(struct cluster *cluster, const struct loss_record *record)
+{
+    struct loss_records *records = &cluster->losses.records;
+    uint32_t at = 0;
+    while (at < records->count && compare(&records->items[at], record) < 0) at++;
+    if (at < records->count && compare(&records->items[at], record) == 0) {
+        struct loss_record *known = &records->items[at];
+        bool is_news = (record->is_acknowledged && !known->is_acknowledged) ||
+                       (record->returned & ~known->returned) != 0;
+        known->is_acknowledged |= record->is_acknowledged;
+        known->returned |= record->returned;
+        return is_news ? MERGE_FLAGS : MERGE_NOTHING;
+    }
+    records->items = memory_realloc(records->items, (records->count + 1) * sizeof(*record));
+    memmove(&records->items[at + 1], &records->items[at], (records->count - at) * sizeof(*record));
+    records->items[at] = *record;
+    records->count++;
+    cluster->losses.is_given_up |= awaits_me(cluster, record);
+    return records->count > LOSS_RECORDS_MAX && evict(cluster) == at ? MERGE_NOTHING : MERGE_RECORD;
+}
+
+static void emit(struct cluster *cluster, const struct loss_record *record)
+{
+    struct event_slots slots = event_slot_set(&record->slots);
+    if (record->given_up_count == 0) cluster_emit(cluster, EVENT_SHARD_DATA_LOST, .slots = slots);
+    for (uint32_t i = 0; i < record->given_up_count; i++) {
+        struct event_node node = event_peer(peers_find(cluster, &record->given_up[i]));
+        node.id = record->given_up[i].hex;
+        cluster_emit(cluster, EVENT_SHARD_DATA_GIVEN_UP, .slots = slots, .node = node);
+    }
+}
+
+void losses_clear(struct cluster *cluster)
+{
+    memory_free(cluster->losses.records.items);
+    cluster->losses = (struct losses){ .version = cluster->losses.version };
+}
+
+/* --- on the bus --- */
+
+/* Without `records` it is a confirmation. */
+static void send_message(struct cluster *cluster, struct link *link, uint32_t version,
+                         const struct loss_records *records)
+{
+    struct buffer payload = { 0 };
+    put_number(&payload, version, 4);
+    if (records != NULL) loss_records_write(records, &payload);
+    struct cluster_message *message = message_start(cluster, MESSAGE_EIR);
+    message->eir_type = EIR_LOSSES;
+    message->body = bytes_copy_text(buffer_bytes(&payload));
+    message->payload = bytes_of(message->body, payload.size);
+    buffer_fini(&payload);
+    send_on_link(cluster, link, message);
+}
+
+void losses_send(struct cluster *cluster, struct link *link, const struct peer *peer)
+{
+    const struct losses *losses = &cluster->losses;
+    if (losses->records.count == 0 || link->losses_version == losses->version) return;
+    if (IS_CLASSIC(cluster) || !peer->is_eir || !(peer->eir_capabilities & EIR_CAN_RECOVERY))
+        return;
+    send_message(cluster, link, losses->version, &losses->records);
+}
+
+static void note_change(struct cluster *cluster)
+{
+    cluster->losses.version++;
+    cluster_save_later(cluster);
+    cluster_changed(cluster);
+}
+
+/* Only the node that makes a change tells it at once. The others pass it on with their PONGs. */
+static void broadcast(struct cluster *cluster)
+{
+    PEERS_EACH(cluster, peer)
+    {
+        struct link *link = peer->inbound != NULL ? peer->inbound : peer->outbound;
+        if (link != NULL) losses_send(cluster, link, peer);
+    }
+}
+
+void losses_on_eir(struct cluster *cluster, struct link *link,
+                   const struct cluster_message *message)
+{
+    struct cursor cursor = { .left = message->payload };
+    uint32_t version = (uint32_t)take_number(&cursor, 4);
+    if (cursor.failed) return;
+    if (cursor.left.size == 0) {
+        link->losses_version = version;
+        return;
+    }
+    struct loss_records heard;
+    if (loss_records_read(cursor.left, &heard)) return;
+    for (uint32_t i = 0; i < heard.count; i++) {
+        const struct loss_record *record = &heard.items[i];
+        enum merge news = merge(cluster, record);
+        if (news != MERGE_NOTHING) note_change(cluster);
+        if (news == MERGE_RECORD && losses_is_shown(cluster, record)) emit(cluster, record);
+    }
+    memory_free(heard.items);
+    if (!lineage_is_mute(cluster)) send_message(cluster, link, version, NULL);
+}
+
+/* --- changes that this node makes --- */
+
+void losses_record(struct cluster *cluster, const struct node_id *given_up, size_t count)
+{
+    ensure(count <= LOSS_NODES_MAX);
+    ensure(peer_is_primary(cluster->me));
+    const struct cluster_facts *facts = &cluster->facts;
+    struct loss_record record = { .shard_id = cluster->me->shard_id,
+                                  .wall_ms = cluster->wall_ms,
+                                  .slots = *peer_slots(cluster, cluster->me),
+                                  .given_up_count = (uint32_t)count };
+    for (size_t i = 0; i < count; i++) record.given_up[i] = given_up[i];
+    struct bytes history_id = bytes_of(facts->history_id, sizeof(facts->history_id));
+    if (position_exists(cluster) && !facts->has_diverged &&
+        node_id_parse(history_id, &record.history_id))
+        record.offset = facts->offset;
+    merge(cluster, &record);
+    emit(cluster, &record);
+    note_change(cluster);
+    /* After a crash the new writes would make this node's data the newest, and nobody would know
+     * that another node has something to save. */
+    if (count > 0) cluster_save_first(cluster);
+    broadcast(cluster);
+}
+
+void losses_acknowledge(struct cluster *cluster)
+{
+    const struct loss_records *records = &cluster->losses.records;
+    for (uint32_t i = 0; i < records->count; i++) {
+        if (!records->items[i].is_acknowledged) note_change(cluster);
+        records->items[i].is_acknowledged = true;
+    }
+    broadcast(cluster);
+}
+
+/* Offsets compare within one history only. Any other may hold writes that the shard lacks, even if
+ * its epoch is older. */
+static bool may_have_more(const struct cluster_facts *facts, const struct loss_record *record)
+{
+    bool is_same_history = !node_id_is_none(&record->history_id) &&
+                           memcmp(facts->history_id, record->history_id.hex, NODE_ID_SIZE) == 0;
+    return facts->has_keys && (!is_same_history || facts->offset > record->offset);
+}
+
+static bool has_data_to_save(const struct cluster *cluster)
+{
+    const struct loss_records *records = &cluster->losses.records;
+    for (uint32_t i = 0; i < records->count; i++) {
+        const struct loss_record *record = &records->items[i];
+        if (awaits_me(cluster, record) && may_have_more(&cluster->facts, record)) return true;
+    }
+    return false;
+}
+
+void losses_review(struct cluster *cluster)
+{
+    struct losses *losses = &cluster->losses;
+    if (!losses->is_given_up || !cluster->positions.has_facts) return;
+    if (losses->set_aside_awaited == 0 && has_data_to_save(cluster)) {
+        losses->set_aside_awaited = cluster->facts.set_aside_count + 1;
+        struct cluster_effect *effect = effects_add(cluster, CLUSTER_SET_ASIDE);
+        effect->needs_save = false;
+        effect->may_fail = true;
+    }
+    if (cluster->facts.set_aside_count < losses->set_aside_awaited) return;
+    losses->set_aside_awaited = 0;
+    losses->is_given_up = false;
+    for (uint32_t i = 0; i < losses->records.count; i++)
+        losses->records.items[i].returned |= my_bit(cluster, &losses->records.items[i]);
+    note_change(cluster);
+}
+
+/* --- nodes.conf --- */
+
+void losses_write(const struct cluster *cluster, struct buffer *into)
+{
+    if (cluster->losses.records.count == 0) return;
+    struct buffer encoded = { 0 };
+    loss_records_write(&cluster->losses.records, &encoded);
+    for (size_t i = 0; i < encoded.size; i++) buffer_printf(into, "%02x", (uint8_t)encoded.data[i]);
+    buffer_fini(&encoded);
+}
+
+static bool decode_hex(struct bytes text, struct buffer *into)
+{
+    struct bytes digits = BYTES("0123456789abcdef");
+    for (; text.size >= 2; text = bytes_from(text, 2)) {
+        ptrdiff_t high = bytes_index_of(digits, text.data[0]);
+        ptrdiff_t low = bytes_index_of(digits, text.data[1]);
+        if (high < 0 || low < 0) return false;
+        buffer_append_byte(into, (char)(high << 4 | low));
+    }
+    return text.size == 0;
+}
+
+bool losses_read(struct cluster *cluster, struct bytes text)
+{
+    struct buffer encoded = { 0 };
+    struct loss_records saved = { 0 };
+    bool is_valid =
+        decode_hex(text, &encoded) && !loss_records_read(buffer_bytes(&encoded), &saved);
+    for (uint32_t i = 0; i < saved.count; i++) merge(cluster, &saved.items[i]);
+    cluster->losses.version++;
+    memory_free(saved.items);
+    buffer_fini(&encoded);
+    return is_valid;
+}

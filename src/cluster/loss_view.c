@@ -1,0 +1,22 @@
+/* The losses of data to show to an operator. */
+#include "cluster/loss_view.h"
+
+#include "cluster/state/internal.h"
+
+size_t cluster_loss_count(const struct cluster *cluster)
+{
+    const struct loss_records *records = &cluster->losses.records;
+    size_t count = 0;
+    for (uint32_t i = 0; i < records->count; i++)
+        count += losses_is_shown(cluster, &records->items[i]);
+    return count;
+}
+
+const struct loss_record *cluster_loss_at(const struct cluster *cluster, size_t index)
+{
+    const struct loss_records *records = &cluster->losses.records;
+    for (uint32_t i = 0;; i++) {
+        ensure(i < records->count);
+        if (losses_is_shown(cluster, &records->items[i]) && index-- == 0) return &records->items[i];
+    }
+}

@@ -1,0 +1,14 @@
+/* The losses of data to show to an operator: those of the last day that ORDER_ACKNOWLEDGE_LOSS has
+ * not acknowledged on any node. */
+#ifndef EIR_CLUSTER_LOSS_VIEW_H
+#define EIR_CLUSTER_LOSS_VIEW_H
+
+#include "cluster/codec/loss_record.h"
+
+struct cluster;
+
+size_t cluster_loss_count(const struct cluster *cluster);
+/* Oldest first. Borrowed until the next step. */
+const struct loss_record *cluster_loss_at(const struct cluster *cluster, size_t index);
+
+#endif
