@@ -162,6 +162,9 @@ enum config_flag {
     CONFIG_GRAVE = 1 << 4,     /* unused here and trusted by operators: warned about loudly */
     CONFIG_OURS = 1 << 5,      /* no option of Valkey's */
     CONFIG_NEVER = 1 << 6,     /* unused here, and no start with it: `unused` says why */
+
+    CONFIG_ALWAYS_SHARED = 1 << 7, /* whatever cluster-share says */
+    CONFIG_NEW_DEFAULT = 1 << 8,   /* an earlier release does not start with its default value */
 };
 
 struct config_kind;

@@ -35,6 +35,10 @@ static bool option_rewrite(struct rewrite *rewrite, const struct config_line *li
     const struct config_row *row = config_row_find(line->words[0]);
     if (row == NULL) return false;
     bool *written = &rewrite->written[config_row_index(row)];
+    /* The file must stay good for a downgrade, unless its author has written that value. */
+    if (row->flags & CONFIG_NEW_DEFAULT && config_is_default(rewrite->config, row) &&
+        !bytes_is_word(line->words[line->count - 1], row->preset))
+        return true;
     if (!*written) row_append(rewrite->config, row, rewrite->into);
     *written = true;
     return true;

@@ -28,6 +28,13 @@ static const struct config_word voters_words[] = {
     { NULL, 0 },
 };
 
+static const struct config_word loss_words[] = {
+    { "auto", CONFIG_LOSS_AUTO },
+    { "yes", CONFIG_LOSS_YES },
+    { "no", CONFIG_LOSS_NO },
+    { NULL, 0 },
+};
+
 static const struct config_word client_mode_words[] = {
     { "cluster", CONFIG_CLIENTS_CLUSTER },
     { "standalone", CONFIG_CLIENTS_STANDALONE },
@@ -88,7 +95,7 @@ static const struct config_row rows[] = {
               "must support it. CLUSTER CONSENSUS shows the mode and the reason." },
     { .name = "cluster-voter-preference", .kind = &config_enum,
       CONFIG_FIELD(cluster_voter_preference), .preset = "primaries", .words = voters_words,
-      .flags = CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
+      .flags = CONFIG_OURS | CONFIG_ALWAYS_SHARED, .area = CONFIG_AREA_CLUSTER,
       .text = "Which nodes vote first if not all can, and so can go on without the others: "
               "primaries or replicas.",
       .more = "It is the same on all nodes. The file is read when consensus mode begins; after "
@@ -98,19 +105,23 @@ static const struct config_row rows[] = {
       .text = "Makes this node a witness: it votes in consensus mode, and never holds data.",
       .more = "It appears as a primary without slots. With a witness on a third machine, one "
               "primary and one replica can fail over." },
-    { .name = "cluster-accept-loss", .kind = &config_bool, CONFIG_FIELD(cluster_accept_loss),
-      .preset = "no", .flags = CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
-      .text = "Declares the cluster a cache: a shard whose data are known to be lost serves again "
-              "without waiting for CLUSTER SERVE-EMPTY.",
-      .more = "It applies in consensus mode. A recovery then also waits no longer than a minute "
-              "for a node that may have newer data." },
+    { .name = "cluster-accept-loss", .kind = &config_enum, CONFIG_FIELD(cluster_accept_loss),
+      .preset = "auto", .words = loss_words, .area = CONFIG_AREA_CLUSTER,
+      .flags = CONFIG_OURS | CONFIG_ALWAYS_SHARED | CONFIG_NEW_DEFAULT,
+      .text = "Whether a shard serves again without an absent node that may have newer data: auto, "
+              "yes or no.",
+      .more = "With auto it does so after a bounded wait, if its primary or a recent replica runs. "
+              "With yes, for caches, it does so with any data or none, after a minute at most. "
+              "With no it waits for that node or for an operator. In consensus mode the value is "
+              "the same on all nodes." },
     { .name = "cluster-sync-copies", .kind = &config_int, CONFIG_FIELD(synchronous.copies),
-      .preset = "0", .max = 16, .flags = CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
+      .preset = "0", .max = 16, .flags = CONFIG_OURS | CONFIG_ALWAYS_SHARED,
+      .area = CONFIG_AREA_CLUSTER,
       .text = "Least number of nodes, the primary included, that must have a write before a "
               "synchronous command is answered; 0 refuses synchronous commands.",
       .more = "It needs consensus mode, and is the same on all nodes. See docs/synchronous.md." },
     { .name = "cluster-sync-default", .kind = &config_bool, CONFIG_FIELD(synchronous.is_default),
-      .preset = "no", .flags = CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
+      .preset = "no", .flags = CONFIG_OURS | CONFIG_ALWAYS_SHARED, .area = CONFIG_AREA_CLUSTER,
       .text = "Makes the commands of all connections synchronous, unless they send CLIENT SYNC "
               "OFF.",
       .more = "It needs cluster-sync-copies, and is the same on all nodes." },

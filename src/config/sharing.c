@@ -56,15 +56,12 @@ static bool refuse_name(struct buffer *reason, struct bytes word, const char *wh
 
 static bool add_name(struct names *names, struct bytes word, struct buffer *reason)
 {
-    /* These are shared whatever the list says. */
-    if (bytes_is_word(word, "cluster-share") || bytes_is_word(word, "cluster-accept-loss") ||
-        bytes_is_word(word, "cluster-sync-copies") || bytes_is_word(word, "cluster-sync-default") ||
-        bytes_is_word(word, "cluster-voter-preference"))
+    const struct config_row *row = config_row_find(word);
+    if (bytes_is_word(word, "cluster-share") || (row != NULL && row->flags & CONFIG_ALWAYS_SHARED))
         return true;
     const char *name = bytes_is_word(word, "users") ? "users" : NULL;
     if (bytes_is_word(word, "functions")) name = "functions";
     if (name == NULL) {
-        const struct config_row *row = config_row_find(word);
         const char *why = row != NULL ? config_why_not_shared(row)
                                       : "it is not 'users', 'functions' or the name of an option";
         if (why != NULL) return refuse_name(reason, word, why);

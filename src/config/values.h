@@ -231,7 +231,7 @@ struct config {
     bool is_voter_preference_implied; /* by metadata of Eir 0.3, which lack it */
     bool cluster_voter_only;
     bool cluster_rebalance;
-    bool cluster_accept_loss;
+    enum config_loss cluster_accept_loss;
     int64_t cluster_databases;
     bool cluster_require_full_coverage;
     bool cluster_allow_reads_when_down;

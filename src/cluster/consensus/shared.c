@@ -9,6 +9,24 @@
 /* Of the kind SHARED_AGREED, for the longest list with the longest names. */
 #define AGREED_BYTES_MAX (16 * KIB)
 
+const struct shared_guarantee shared_guarantees[] = {
+    { .name = SHARED_ACCEPT_LOSS, .preset = "auto", .absent = "auto", .omits_absent = true },
+    { .name = SHARED_SYNC_COPIES, .preset = "0", .absent = "0" },
+    { .name = SHARED_SYNC_DEFAULT, .preset = "no", .absent = "no" },
+    { .name = SHARED_VOTER_PREFERENCE,
+      .preset = "primaries",
+      .absent = "replicas",
+      .ignores_files = true },
+};
+const size_t shared_guarantee_count = COUNT_OF(shared_guarantees);
+
+const struct shared_guarantee *shared_guarantee_find(struct bytes name)
+{
+    for (size_t i = 0; i < shared_guarantee_count; i++)
+        if (bytes_equal(name, bytes_text(shared_guarantees[i].name))) return &shared_guarantees[i];
+    return NULL;
+}
+
 struct bytes shared_list(const struct shared_items *items)
 {
     const struct shared_item *list = shared_items_find(items, SHARED_OPTION, BYTES(SHARED_LIST));

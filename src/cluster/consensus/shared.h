@@ -28,6 +28,19 @@
 /* Kept like an option that is always shared, but no file has it: see node/repl/source.h. */
 #define SHARED_SOURCE "cluster-source"
 
+/* An option that says what the cluster survives or may lose. These are always shared, on an open
+ * bus too. The founder's values are the first; commands and most members' files change them. */
+struct shared_guarantee {
+    const char *name;
+    const char *preset; /* of a file that does not name it */
+    const char *absent; /* the value in force while the metadata have none */
+    bool omits_absent;  /* that value is never stored, because an earlier release refuses it */
+    bool ignores_files; /* it is in the first metadata, and only a command changes it */
+};
+extern const struct shared_guarantee shared_guarantees[];
+extern const size_t shared_guarantee_count;
+const struct shared_guarantee *shared_guarantee_find(struct bytes name); /* or NULL */
+
 struct metadata_shared {
     uint64_t revision; /* counts the changes */
     /* The id of the change from revision r is at r % SHARED_HISTORY. A node may learn of several

@@ -125,14 +125,9 @@ static bool do_most_say(const struct metadata *metadata, const struct note_entry
  * False for all others. */
 static bool find_preset(struct bytes setting, uint32_t *digest)
 {
-    static const char *const presets[][2] = { { SHARED_LIST, "" },
-                                              { SHARED_SYNC_COPIES, "0" },
-                                              { SHARED_SYNC_DEFAULT, "no" } };
-    for (size_t i = 0; i < COUNT_OF(presets); i++) {
-        *digest = shared_digest(bytes_text(presets[i][1]));
-        if (bytes_equal(setting, bytes_text(presets[i][0]))) return true;
-    }
-    return false;
+    const struct shared_guarantee *guarantee = shared_guarantee_find(setting);
+    *digest = shared_digest(bytes_text(guarantee != NULL ? guarantee->preset : ""));
+    return guarantee != NULL || bytes_equal(setting, BYTES(SHARED_LIST));
 }
 
 /* Nobody writes notes in a cluster that has never shared anything. There, a file without a note

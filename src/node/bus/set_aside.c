@@ -10,6 +10,7 @@
 #include "node/core/events.h"
 #include "node/core/state.h"
 #include "node/snapshot/snapshots.h"
+#include "repl/backlog.h"
 #include <stdio.h>
 
 #define RETRY_MS 10000
@@ -54,7 +55,8 @@ static bool save(struct node *node, struct set_aside *aside)
 {
     const char *id = backlog_lineage(node->backlog)->id;
     int64_t offset = backlog_lineage(node->backlog)->offset;
-    if (offset == aside->saved_offset && memcmp(id, aside->saved_id, REPL_ID_SIZE) == 0)
+    if (offset > 0 && offset == aside->saved_offset &&
+        memcmp(id, aside->saved_id, REPL_ID_SIZE) == 0)
         return true;
     char name[sizeof("removed-18446744073709551615.rdb")];
     (void)snprintf(name, sizeof(name), "removed-%llu.rdb", (unsigned long long)node->clock.wall_ms);

@@ -197,6 +197,16 @@ static enum consensus_setting consensus_of(const struct config *config)
     return CONSENSUS_AUTO;
 }
 
+static enum loss_policy loss_policy_of(const struct config *config)
+{
+    switch (config->cluster_accept_loss) {
+    case CONFIG_LOSS_YES: return LOSS_YES;
+    case CONFIG_LOSS_NO: return LOSS_NO;
+    case CONFIG_LOSS_AUTO: break;
+    }
+    return LOSS_AUTO;
+}
+
 void options_cluster(const struct node *node, struct cluster_options *options,
                      struct cluster_seed *seeds)
 {
@@ -226,6 +236,7 @@ void options_cluster(const struct node *node, struct cluster_options *options,
         .replica_no_failover = config->cluster_replica_no_failover ||
                                (config_hides_cluster(config) && config->replica_priority == 0),
         .consensus = consensus_of(config),
+        .accept_loss = loss_policy_of(config),
         .prefers_replica_voters = config->cluster_voter_preference == CONFIG_VOTERS_REPLICAS,
         .is_witness = config->cluster_voter_only,
         .rebalances = config->cluster_rebalance,

@@ -81,17 +81,31 @@ static struct buffer settings_of(const struct shared_items *items)
 
 /* --- the note --- */
 
-#define BY_COMMAND_OR_FILES "a command changes it, or most members' files change alike"
-
-static void compare(struct node *node, const struct shared_items *items, struct bytes setting,
-                    const char *remedy)
+static void compare(struct node *node, const struct shared_items *items, struct bytes setting)
 {
+    const char *remedy = "a command changes it, or most members' files change alike";
     struct note_entry entry;
     if (!entry_of(&share_of(node)->files, setting, &entry)) return;
-    if (sync_option_is_weaker(share_of(node)->files.config, items, setting))
+    const struct shared_guarantee *guarantee = shared_guarantee_find(setting);
+    if ((guarantee != NULL && guarantee->ignores_files) ||
+        sync_option_is_weaker(share_of(node)->files.config, items, setting))
         remedy = SHARE_BY_COMMAND;
     if (entry.digest != digest_in_effect(items, setting))
         node_emit(node, EVENT_SHARED_FILE_DIFFERS, .name = setting, .cause = remedy);
+}
+
+/* Each note costs a commit, so a cluster that has only the defaults writes none. */
+static bool are_guarantees_used(const struct config *config, const struct shared_items *items)
+{
+    for (size_t i = 0; i < shared_guarantee_count; i++) {
+        struct bytes name = bytes_text(shared_guarantees[i].name);
+        struct bytes preset = bytes_text(shared_guarantees[i].preset);
+        if (shared_guarantees[i].ignores_files) continue;
+        if (!shared_option_has_value(config, name, preset) ||
+            shared_items_find(items, SHARED_OPTION, name) != NULL)
+            return true;
+    }
+    return false;
 }
 
 void own_files_review(struct node *node, const struct shared_items *items)
@@ -99,29 +113,29 @@ void own_files_review(struct node *node, const struct shared_items *items)
     struct own_files *files = &share_of(node)->files;
     buffer_clear(&files->note);
     if (share_awaits_founder(node)) return;
-    bool is_used = items->count > 0 || files->config->cluster_share[0] != '\0';
+    size_t first_count =
+        shared_items_find(items, SHARED_OPTION, BYTES(SHARED_VOTER_PREFERENCE)) != NULL;
+    bool is_used = items->count > first_count || files->config->cluster_share[0] != '\0';
     struct buffer names = settings_of(items);
     struct bytes rest = buffer_bytes(&names);
     for (struct bytes name; is_used && bytes_next_part(&rest, ' ', &name);) {
         struct note_entry entry;
         if (entry_of(files, name, &entry)) put_note_entry(&files->note, &entry);
-        if (!files->is_compared) compare(node, items, name, BY_COMMAND_OR_FILES);
+        if (!files->is_compared) compare(node, items, name);
     }
     buffer_fini(&names);
     /* Digests of passwords are not for an open bus. */
     if (!share_bus_is_protected(node->config)) buffer_clear(&files->note);
-    /* A note that has named the sync options must be replaced when the file drops them. */
-    bool notes_sync = files->note.size > 0 || shared_items_size(items, SHARED_NOTE) > 0 ||
-                      sync_options_are_used(files->config, items);
-    for (size_t i = 0; i < SYNC_OPTION_COUNT && notes_sync; i++) {
+    /* A note that has named a guarantee must be replaced when the file drops it. */
+    bool notes_guarantees = files->note.size > 0 || shared_items_size(items, SHARED_NOTE) > 0 ||
+                            are_guarantees_used(files->config, items);
+    for (size_t i = 0; i < shared_guarantee_count; i++) {
+        struct bytes name = bytes_text(shared_guarantees[i].name);
         struct note_entry entry;
-        if (entry_of(files, bytes_text(sync_options[i]), &entry))
+        if (notes_guarantees && !shared_guarantees[i].ignores_files &&
+            entry_of(files, name, &entry))
             put_note_entry(&files->note, &entry);
-    }
-    if (!files->is_compared && !share_is_founder(node)) {
-        compare(node, items, BYTES(SHARED_ACCEPT_LOSS), SHARE_BY_COMMAND);
-        for (size_t i = 0; i < SYNC_OPTION_COUNT; i++)
-            compare(node, items, bytes_text(sync_options[i]), BY_COMMAND_OR_FILES);
+        if (!files->is_compared && !share_is_founder(node)) compare(node, items, name);
     }
     files->is_compared = true;
 }
@@ -147,12 +161,6 @@ static void check(struct node *node, struct proposal *proposal, struct bytes set
     shared_items_fini(&proposal->change);
 }
 
-static void propose_if_missing(struct node *node, struct proposal *proposal, const char *name)
-{
-    if (shared_items_find(proposal->base, SHARED_OPTION, bytes_text(name)) == NULL)
-        shared_option_propose(node, proposal, node->config, name);
-}
-
 static void propose_first_values(struct node *node, struct proposal *proposal)
 {
     const struct shared_items *base = proposal->base;
@@ -161,10 +169,13 @@ static void propose_first_values(struct node *node, struct proposal *proposal)
         shared_option_propose(node, proposal, node->config, SHARED_LIST);
         check(node, proposal, BYTES(SHARED_LIST));
     }
-    const struct config *config = node->config;
-    if (config->cluster_accept_loss) propose_if_missing(node, proposal, SHARED_ACCEPT_LOSS);
-    if (config->synchronous.copies > 0) propose_if_missing(node, proposal, SHARED_SYNC_COPIES);
-    if (config->synchronous.is_default) propose_if_missing(node, proposal, SHARED_SYNC_DEFAULT);
+    for (size_t i = 0; i < shared_guarantee_count; i++) {
+        const struct shared_guarantee *guarantee = &shared_guarantees[i];
+        struct bytes name = bytes_text(guarantee->name);
+        if (share_gives_first_value(node, i) && !shared_items_find(base, SHARED_OPTION, name) &&
+            !shared_option_has_value(node->config, name, bytes_text(guarantee->absent)))
+            shared_option_propose(node, proposal, node->config, guarantee->name);
+    }
 }
 
 static void propose_from_files(struct node *node, struct proposal *proposal,

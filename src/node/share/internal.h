@@ -70,6 +70,7 @@ struct share {
     uint64_t group_number, revision, change_id;
     time_ms entered_ms; /* when that group began or was joined; 0: before this process started */
     bool is_current;    /* users and options are as they say */
+    uint32_t stored_guarantees; /* a bit for each that they have ever had a value of */
     bool are_functions_current, have_functions_failed;
     bool is_unprotected_logged, is_refusal_logged;
     bool is_due; /* a review, in the next turn */
@@ -90,10 +91,6 @@ enum share_route {
     ROUTE_BLOCKED, /* this node lists the setting, but its cluster is in classic mode */
 };
 enum share_route share_route(const struct node *node, const char *setting);
-/* The options that say what may be lost. They are always shared, on an open bus too. The founder's
- * values are the first, and later only a command weakens one. */
-#define SHARE_GUARANTEE_COUNT 3
-extern const char *const share_guarantees[SHARE_GUARANTEE_COUNT];
 bool share_is_guarantee(struct bytes setting);
 bool share_is_always(const char *setting);
 bool share_is_in(const struct shared_items *items, const char *setting);
@@ -103,6 +100,8 @@ bool share_awaits_list(const struct node *node);
 bool share_is_founders_time(const struct node *node);
 bool share_awaits_founder(const struct node *node); /* both */
 bool share_is_founder(const struct node *node);
+/* Whether the metadata, if they lack that option, still wait for this node's value. */
+bool share_gives_first_value(const struct node *node, size_t guarantee_index);
 bool share_bus_is_protected(const struct config *config);
 /* False for ROUTE_LOCAL. It copies the words, and takes the users unless it returns false. */
 bool share_take(struct call *call, struct share_command *model);
@@ -129,6 +128,7 @@ bool shared_functions_start(struct node *node, struct proposal *proposal);
 void shared_functions_apply(struct node *node, const struct shared_items *items);
 
 /* --- options.c --- */
+bool shared_option_has_value(const struct config *config, struct bytes name, struct bytes value);
 /* NULL, or why a node with this configuration cannot share what the list names. */
 const char *shared_list_obstacle(const struct config *config, struct bytes list);
 /* Proposes the value that the option has in `config`. */
@@ -143,8 +143,6 @@ extern const char *const sync_options[SYNC_OPTION_COUNT];
 /* Whether `setting` is one of them, and `config` has a weaker value than the items. */
 bool sync_option_is_weaker(const struct config *config, const struct shared_items *items,
                            struct bytes setting);
-/* Whether this configuration or the items have a value of one. */
-bool sync_options_are_used(const struct config *config, const struct shared_items *items);
 /* At the start: raises the configuration to what nodes.conf has kept. */
 void sync_options_restore(struct node *node);
 void sync_options_on_configure(struct node *node);

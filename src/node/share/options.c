@@ -52,7 +52,7 @@ const char *share_check_config(const struct node *node, const struct config *bef
 
 /* --- following the metadata --- */
 
-static bool has_value(const struct config *config, struct bytes name, struct bytes value)
+bool shared_option_has_value(const struct config *config, struct bytes name, struct bytes value)
 {
     struct buffer own = { 0 };
     bool is_equal = config_print(config, name, &own) && bytes_equal(buffer_bytes(&own), value);
@@ -63,7 +63,7 @@ static bool has_value(const struct config *config, struct bytes name, struct byt
 /* `keeps_user`: requirepass does not change the default user, who is shared as a whole. */
 static void set_here(struct node *node, struct bytes name, struct bytes value, bool keeps_user)
 {
-    if (has_value(node->config, name, value)) return;
+    if (shared_option_has_value(node->config, name, value)) return;
     const struct config_row *row = config_row_find(name);
     struct config_set_result result;
     struct buffer error = { 0 };
@@ -92,13 +92,17 @@ bool shared_options_apply(struct node *node, const struct shared_items *items)
         if (is_protected || share_is_guarantee(item->name))
             set_here(node, item->name, item->value, share_is_in(items, SHARED_USERS));
     }
+    node->config->is_voter_preference_implied =
+        shared_items_find(items, SHARED_OPTION, BYTES(SHARED_VOTER_PREFERENCE)) == NULL;
     /* The founder proposes its own values. Until they arrive, clients that expect synchronous
      * commands must get an error and no asynchronous one, so that default stays. */
-    for (size_t i = 0; i < SHARE_GUARANTEE_COUNT && !share_is_founder(node); i++) {
-        struct bytes name = bytes_text(share_guarantees[i]);
-        if (shared_items_find(items, SHARED_OPTION, name) == NULL &&
-            !bytes_equal(name, BYTES(SHARED_SYNC_DEFAULT)))
-            set_here(node, name, bytes_text(config_row_find(name)->preset), false);
+    for (size_t i = 0; i < shared_guarantee_count; i++) {
+        struct bytes name = bytes_text(shared_guarantees[i].name);
+        if (shared_items_find(items, SHARED_OPTION, name) != NULL)
+            share_of(node)->stored_guarantees |= 1u << i;
+        else if (!share_gives_first_value(node, i) &&
+                 !bytes_equal(name, BYTES(SHARED_SYNC_DEFAULT)))
+            set_here(node, name, bytes_text(shared_guarantees[i].absent), false);
     }
     return true;
 }
@@ -107,8 +111,12 @@ bool shared_options_apply(struct node *node, const struct shared_items *items)
 
 static void put_option(struct proposal *proposal, const struct config *config, struct bytes name)
 {
+    const struct shared_guarantee *guarantee = shared_guarantee_find(name);
     struct buffer value = { 0 };
-    if (config_print(config, name, &value))
+    if (guarantee != NULL && guarantee->omits_absent &&
+        shared_option_has_value(config, name, bytes_text(guarantee->absent)))
+        shared_change_remove(&proposal->change, SHARED_OPTION, name);
+    else if (config_print(config, name, &value))
         shared_items_put(&proposal->change, SHARED_OPTION, name, buffer_bytes(&value));
     buffer_fini(&value);
 }
@@ -183,6 +191,21 @@ static struct config *try_pairs(const struct node *node, const struct bytes *pai
     return is_set ? config : NULL;
 }
 
+/* In a new cluster, notes that are still on their way would look like changed files, and would undo
+ * the command. */
+static void overrule_files(const struct node *node, struct proposal *proposal, struct bytes name)
+{
+    const struct shared_guarantee *guarantee = shared_guarantee_find(name);
+    if (guarantee == NULL || guarantee->ignores_files) return;
+    const struct shared_item *agreed = shared_items_find(proposal->base, SHARED_AGREED, name);
+    struct buffer own = { 0 };
+    config_print(share_of(node)->files.config, name, &own);
+    uint32_t digest =
+        agreed != NULL ? shared_agreed_digest(agreed) : shared_digest(buffer_bytes(&own));
+    shared_change_settle(&proposal->change, name, digest);
+    buffer_fini(&own);
+}
+
 static void compute_set(struct node *node, const struct share_command *command,
                         struct proposal *proposal)
 {
@@ -196,6 +219,7 @@ static void compute_set(struct node *node, const struct share_command *command,
             buffer_printf(&proposal->reply, "-TRYAGAIN %s is not shared any more", name);
         else
             shared_option_propose(node, proposal, config, name);
+        overrule_files(node, proposal, bytes_text(name));
         bool is_of_user = strcmp(name, "requirepass") == 0 && proposal->reply.size == 0;
         if (is_of_user && share_is_in(proposal->base, SHARED_USERS))
             shared_users_require_password(node, proposal, command->words[i + 1]);
@@ -230,7 +254,7 @@ static struct routes routes_of(const struct call *call, const struct config *con
         enum share_route route = share_route(node, name);
         struct buffer value = { 0 };
         config_print(config, call->argv[i], &value);
-        bool is_same = has_value(node->config, call->argv[i], buffer_bytes(&value));
+        bool is_same = shared_option_has_value(node->config, call->argv[i], buffer_bytes(&value));
         bool ends_sharing = strcmp(name, SHARED_LIST) == 0 && value.size == 0;
         buffer_fini(&value);
         if (route == ROUTE_BLOCKED && (is_same || ends_sharing)) route = ROUTE_LOCAL;

@@ -11,15 +11,9 @@
 
 /* --- routes --- */
 
-const char *const share_guarantees[SHARE_GUARANTEE_COUNT] = { SHARED_ACCEPT_LOSS,
-                                                              SHARED_SYNC_COPIES,
-                                                              SHARED_SYNC_DEFAULT };
-
 bool share_is_guarantee(struct bytes setting)
 {
-    for (size_t i = 0; i < SHARE_GUARANTEE_COUNT; i++)
-        if (bytes_equal(setting, bytes_text(share_guarantees[i]))) return true;
-    return false;
+    return shared_guarantee_find(setting) != NULL;
 }
 
 bool share_is_always(const char *setting)
@@ -51,6 +45,14 @@ bool share_is_founder(const struct node *node)
     const struct metadata *metadata = cluster_shared_metadata(node->cluster);
     return metadata != NULL && share_of(node)->entered_ms != 0 &&
            memcmp(metadata->group.founder.hex, node->node_id, NODE_ID_SIZE) == 0;
+}
+
+bool share_gives_first_value(const struct node *node, size_t guarantee_index)
+{
+    if (shared_guarantees[guarantee_index].ignores_files) return false;
+    bool was_stored = share_of(node)->stored_guarantees & 1u << guarantee_index;
+    return share_is_founder(node) &&
+           !(was_stored && shared_guarantees[guarantee_index].omits_absent);
 }
 
 bool share_awaits_list(const struct node *node)

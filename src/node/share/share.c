@@ -30,6 +30,7 @@ static void notice_change(struct node *node, const struct metadata *metadata)
     if (!is_same_group) {
         share->entered_ms = node->clock.now_ms;
         share->files.is_compared = false;
+        share->stored_guarantees = 0;
     }
     share->group_number = metadata->group.number;
     share->revision = shared->revision;

@@ -31,13 +31,6 @@ bool sync_option_is_weaker(const struct config *config, const struct shared_item
     return is_weaker(of_config(config), of_items(items), setting);
 }
 
-bool sync_options_are_used(const struct config *config, const struct shared_items *items)
-{
-    for (size_t i = 0; i < SYNC_OPTION_COUNT; i++)
-        if (shared_items_find(items, SHARED_OPTION, bytes_text(sync_options[i]))) return true;
-    return config->synchronous.copies > 0 || config->synchronous.is_default;
-}
-
 static void raise_to_kept(const struct node *node, struct config *config)
 {
     struct sync_settings kept = cluster_sync_settings(node->cluster);
