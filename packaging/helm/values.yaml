@@ -46,6 +46,7 @@ resources:
 maxmemoryPercent: 60
 
 # Further options of valkey.conf, such as `appendfsync: always`. A change restarts the pods one by one.
+# cluster-accept-loss is auto for a store and yes for a cache, unless it is set here.
 config: {}
 
 # What a shard's copies and the voters are spread over: node, or zone. zone needs the label

@@ -1,7 +1,9 @@
 /* Fuzzes what Eir nodes tell each other, and what agreement and votes read from nodes.conf: any
  * bytes are refused or understood, and what is understood is written again as the same bytes. */
 #include "base/ensure.h"
+#include "base/memory.h"
 #include "cluster/codec/eir_messages.h"
+#include "cluster/codec/loss_record.h"
 #include "cluster/placement/agreement.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -79,6 +81,17 @@ static void check_small(struct bytes input)
     buffer_fini(&again);
 }
 
+static void check_losses(struct bytes input)
+{
+    struct loss_records records;
+    if (loss_records_read(input, &records)) return;
+    struct buffer again = { 0 };
+    loss_records_write(&records, &again);
+    ensure(bytes_equal(buffer_bytes(&again), input));
+    buffer_fini(&again);
+    memory_free(records.items);
+}
+
 static void check_lock(struct bytes input)
 {
     struct agreement agreement;
@@ -104,6 +117,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct bytes input = bytes_of(data + 1, size - 1);
     if (data[0] == 'f') check_formation(input);
     else if (data[0] == 'l') check_lock(input);
+    else if (data[0] == 'r') check_losses(input);
     else check_small(input);
     return 0;
 }

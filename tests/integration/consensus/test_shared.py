@@ -210,7 +210,7 @@ class Files(SharedCase):
         first.call("CONFIG", "SET", "cluster-share", "maxmemory-samples")
         self.wait_everywhere(cluster, samples, "3")
 
-    def test_files_accept_loss_only_when_the_cluster_is_founded(self):
+    def test_unchanged_files_do_not_undo_a_command_about_accept_loss(self):
         def accepts(node):
             return option(node, "cluster-accept-loss")
         cluster = self.form(1, 3, cluster_accept_loss="yes")

@@ -303,15 +303,17 @@ START_TEST(the_notes_of_former_members_neither_count_nor_stay)
 }
 END_TEST
 
-START_TEST(files_begin_the_sharing_but_never_accept_loss)
+START_TEST(files_begin_the_sharing_and_change_accept_loss)
 {
     note_entry("12", SHARED_LIST, SETTING, false);
     expect_due(SHARED_LIST, NULL);
     note_entry("3", SHARED_LIST, SETTING, false);
     expect_due(SHARED_LIST, SETTING);
-    note_entry("12345", SHARED_ACCEPT_LOSS, "no", false);
-    note_entry("12345", SHARED_ACCEPT_LOSS, "yes", false);
+    note_entry("12345", SHARED_ACCEPT_LOSS, "auto", false);
+    note_entry("12", SHARED_ACCEPT_LOSS, "yes", false);
     expect_due(SHARED_ACCEPT_LOSS, NULL);
+    note_entry("3", SHARED_ACCEPT_LOSS, "yes", false);
+    expect_due(SHARED_ACCEPT_LOSS, "yes");
 }
 END_TEST
 
@@ -330,6 +332,6 @@ int main(void)
     tcase_add_test(tests, files_that_the_nodes_have_rewritten_undo_no_later_command);
     tcase_add_test(tests, a_successor_inherits_the_note_by_its_name);
     tcase_add_test(tests, the_notes_of_former_members_neither_count_nor_stay);
-    tcase_add_test(tests, files_begin_the_sharing_but_never_accept_loss);
+    tcase_add_test(tests, files_begin_the_sharing_and_change_accept_loss);
     return suite_run("shared", tests);
 }
