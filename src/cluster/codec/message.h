@@ -89,6 +89,7 @@ enum eir_flag {
     EIR_ELIGIBLE = 2, /* a replica that has completed a sync and may take over */
     EIR_HARD = 4, /* this FAIL rests on hard evidence */
     EIR_FORCED = 8,   /* this AUTH_REQUEST was ordered by an operator, or by its own primary */
+    EIR_LINK_UP = 8,  /* in other messages: the replication link of this replica is open */
     EIR_STANDING = 16, /* an election of the sender runs: it may still win */
     EIR_AGAIN = 32,   /* this MEET is the node's own idea: it knows the receiver already */
     EIR_BRIEF = 64,   /* this PING says little about others, and its PONG need not say more */
@@ -96,6 +97,11 @@ enum eir_flag {
 };
 
 #define HEARTBEAT_NO_SUCCESSOR UINT64_MAX
+
+/* What a voter keeps of a primary's last heartbeat. */
+struct heartbeat_offsets {
+    uint64_t successor, present;
+};
 
 /* A light heartbeat, or its answer. */
 struct heartbeat {
@@ -107,10 +113,12 @@ struct heartbeat {
     bool is_extended;
     uint64_t successor_offset; /* question: a successor needs it; or HEARTBEAT_NO_SUCCESSOR */
     uint32_t long_ms;          /* answer: binds so long, until the asker names a successor */
-    /* The longest form, which includes that one, between nodes with EIR_CAN_CONSENSUS: */
+    /* A longer form, which includes that one, between nodes with EIR_CAN_CONSENSUS: */
     bool is_for_tenure;
     uint64_t tenure_token; /* question: names the asker's tenure and its voters; never 0 */
     uint32_t tenure_ms;    /* answer: the length of the grant to that tenure; 0: none */
+    /* With either of them, between nodes with EIR_CAN_RECOVERY: */
+    uint64_t present_offset; /* question: a successor needs it after a crash; 0: not named */
 };
 
 struct cluster_message {

@@ -404,13 +404,18 @@ static bool decode_heartbeat(struct bytes header, struct bytes data,
     (void)header;
     struct heartbeat *heartbeat = &message->heartbeat;
     heartbeat->is_answer = data.size == 14 || data.size == 18 || data.size == 22;
-    heartbeat->is_for_tenure = data.size == 24 || data.size == 22;
-    heartbeat->is_extended = data.size == 16 || data.size == 18 || heartbeat->is_for_tenure;
+    bool names_present = data.size == 32; /* its token is 0 without a tenure */
+    heartbeat->is_for_tenure =
+        data.size == 24 || data.size == 22 || (names_present && load64(data.data + 16) != 0);
+    heartbeat->is_extended =
+        data.size == 16 || data.size == 18 || heartbeat->is_for_tenure || names_present;
     if (data.size != 8 && !heartbeat->is_answer && !heartbeat->is_extended) return false;
     heartbeat->asked_ms = (time_ms)load64(data.data);
     if (!heartbeat->is_answer) {
         if (heartbeat->is_extended) heartbeat->successor_offset = load64(data.data + 8);
         if (heartbeat->is_for_tenure) heartbeat->tenure_token = load64(data.data + 16);
+        if (names_present) heartbeat->present_offset = load64(data.data + 24);
+        if (names_present) return heartbeat->present_offset != 0;
         return !heartbeat->is_for_tenure || heartbeat->tenure_token != 0;
     }
     heartbeat->promise_ms = load32(data.data + 8);
@@ -724,6 +729,10 @@ static void encode_heartbeat(const struct cluster_message *message, struct buffe
     if (!heartbeat->is_answer) {
         if (heartbeat->is_extended) store64(append_zero(into, 8), heartbeat->successor_offset);
         if (heartbeat->is_for_tenure) store64(append_zero(into, 8), heartbeat->tenure_token);
+        if (heartbeat->present_offset == 0) return;
+        ensure(heartbeat->is_extended);
+        if (!heartbeat->is_for_tenure) append_zero(into, 8);
+        store64(append_zero(into, 8), heartbeat->present_offset);
         return;
     }
     store32(append_zero(into, 4), heartbeat->promise_ms);

@@ -11,7 +11,7 @@
 
 #define WIRE_LIGHT_SIZE   16
 #define WIRE_QUESTION_SIZE (WIRE_LIGHT_SIZE + 8) /* of a light heartbeat */
-#define WIRE_QUESTION_MAX  (WIRE_QUESTION_SIZE + 16) /* of its longest form */
+#define WIRE_QUESTION_MAX  (WIRE_QUESTION_SIZE + 24) /* of its longest form */
 #define WIRE_HEADER_SIZE  2256
 /* A claimed length above these closes the link. Publications carry what clients may send: a channel
  * and a payload of the default proto-max-bulk-len (512 MiB) each. */

@@ -242,7 +242,7 @@ static bool has_voted_for_rival(const struct cluster *cluster, const struct peer
         const struct vote_cast *cast = &cluster->voting.casts[i];
         if (!node_id_equal(&cast->primary, &cluster->me->id)) continue;
         const struct peer *rival = peers_find(cluster, &cast->candidate);
-        if (rival != NULL && rival != candidate && !failure_is_hard(rival)) return true;
+        if (rival != NULL && rival != candidate && !rival->evidence.is_hard) return true;
     }
     return false;
 }
@@ -265,7 +265,7 @@ static struct vote_request request_facts(const struct cluster *cluster,
     facts.is_my_replica = is_me;
     facts.has_rival = is_me && !IS_CLASSIC(cluster) && has_voted_for_rival(cluster, candidate);
     bool is_paused = is_me ? manual_is_paused(cluster) : primary->lease.is_paused;
-    bool is_hard = !is_me && failure_is_hard(primary);
+    bool is_hard = !is_me && primary->evidence.is_hard;
     bool speaks_eir = message->eir.is_present && !IS_CLASSIC(cluster);
     bool has_force = (message->message_flags & MESSAGE_FORCEACK) != 0;
     facts.primary_failed = !is_me && peer_is_failed(primary);

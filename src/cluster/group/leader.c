@@ -1,6 +1,7 @@
 /* What the leader proposes: the requests that it may grant, complete fences, and what its survey of
  * the nodes asks for. One proposal takes all that has come since the last one. */
 #include "cluster/group/internal.h"
+#include "cluster/liveness/verdict.h"
 
 /* Between two surveys, while nothing is known to have changed, and in a crowd at least. */
 #define SURVEY_MS       100
@@ -28,9 +29,13 @@ static bool is_too_early_for(const struct cluster *cluster, const struct peer *p
                              const struct metadata_request *request)
 {
     if (primary->evidence.has_crashed || primary->failed_hard) return false;
-    time_ms granted_ms = promise_granted_ms(primary);
+    struct failover_facts facts = { .is_silent = true,
+                                    .now_ms = cluster->now_ms,
+                                    .has_replica = true,
+                                    .replica_offset = request->position.offset };
+    time_ms granted_ms = promise_last_grant(primary, &facts.named);
     return granted_ms != 0 && cluster->now_ms < granted_ms + cluster->options.node_timeout_ms &&
-           request->position.offset < promise_successor_offset(primary) &&
+           failover_decide(&facts).obstacle != FAILOVER_DUE &&
            has_better_sibling(cluster, primary, request);
 }
 

@@ -22,8 +22,6 @@ struct group_peer {
     time_ms asked_ms;         /* when it was last asked for one */
     time_ms waiting_ms;       /* since when such a question is unanswered; 0: none is */
     time_ms silent_ms;        /* a voter: since when it is suspected; 0: it is not */
-    time_ms minority_ms;      /* since when it says GROUP_IS_IN_MINORITY: minority.c */
-    time_ms failure_told_ms;  /* when its replicas were last told that it has failed */
     time_ms relayed_ms;       /* when it was last sent a whole value unasked */
     time_ms lease_asked_ms;   /* the unanswered GROUP_LEASE_ASK; 0: none */
     bool is_succeeded;        /* as the metadata say; this one outlasts a restart */

@@ -268,11 +268,7 @@ void status_take(struct cluster *cluster, struct peer *sender, const struct grou
                    its->status.answered != status->answered || its->status.digest != status->digest;
     take_name(cluster, sender, message);
     its->status = *status;
-    bool was_in_minority = sender->says_minority;
     sender->says_minority = (status->flags & GROUP_IS_IN_MINORITY) != 0;
-    /* Its answer clears the FAIL that its word has upheld. */
-    if (was_in_minority && !sender->says_minority && peer_is_failed(sender))
-        peer_ping_soon(cluster, sender);
     its->status_number = message->group_number;
     its->status_ms = cluster->now_ms;
     if (!message->wants_reply) its->waiting_ms = 0;

@@ -1,7 +1,6 @@
 /* Failure: from suspicion (PFAIL, one node's view) to agreement (FAIL, a quorum of voters).
  *
- * Silence for a node timeout makes a suspicion, between Eir nodes also hard evidence (evidence.c)
- * and heartbeats that get no answer for the silence timeout (heartbeat.c).
+ * Silence for a node timeout makes a suspicion; a primary may be suspected sooner (verdict.c).
  * Either way only voters' reports count, and a quorum of them makes the failure. A new suspicion
  * goes to the other voters at once instead of riding on the next scheduled ping. */
 #include "cluster/liveness/rules.h"
@@ -29,14 +28,15 @@ static const char *cause_of_suspicion(const struct peer *peer)
  * Who is well was asked, or spoke, within half a timeout, and answers within a round trip: a
  * quarter of a timeout without an answer is as good as silence when somebody else has been silent
  * for a whole one. */
-static bool hears_majority(const struct cluster *cluster)
+bool failure_hears_majority(const struct cluster *cluster, time_ms within_ms)
 {
     unsigned heard = 0;
     VOTERS_EACH(cluster, peer)
     {
-        time_ms asked_ms = peer == cluster->me ? 0 : peer->ping_sent_ms;
+        bool has_heartbeats = peer->heartbeat.dialed_ms != 0;
+        time_ms asked_ms = has_heartbeats ? peer->heartbeat.waiting_ms : peer->ping_sent_ms;
         time_ms silent_ms = cluster->now_ms - MAX(asked_ms, peer->data_received_ms);
-        bool is_heard = asked_ms == 0 || silent_ms < cluster->options.node_timeout_ms / 4;
+        bool is_heard = peer == cluster->me || asked_ms == 0 || silent_ms <= within_ms;
         if (is_heard && peer_is_healthy(peer)) heard++;
     }
     ensure(heard <= cluster_voter_count(cluster));
@@ -66,6 +66,7 @@ static void recount(struct cluster *cluster)
         if (peer == cluster->me || peer->evidence.is_hard) continue;
         if (peer_is_suspect(peer)) peer_set_health(cluster, peer, 0);
         if (peer->ping_sent_ms != 0) peer->ping_sent_ms = cluster->now_ms;
+        if (peer_is_in_minority(peer)) peer->minority_ms = cluster->now_ms;
         look_soon(cluster, peer);
     }
 }
@@ -166,24 +167,6 @@ void failure_tell_replica(struct cluster *cluster, struct peer *replica, uint16_
         send_to_peer(cluster, replica, fail_message(cluster, primary));
 }
 
-void failure_tell_replicas(struct cluster *cluster, const struct peer *primary)
-{
-    ensure(peer_is_failed(primary));
-    PEERS_EACH(cluster, peer)
-    {
-        if (peer != cluster->me && peer->primary == primary && !(peer->flags & NODE_PRIMARY_FAILED))
-            send_to_peer(cluster, peer, fail_message(cluster, primary));
-    }
-}
-
-void failure_tell_voters(struct cluster *cluster, const struct peer *primary)
-{
-    ensure(peer_is_failed(primary));
-    VOTERS_EACH(cluster, peer)
-    if (peer != cluster->me && peer != primary)
-        send_to_peer(cluster, peer, fail_message(cluster, primary));
-}
-
 void failure_tell(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer != cluster->me);
@@ -226,6 +209,9 @@ static void judge(struct cluster *cluster, struct peer *peer)
 
     peer->failed_hard = peer->evidence.is_hard;
     set_failed(cluster, peer);
+    if (peer_is_in_minority(peer))
+        cluster_emit(cluster, EVENT_PRIMARY_IN_MINORITY, .node = event_peer(peer),
+                     .duration_ms = cluster->now_ms - peer->minority_ms);
     cluster_emit(cluster, EVENT_NODE_FAILED, .node = event_peer(peer),
                  .cause = cause_of_suspicion(peer), .count = count,
                  .total = cluster_voter_count(cluster));
@@ -290,31 +276,23 @@ static time_ms clearing_ms(const struct cluster *cluster, const struct peer *pee
 bool failure_is_answered(const struct peer *peer)
 {
     ensure(peer_is_failed(peer));
-    if ((peer->is_member && peer->is_downgraded) || peer_is_in_minority(peer)) return false;
+    if (peer->is_member && peer->is_downgraded) return false;
     bool is_prompt = peer->ping_sent_ms == 0 ||
                      (peer->heartbeat.link != NULL && peer->heartbeat.waiting_ms == 0);
     return peer->answered_ms > 0 && peer->answered_ms >= peer->failed_ms && is_prompt;
 }
 
+time_ms failure_review_ms(const struct cluster *cluster, const struct peer *peer)
+{
+    if (!peer_is_failed(peer) || !failure_is_answered(peer)) return TIME_NEVER;
+    ensure(peer->failed_ms > 0);
+    return clearing_ms(cluster, peer);
+}
+
 void failure_review(struct cluster *cluster, struct peer *peer)
 {
     reports_expire(cluster, peer);
-    if (!peer_is_failed(peer)) {
-        judge(cluster, peer);
-        return;
-    }
-    ensure(peer->failed_ms > 0);
-    if (!failure_is_answered(peer)) return;
-    if (cluster->now_ms < clearing_ms(cluster, peer)) return;
-    clear_failed(cluster, peer);
-}
-
-time_ms failure_review_ms(const struct cluster *cluster, const struct peer *peer)
-{
-    if (!peer_is_failed(peer)) return TIME_NEVER;
-    if (!failure_is_answered(peer)) return TIME_NEVER;
-    ensure(peer->failed_ms > 0);
-    return clearing_ms(cluster, peer);
+    if (failure_review_ms(cluster, peer) <= cluster->now_ms) clear_failed(cluster, peer);
 }
 
 /* --- what brings suspicion, and what ends it --- */
@@ -333,8 +311,8 @@ void failure_suspect(struct cluster *cluster, struct peer *peer)
 
 void failure_on_silence(struct cluster *cluster, struct peer *peer)
 {
-    ensure(peer->ping_sent_ms > 0);
-    bool is_deaf = !IS_CLASSIC(cluster) && !hears_majority(cluster);
+    time_ms within_ms = cluster->options.node_timeout_ms / 4;
+    bool is_deaf = !IS_CLASSIC(cluster) && !failure_hears_majority(cluster, within_ms);
     if (is_deaf && cluster->deaf_ms == 0) cluster->deaf_ms = cluster->now_ms;
     failure_suspect(cluster, peer);
 }
@@ -352,6 +330,7 @@ static void withdraw(struct cluster *cluster, struct peer *peer)
 void failure_on_answer(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer != cluster->me);
+    if (peer_is_in_minority(peer)) return;
     bool is_first = peer_is_failed(peer) && peer->answered_ms <= peer->failed_ms;
     peer->answered_ms = cluster->now_ms;
     withdraw(cluster, peer);

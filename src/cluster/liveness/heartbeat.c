@@ -11,7 +11,6 @@
 #include "cluster/liveness/rules.h"
 #include "cluster/state/lease_grant.h"
 
-#define ROUNDS         6  /* per timeout: three may be lost before a lease of 0.8 ends */
 #define CHECKS         40 /* checks per timeout while an answer is missing */
 #define CHECK_MIN_MS   5
 #define CHECK_MAX_MS   1000
@@ -162,6 +161,8 @@ static void ask_responder(struct cluster *cluster, struct peer *peer)
         cluster->terms.tenure_token != 0 && peer_is_voter(peer) && peer_speaks_consensus(peer);
     if (question.is_for_tenure) question.tenure_token = cluster->terms.tenure_token;
     question.is_extended |= question.is_for_tenure;
+    if (question.is_extended && peer->eir_capabilities & EIR_CAN_RECOVERY)
+        question.present_offset = successor_present_offset(cluster);
     if (question.successor_offset != HEARTBEAT_NO_SUCCESSOR) lease_release_long(cluster);
     send_on_link(cluster, peer->heartbeat.link, message_create_heartbeat(question));
 }
@@ -201,7 +202,6 @@ static void on_answer(struct cluster *cluster, struct peer *peer, const struct h
     peer->heartbeat.is_busy = is_busy;
     if (waited_ms(cluster, peer) > late_ms(cluster)) restart_pending_connect(cluster, peer);
     peer->heartbeat.waiting_ms = 0;
-    peer->heartbeat.is_wait_emitted = false;
     peer->data_received_ms = cluster->now_ms;
     cluster->mode->on_heartbeat(cluster, peer, answer);
     failure_on_life(cluster, peer);
@@ -243,55 +243,24 @@ static void discount_own_stall(struct cluster *cluster)
     }
 }
 
-/* Evaluated at every check, not only at the timeout. If the network returns just then, voters
- * answer one by one, and this node would otherwise suspect the last of them. */
-static bool hears_majority(const struct cluster *cluster)
-{
-    unsigned heard = 0;
-    VOTERS_EACH(cluster, peer)
-    if (peer_is_healthy(peer) && unheard_ms(cluster, peer) <= late_ms(cluster)) heard++;
-    ensure(heard <= cluster_voter_count(cluster));
-    return heard >= cluster_quorum(cluster);
-}
-
-/* A voter may be cut off from the successor too, or was never told of one, since it has got its
- * vote during the cut. The others suspect a primary only if there is one, or after the node
- * timeout. */
-static bool trusts_other_voters(const struct cluster *cluster, const struct peer *peer)
-{
-    if (cluster->mode->has_classic_voters || !peer_is_owner(peer)) return false;
-    time_ms asked_ms = peer->heartbeat.waiting_ms;
-    bool was_told = promise_granted_ms(peer) + cluster->promises.silence_ms >= asked_ms;
-    bool has_none = was_told && promise_successor_offset(peer) == HEARTBEAT_NO_SUCCESSOR;
-    return !has_none && reports_count(cluster, peer) > 0;
-}
-
 static void judge(struct cluster *cluster, struct peer *peer)
 {
-    if (peer->heartbeat.waiting_ms == 0 || !peer_is_healthy(peer)) return;
-    /* The peer's own heartbeats show that it is alive. Then only the links towards it are cut, its
-     * replica's too, and a failover would lose its last writes. No vote is possible before those
-     * heartbeats end anyway. */
+    /* The peer's own heartbeats defer the node timeout too. */
     time_ms granted_ms = MIN(promise_granted_ms(peer), cluster->now_ms);
-    if (granted_ms > peer->data_received_ms) {
+    if (peer->heartbeat.waiting_ms != 0 && granted_ms > peer->data_received_ms) {
         peer->data_received_ms = granted_ms;
         heartbeat_schedule(cluster, peer);
     }
-    if (peer->heartbeat.link != NULL) note_wait(cluster, peer, unheard_ms(cluster, peer));
-    time_ms silence_ms = cluster->promises.silence_ms;
-    /* Counted from its last answer, but from at most one round before the pending heartbeat. */
-    time_ms since_ms = MAX(peer->answered_ms, peer->heartbeat.waiting_ms - silence_ms / ROUNDS);
-    since_ms = MAX(since_ms, MAX(granted_ms, cluster->heartbeats.deaf_ms));
-    /* The replica is asked before the timeout, so that its answer is here in time. */
-    if (cluster->now_ms <= since_ms + silence_ms / 2) return;
-    const char *obstacle = successor_obstacle(cluster, peer);
-    if (cluster->now_ms <= since_ms + silence_ms) return;
-    if (obstacle == NULL || trusts_other_voters(cluster, peer)) {
+    if (!peer_is_owner(peer) || peer->replica_count == 0) return;
+    struct failover_facts facts = failover_facts_of(cluster, peer);
+    struct failover_verdict verdict = failover_review(cluster, peer, &facts);
+    bool is_due = cluster->now_ms > facts.silence_due_ms;
+    if (is_due && verdict.obstacle == FAILOVER_DUE)
         failure_suspect(cluster, peer);
-    } else if (peer_is_owner(peer) && peer->replica_count > 0 && !peer->heartbeat.is_wait_emitted) {
-        peer->heartbeat.is_wait_emitted = true;
-        cluster_emit(cluster, EVENT_FAILURE_DELAYED, .node = event_peer(peer), .cause = obstacle);
-    }
+    else if (is_due && !peer->heartbeat.is_wait_emitted)
+        cluster_emit(cluster, EVENT_FAILURE_DELAYED, .node = event_peer(peer),
+                     .cause = verdict.text);
+    peer->heartbeat.is_wait_emitted = is_due;
 }
 
 /* --- the clock --- */
@@ -302,7 +271,7 @@ static time_ms next_round_ms(const struct cluster *cluster)
     time_ms window_ms = cluster->promises.silence_ms;
     VOTERS_EACH(cluster, peer)
     if (peer->lease.usual_ms > 0) window_ms = MIN(window_ms, peer->lease.usual_ms);
-    time_ms period_ms = MAX(window_ms / ROUNDS, CHECK_MIN_MS);
+    time_ms period_ms = MAX(window_ms / HEARTBEAT_ROUNDS, CHECK_MIN_MS);
     time_ms wait_ms = period_ms - MAX(cluster->wall_ms, 0) % period_ms;
     /* A timer that fires a little early by that clock must not make two rounds of one. */
     return cluster->now_ms + (wait_ms < period_ms / 8 ? wait_ms + period_ms : wait_ms);
@@ -312,10 +281,9 @@ static time_ms next_round_ms(const struct cluster *cluster)
 static time_ms check_peer(struct cluster *cluster, struct peer *peer, bool is_round)
 {
     bool is_missed = peer->heartbeat.link == NULL || peer->heartbeat.waiting_ms != 0;
-    if (peer_is_voter(cluster->me))
-        judge(cluster, peer);
-    else if (peer->heartbeat.link != NULL && peer_is_healthy(peer))
+    if (peer->heartbeat.link != NULL && peer_is_healthy(peer))
         note_wait(cluster, peer, unheard_ms(cluster, peer));
+    if (peer_is_voter(cluster->me) && peer_is_healthy(peer)) judge(cluster, peer);
     if (peer->heartbeat.link == NULL || waited_ms(cluster, peer) > late_ms(cluster))
         dial(cluster, peer);
     if (is_round) ask(cluster, peer);
@@ -329,7 +297,9 @@ void heartbeats_on_deadline(struct cluster *cluster)
     struct heartbeats *heartbeats = &cluster->heartbeats;
     promises_review(cluster);
     discount_own_stall(cluster);
-    if (!hears_majority(cluster)) heartbeats->deaf_ms = cluster->now_ms;
+    /* At every check, not only at the timeout. If the network returns just then, voters answer one
+     * by one, and this node would otherwise suspect the last of them. */
+    if (!failure_hears_majority(cluster, late_ms(cluster))) heartbeats->deaf_ms = cluster->now_ms;
     /* Voters are told at once when this primary gains or loses its successor. */
     bool is_round = successor_review(cluster) || cluster->now_ms >= heartbeats->round_ms;
     if (is_round) {
@@ -358,7 +328,7 @@ void heartbeats_tell_last_offset(struct cluster *cluster)
     ensure(cluster->facts.is_stopping && peer_is_owner(cluster->me));
     if (!cluster_has_heartbeats(cluster)) return;
     successor_review(cluster);
-    if (cluster_lacks_successor(cluster)) cluster->pong_to_voters = true; /* see evidence.c */
+    if (cluster_lacks_successor(cluster)) cluster->pong_to_voters = true; /* for those of 0.3 */
     PEERS_EACH(cluster, peer)
     if (is_asked(cluster, peer) && peer->heartbeat.link != NULL) ask(cluster, peer);
 }

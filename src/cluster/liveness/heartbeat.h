@@ -8,6 +8,8 @@ struct cluster;
 struct link;
 struct peer;
 
+#define HEARTBEAT_ROUNDS 6 /* per timeout: three may be lost before a lease of 0.8 ends */
+
 struct heartbeats {
     time_ms due_ms;   /* of the next check; if the event loop is later, it was blocked */
     time_ms round_ms; /* of the next heartbeats */

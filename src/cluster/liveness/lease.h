@@ -36,7 +36,7 @@ struct lease_peer {
     time_ms long_asked_ms;     /* when I last asked and got a long promise (promise.c); 0: none */
     time_ms long_ms;           /* how long that binds it */
     time_ms granted_ms;        /* what seats of it that are closed by now have recorded, */
-    uint64_t successor_offset; /* see lease_grant_granted_ms */
+    struct heartbeat_offsets named; /* see lease_grant_granted_ms */
     uint64_t tenure_token;     /* the tenure of it that this voter grants leases to; 0: none */
     time_ms granted_until_ms;  /* its grant to my tenure, by my clock and with the margin */
     bool is_paused;  /* shows itself paused for a hand-over */

@@ -201,25 +201,20 @@ bool promise_can_be_long(const struct peer *peer)
     return can_heartbeat(peer) && (peer->eir_capabilities & EIR_CAN_SUCCESSOR);
 }
 
-static time_ms last_grant(const struct peer *peer, uint64_t *successor_offset)
+time_ms promise_last_grant(const struct peer *peer, struct heartbeat_offsets *named)
 {
     const struct lease_grant *grant = peer->lease.grant;
-    time_ms granted_ms = grant != NULL ? lease_grant_granted_ms(grant, successor_offset) : 0;
+    time_ms granted_ms = grant != NULL ? lease_grant_granted_ms(grant, named) : 0;
     if (granted_ms != 0) return granted_ms;
-    *successor_offset = peer->lease.successor_offset;
+    const struct heartbeat_offsets none = { .successor = HEARTBEAT_NO_SUCCESSOR };
+    *named = peer->lease.granted_ms != 0 ? peer->lease.named : none;
     return peer->lease.granted_ms;
 }
 
 time_ms promise_granted_ms(const struct peer *peer)
 {
-    uint64_t unused;
-    return last_grant(peer, &unused);
-}
-
-uint64_t promise_successor_offset(const struct peer *peer)
-{
-    uint64_t offset;
-    return last_grant(peer, &offset) != 0 ? offset : HEARTBEAT_NO_SUCCESSOR;
+    struct heartbeat_offsets unused;
+    return promise_last_grant(peer, &unused);
 }
 
 bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, uint64_t offset)
@@ -228,8 +223,9 @@ bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, 
     const struct promises *promises = &cluster->promises;
     bool has_spoken = peer->is_eir || peer->answered_ms > 0;
     if (has_spoken && !promise_can_be_long(peer)) return false;
-    uint64_t needed;
-    time_ms granted_ms = last_grant(peer, &needed);
+    struct heartbeat_offsets named;
+    time_ms granted_ms = promise_last_grant(peer, &named);
+    uint64_t needed = named.successor;
     /* Heartbeats from before this node's promotion do not count: it was no voter then. */
     bool is_told = granted_ms != 0 && granted_ms >= promises->past_ms;
     if (is_told && needed != HEARTBEAT_NO_SUCCESSOR && offset >= needed) return false;
@@ -255,7 +251,9 @@ void promise_close_grant(struct cluster *cluster, struct peer *peer)
     if (grant == NULL) return;
     time_ms until_ms = lease_grant_stop_promising(grant);
     peer->lease.promised_until_ms = MAX(peer->lease.promised_until_ms, until_ms);
-    peer->lease.granted_ms = last_grant(peer, &peer->lease.successor_offset);
+    struct heartbeat_offsets named;
+    peer->lease.granted_ms = promise_last_grant(peer, &named);
+    peer->lease.named = named;
     lease_grant_revoke(grant);
     lease_grant_destroy(grant);
     peer->lease.grant = NULL;

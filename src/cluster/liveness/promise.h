@@ -8,6 +8,7 @@
 #include "base/units.h"
 
 struct cluster;
+struct heartbeat_offsets;
 struct peer;
 
 struct promises {
@@ -45,8 +46,8 @@ time_ms promise_end_ms(const struct peer *peer);
 bool promise_can_be_long(const struct peer *peer);
 /* When the responder last made a promise to the peer; 0: never. */
 time_ms promise_granted_ms(const struct peer *peer);
-/* The successor's offset in its last heartbeat; HEARTBEAT_NO_SUCCESSOR also if none came. */
-uint64_t promise_successor_offset(const struct peer *peer);
+/* The same, and what its last heartbeat has named. */
+time_ms promise_last_grant(const struct peer *peer, struct heartbeat_offsets *named);
 /* Whether a long promise forbids a vote for the peer's replica at this offset. Call promise_binds
  * first. */
 bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, uint64_t offset);

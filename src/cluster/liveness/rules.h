@@ -2,10 +2,13 @@
 #ifndef EIR_CLUSTER_LIVENESS_RULES_H
 #define EIR_CLUSTER_LIVENESS_RULES_H
 
+#include "cluster/liveness/verdict.h"
 #include "cluster/state/rules.h"
 
 /* --- failure.c --- */
 
+/* Whether a majority of the voters has left no question unanswered for that long. */
+bool failure_hears_majority(const struct cluster *cluster, time_ms within_ms);
 /* The peer is marked FAIL but has answered since: only the timer keeps the mark. */
 bool failure_is_answered(const struct peer *peer);
 /* A voter reports `subject` as failing. */
@@ -24,10 +27,7 @@ void failure_tell(struct cluster *cluster, struct peer *peer);
 time_ms failure_tell_ms(const struct peer *peer); /* when that is due */
 /* Sends FAIL to a replica whose header flags show that it has missed the failure of its primary. */
 void failure_tell_replica(struct cluster *cluster, struct peer *replica, uint16_t its_flags);
-/* The same for all replicas of a failed primary, by their last headers. */
-void failure_tell_replicas(struct cluster *cluster, const struct peer *primary);
-void failure_tell_voters(struct cluster *cluster, const struct peer *primary);
-/* Reports may have expired, votes may have run out: FAIL may be set or cleared now. */
+/* Reports may have expired, votes may have run out: FAIL may be cleared now. */
 void failure_review(struct cluster *cluster, struct peer *peer);
 /* When failure_review is next due by time alone; TIME_NEVER if it is not. */
 time_ms failure_review_ms(const struct cluster *cluster, const struct peer *peer);
@@ -45,10 +45,6 @@ void failure_on_life(struct cluster *cluster, struct peer *peer);
 
 /* --- evidence.c --- */
 
-/* Whether the peer is suspected by evidence of a crash, or is silent. Voters accept either. */
-bool failure_is_hard(const struct peer *peer);
-/* This replica could take over: not nofailover, healthy, connected to us, has data. */
-bool failure_may_succeed(const struct cluster *cluster, const struct peer *replica);
 /* Events that add or discard evidence of a crash: a message, a closed link, a refused connect. */
 void evidence_on_message(struct cluster *cluster, struct peer *peer,
                          const struct cluster_message *message);
@@ -82,6 +78,8 @@ bool heartbeat_is_due(const struct cluster *cluster, const struct peer *peer,
                       enum heartbeat_due due);
 /* Call after any change that affects one of these deadlines. */
 void heartbeat_schedule(struct cluster *cluster, struct peer *peer);
+/* When the peer is suspected if it stays silent; TIME_NEVER if it is not silent, or suspected. */
+time_ms node_timeout_due_ms(const struct cluster *cluster, const struct peer *peer);
 time_ms handshake_timeout_ms(const struct cluster *cluster);
 
 /* --- state.c --- */

@@ -66,12 +66,13 @@ static time_ms stuck_due_ms(const struct cluster *cluster, const struct peer *pe
     return MAX(silent_ms, peer->outbound->created_ms + cluster->options.node_timeout_ms) + 1;
 }
 
-static time_ms silence_due_ms(const struct cluster *cluster, const struct peer *peer)
+time_ms node_timeout_due_ms(const struct cluster *cluster, const struct peer *peer)
 {
-    if (peer->ping_sent_ms == 0 || !peer_is_healthy(peer) || is_placeholder(peer))
-        return TIME_NEVER;
-    ensure(peer->ping_sent_ms <= cluster->now_ms);
-    return MAX(peer->ping_sent_ms, peer->data_received_ms) + cluster->options.node_timeout_ms + 1;
+    time_ms since_ms = peer_is_in_minority(peer) ? peer->minority_ms : TIME_NEVER;
+    if (peer->ping_sent_ms != 0)
+        since_ms = MIN(since_ms, MAX(peer->ping_sent_ms, peer->data_received_ms));
+    if (since_ms == TIME_NEVER || !peer_is_healthy(peer) || is_placeholder(peer)) return TIME_NEVER;
+    return since_ms + cluster->options.node_timeout_ms + 1;
 }
 
 /* A node that never connects to me may have forgotten me, or never heard of me: then my first word
@@ -111,7 +112,7 @@ static time_ms tell_due_ms(const struct cluster *cluster, const struct peer *pee
 
 static time_ms (*const due_ms_of[])(const struct cluster *, const struct peer *) = {
     [DUE_CONNECT] = connect_due_ms, [DUE_PING] = ping_due_ms,
-    [DUE_STUCK] = stuck_due_ms,     [DUE_SILENT] = silence_due_ms,
+    [DUE_STUCK] = stuck_due_ms,     [DUE_SILENT] = node_timeout_due_ms,
     [DUE_MEET] = meet_due_ms,       [DUE_HANDSHAKE] = handshake_due_ms,
     [DUE_TELL] = tell_due_ms,       [DUE_REVIEW] = failure_review_ms,
 };

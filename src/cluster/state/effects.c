@@ -145,6 +145,8 @@ struct cluster_message *message_start(const struct cluster *cluster, enum messag
     if (manual_is_paused(cluster)) message->message_flags |= MESSAGE_PAUSED;
     message->cluster_is_down = !cluster->is_ok;
     if (!IS_CLASSIC(cluster)) fill_eir_header(cluster, &message->eir);
+    if (message->eir.is_present && cluster->facts.link_is_up && type != MESSAGE_AUTH_REQUEST)
+        message->eir.flags |= EIR_LINK_UP;
     return message;
 }
 

@@ -20,9 +20,9 @@ struct lease_grant {
     /* Written by the responder; never decreases. */
     _Atomic time_ms promised_until_ms;
     _Atomic time_ms granted_ms;
-    /* The same writer. Both are stored before the promise that rests on them. */
+    /* The same writer. All are stored before the promise that rests on them. */
     _Atomic time_ms asked_ms; /* by the sender's clock */
-    _Atomic uint64_t successor_offset;
+    _Atomic uint64_t successor_offset, present_offset;
 };
 
 struct lease_grant *lease_grant_create(void)
@@ -66,10 +66,11 @@ void lease_grant_set_long_promise(struct lease_grant *grant, time_ms long_ms)
     if (atomic_load(&grant->long_ms) != long_ms) atomic_store(&grant->long_ms, long_ms);
 }
 
-time_ms lease_grant_granted_ms(const struct lease_grant *grant, uint64_t *successor_offset)
+time_ms lease_grant_granted_ms(const struct lease_grant *grant, struct heartbeat_offsets *named)
 {
     time_ms granted_ms = atomic_load(&grant->granted_ms);
-    *successor_offset = atomic_load(&grant->successor_offset);
+    named->successor = atomic_load(&grant->successor_offset);
+    named->present = atomic_load(&grant->present_offset);
     return granted_ms;
 }
 
@@ -123,6 +124,7 @@ struct cluster_message *lease_grant_answer(struct lease_grant *grant,
     if (is_newest && asked->is_extended) {
         atomic_store(&grant->asked_ms, asked->asked_ms);
         atomic_store(&grant->successor_offset, asked->successor_offset);
+        atomic_store(&grant->present_offset, asked->present_offset);
     }
     uint64_t token = asked->is_for_tenure ? asked->tenure_token : 0; /* an answer names none */
     time_ms length_ms = atomic_load(&grant->tenure_token) == token ? promise(grant, now_ms) : 0;

@@ -26,8 +26,8 @@ time_ms lease_grant_promised_until_ms(const struct lease_grant *grant);
 void lease_grant_set_tenure(struct lease_grant *grant, uint64_t token);
 /* From now on a promise is also a long one (promise.c), of this length. */
 void lease_grant_set_long_promise(struct lease_grant *grant, time_ms long_ms);
-/* When a heartbeat was last answered with a promise (0: never), and the offset that it carried. */
-time_ms lease_grant_granted_ms(const struct lease_grant *grant, uint64_t *successor_offset);
+/* When a heartbeat was last answered with a promise (0: never), and the offsets that it carried. */
+time_ms lease_grant_granted_ms(const struct lease_grant *grant, struct heartbeat_offsets *named);
 /* The same as lease_grant_promised_until_ms, and final: nothing more is promised until the next
  * instruction. */
 time_ms lease_grant_stop_promising(struct lease_grant *grant);

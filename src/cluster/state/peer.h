@@ -174,6 +174,7 @@ struct peer {
     time_ms meet_sent_ms;           /* last repeated MEET */
     time_ms inbound_lost_ms;        /* since when it has no link to us; 0: it has one */
     struct ping_record pings[2];    /* newest first; a PONG's echo names one of them */
+    time_ms minority_ms;            /* since when `says_minority` counts; 0: it does not */
     time_ms failed_ms;              /* when FAIL was set; 0: is not */
     bool failed_before;             /* nodes.conf said so: nobody did in this run */
     time_ms voted_against_until_ms; /* vote.c: I voted for a replica of it, which may still win */
@@ -221,11 +222,10 @@ static inline bool peer_is_owner(const struct peer *peer)
     return peer_is_primary(peer) && (peer->slot_count > 0 || (peer->eir_flags & EIR_IMPORTS));
 }
 
-/* By its own word. It has no lease then, and a replica may have to take over. */
+/* By its own word (group/minority.c). It has no lease then, and counts as silent. */
 static inline bool peer_is_in_minority(const struct peer *peer)
 {
-    return peer->says_minority && peer->is_member && peer_has_slots(peer) &&
-           peer->replica_count > 0;
+    return peer->is_member && peer->minority_ms != 0;
 }
 
 struct cluster;

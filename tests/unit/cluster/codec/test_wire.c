@@ -545,6 +545,22 @@ START_TEST(a_heartbeat_has_three_forms_and_each_extends_the_one_before)
 }
 END_TEST
 
+START_TEST(a_heartbeat_names_the_present_offset_with_or_without_a_tenure)
+{
+    const char body[32] = { [7] = 1, [15] = 2, [23] = (char)_i, [31] = 4 };
+    struct heartbeat sent = {
+        .is_extended = true, .is_for_tenure = _i == 1,
+        .asked_ms = 1, .successor_offset = 2, .tenure_token = 1, .present_offset = 4,
+    };
+    ck_assert_uint_eq(WIRE_LIGHT_SIZE + sizeof(body), WIRE_QUESTION_MAX);
+    struct cluster_message *read = message_create_heartbeat(sent);
+    for (int trip = 0; trip < 2; trip++)
+        read = send_light(read, BYTES("\xc5\x70"), bytes_of(body, sizeof(body)));
+    ck_assert(read->heartbeat.is_for_tenure == sent.is_for_tenure);
+    message_destroy(read);
+}
+END_TEST
+
 START_TEST(a_heartbeat_for_a_tenure_names_one)
 {
     static const char zero[24];
@@ -589,6 +605,7 @@ int main(void)
     tcase_add_test(tcase, an_unknown_extension_is_skipped_by_its_length);
     tcase_add_loop_test(tcase, a_heartbeat_has_three_forms_and_each_extends_the_one_before, 0, 6);
     tcase_add_test(tcase, a_heartbeat_for_a_tenure_names_one);
+    tcase_add_loop_test(tcase, a_heartbeat_names_the_present_offset_with_or_without_a_tenure, 0, 2);
     tcase_add_loop_test(tcase, a_group_message_is_light_and_holds_the_largest_value, 0, 2);
     tcase_add_test(tcase, damaged_packets_never_crash);
     Suite *suite = suite_create("wire");

@@ -1,0 +1,125 @@
+/* The verdict on a primary: replace it, or the obstacle.
+ *
+ * Any node is suspected after the node timeout (schedule.c). To be faster helps only if a replica
+ * is up to date. Otherwise a pause of three seconds would take the cluster down or elect old data,
+ * where a supervisor might have restarted the primary from its files. */
+#include "cluster/liveness/rules.h"
+
+static struct failover_verdict verdict(enum failover_obstacle obstacle, time_ms until_ms)
+{
+    static const char *const texts[FAILOVER_OBSTACLE_COUNT] = {
+        [FAILOVER_DUE] = "a replica is about to take over",
+        [FAILOVER_PRIMARY_ANSWERS] = "it is not suspected",
+        [FAILOVER_NO_REPLICA] = "no replica that could take over answers",
+        [FAILOVER_NO_SUCCESSOR] = "its last heartbeat named no up-to-date replica",
+        [FAILOVER_REPLICA_BEHIND] = "the replicas that answer are behind",
+        [FAILOVER_LINK_OPEN] = "its replica has not seen the replication link close",
+        [FAILOVER_SILENCE_TIMEOUT] = "cluster-silence-timeout has not passed",
+        [FAILOVER_TOO_FEW_REPORTS] = "too few voters report the primary as failed",
+    };
+    return (struct failover_verdict){ obstacle, until_ms, texts[obstacle] };
+}
+
+uint64_t failover_offset_needed(const struct failover_facts *facts)
+{
+    if (facts->named.present != 0) return facts->named.present;
+    bool is_named = facts->named.successor != HEARTBEAT_NO_SUCCESSOR;
+    return is_named ? facts->named.successor : facts->known_offset;
+}
+
+struct failover_verdict failover_decide(const struct failover_facts *facts)
+{
+    if (!facts->has_crashed && !facts->is_silent && !facts->is_suspected && !facts->is_failed)
+        return verdict(FAILOVER_PRIMARY_ANSWERS, TIME_NEVER);
+    if (!facts->has_replica) return verdict(FAILOVER_NO_REPLICA, TIME_NEVER);
+    if (facts->is_failed) return verdict(FAILOVER_DUE, TIME_NEVER);
+    if (facts->is_suspected) return verdict(FAILOVER_TOO_FEW_REPORTS, TIME_NEVER);
+
+    time_ms due_ms = facts->timeout_due_ms;
+    uint64_t needed = facts->has_crashed ? failover_offset_needed(facts) : facts->named.successor;
+    if (needed == HEARTBEAT_NO_SUCCESSOR) return verdict(FAILOVER_NO_SUCCESSOR, due_ms);
+    if (facts->replica_offset < needed) return verdict(FAILOVER_REPLICA_BEHIND, due_ms);
+    /* The close follows the writes since the last heartbeat, so a stalled link holds back both. */
+    if (facts->has_crashed && facts->named.present != 0 && facts->is_link_open)
+        return verdict(FAILOVER_LINK_OPEN, due_ms);
+    if (!facts->has_crashed && facts->now_ms <= facts->silence_due_ms)
+        return verdict(FAILOVER_SILENCE_TIMEOUT, facts->silence_due_ms);
+    return verdict(FAILOVER_DUE, TIME_NEVER);
+}
+
+/* --- the facts --- */
+
+static bool is_eligible(const struct cluster *cluster, const struct peer *replica)
+{
+    if (peer_is_outside_in_sync(cluster, replica)) return false;
+    if (replica == cluster->me) return election_is_eligible(cluster);
+    if (!peer_is_connected(replica) || !peer_is_healthy(replica)) return false;
+    if (replica->flags & NODE_NOFAILOVER) return false;
+    /* A Valkey replica that has never synced shows the offset 0. */
+    return replica->is_eir ? (replica->eir_flags & EIR_ELIGIBLE) != 0 : replica->offset > 0;
+}
+
+static void add_replica(const struct cluster *cluster, const struct peer *replica,
+                        struct failover_facts *facts)
+{
+    bool is_me = replica == cluster->me;
+    /* It may be on the machine that has fallen silent: then only a fresh answer counts. */
+    bool is_fresh = cluster->now_ms - replica->answered_ms <= cluster->promises.silence_ms / 2;
+    if (!is_eligible(cluster, replica) || (facts->is_silent && !is_me && !is_fresh)) return;
+    uint64_t offset = is_me ? position_offset_shown(cluster) : replica->offset;
+    bool is_open = is_me ? cluster->facts.link_is_up : (replica->eir_flags & EIR_LINK_UP) != 0;
+    if (facts->has_replica && offset < facts->replica_offset + is_open) return; /* ties: closed */
+    facts->has_replica = true;
+    facts->replica_offset = offset;
+    facts->is_link_open = is_open;
+}
+
+/* Since when the peer is silent by heartbeats: since its last answer, but at most a round before
+ * the pending question. While its own heartbeats arrive, only the links towards it are cut, its
+ * replica's too, and a failover would lose its last writes. */
+static time_ms silent_since_ms(const struct cluster *cluster, const struct peer *peer)
+{
+    time_ms since_ms = peer->heartbeat.waiting_ms - cluster->promises.silence_ms / HEARTBEAT_ROUNDS;
+    since_ms = MAX(since_ms, MAX(peer->answered_ms, promise_granted_ms(peer)));
+    if (peer->heartbeat.waiting_ms == 0) since_ms = cluster->now_ms;
+    if (peer_is_in_minority(peer)) since_ms = MIN(since_ms, peer->minority_ms);
+    return MAX(since_ms, cluster->heartbeats.deaf_ms);
+}
+
+struct failover_facts failover_facts_of(const struct cluster *cluster, const struct peer *primary)
+{
+    time_ms silence_ms = cluster->promises.silence_ms, since_ms = silent_since_ms(cluster, primary);
+    struct failover_facts facts = { .has_crashed = primary->evidence.has_crashed,
+                                    .now_ms = cluster->now_ms,
+                                    .silence_due_ms = since_ms + silence_ms,
+                                    .timeout_due_ms = node_timeout_due_ms(cluster, primary),
+                                    .known_offset = primary->former_offset };
+    facts.is_silent = !facts.has_crashed && peer_is_healthy(primary) &&
+                      cluster->now_ms > since_ms + silence_ms / 2;
+    /* Release 0.2 names no offset, so any replica will do. 0.3 names the present one in PINGs. */
+    bool is_told = promise_can_be_long(primary) && promise_last_grant(primary, &facts.named) != 0;
+    if (is_told && !(primary->eir_capabilities & EIR_CAN_RECOVERY))
+        facts.known_offset = MAX(facts.known_offset, primary->offset);
+    /* Each heartbeat check comes here, and must not walk over all nodes for each primary. */
+    bool is_well = !facts.is_silent && primary->evidence.closed_ms == 0 && peer_is_healthy(primary);
+    if (is_well || primary->replica_count == 0) return facts;
+    PEERS_EACH(cluster, peer) if (peer->primary == primary) add_replica(cluster, peer, &facts);
+    return facts;
+}
+
+struct failover_verdict failover_review(struct cluster *cluster, const struct peer *primary,
+                                        const struct failover_facts *facts)
+{
+    struct failover_verdict result = failover_decide(facts);
+    if (result.obstacle == FAILOVER_DUE || result.obstacle == FAILOVER_PRIMARY_ANSWERS)
+        return result;
+    time_ms fresh_ms = cluster->promises.silence_ms / 4;
+    if (cluster->now_ms - primary->evidence.closed_ms < fresh_ms) fresh_ms = 0; /* just crashed */
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer->primary != primary || !peer_is_connected(peer)) continue;
+        if (peer->ping_sent_ms == 0 && cluster->now_ms - peer->answered_ms >= fresh_ms)
+            peer_ping_soon(cluster, peer);
+    }
+    return result;
+}

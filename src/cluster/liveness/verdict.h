@@ -1,0 +1,29 @@
+/* Whether a primary is to be replaced (docs/internals/design.md, 8). */
+#ifndef EIR_CLUSTER_LIVENESS_VERDICT_H
+#define EIR_CLUSTER_LIVENESS_VERDICT_H
+
+#include "cluster/state/failover_verdict.h"
+#include "cluster/state/peer.h"
+
+struct failover_facts {
+    bool has_crashed;
+    bool is_silent;               /* for half the heartbeat timeout */
+    bool is_suspected, is_failed; /* both false asks whether this node shall suspect it */
+    time_ms now_ms, silence_due_ms, timeout_due_ms; /* when heartbeat and node timeout end */
+    struct heartbeat_offsets named;                 /* by its last heartbeat */
+    uint64_t known_offset;                          /* in case that has named none */
+    /* The best replica that is eligible and heard. */
+    bool has_replica, is_link_open;
+    uint64_t replica_offset;
+};
+
+struct failover_verdict failover_decide(const struct failover_facts *facts);
+/* What a replica needs to be up to date with a process that has ended. */
+uint64_t failover_offset_needed(const struct failover_facts *facts);
+/* All but is_suspected and is_failed. */
+struct failover_facts failover_facts_of(const struct cluster *cluster, const struct peer *primary);
+/* Decides, and while there is an obstacle asks the replicas for fresh facts. */
+struct failover_verdict failover_review(struct cluster *cluster, const struct peer *primary,
+                                        const struct failover_facts *facts);
+
+#endif
