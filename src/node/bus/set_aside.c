@@ -17,6 +17,7 @@
 
 struct set_aside {
     bool is_wanted;
+    bool is_given_up;
     bool is_required; /* for a removal */
     time_ms retry_ms;
     unsigned count;
@@ -25,18 +26,19 @@ struct set_aside {
     int64_t saved_offset;
 };
 
+/* A node that keeps no data on disk begins to only for writes that no other node has. */
+static bool has_files(const struct node *node)
+{
+    return node->has_data_files || node->config->appendonly || node->config->save.count > 0;
+}
+
 static void set_aside_take_effect(struct node *node, const struct cluster_effect *effect)
 {
     struct set_aside *aside = service_state(node, &set_aside_service);
     if (effect->type != CLUSTER_SET_ASIDE) return;
     aside->is_wanted = true;
-    aside->is_required |= !effect->may_fail;
-}
-
-/* A node that keeps no data on disk must not begin to. */
-static bool has_files(const struct node *node)
-{
-    return node->has_data_files || node->config->appendonly || node->config->save.count > 0;
+    aside->is_given_up |= effect->may_fail;
+    aside->is_required |= !effect->may_fail && has_files(node);
 }
 
 static void emit_outcome(struct node *node, bool is_required, struct bytes name, enum err err)
@@ -73,13 +75,11 @@ static void set_aside_cron(struct node *node)
     struct set_aside *aside = service_state(node, &set_aside_service);
     if (!aside->is_wanted || node->clock.now_ms < aside->retry_ms) return;
     if (node_is_loading(node) || !node_keyspace_is_consistent(node)) return;
-    if (!has_files(node) && !aside->is_required)
-        node_emit(node, EVENT_GIVEN_UP_DATA_DROPPED, .cause = "it keeps no data on disk");
-    if (has_files(node) && !save(node, aside) && aside->is_required) {
+    if ((aside->is_given_up || aside->is_required) && !save(node, aside) && aside->is_required) {
         aside->retry_ms = node->clock.now_ms + RETRY_MS;
         return;
     }
-    aside->is_wanted = aside->is_required = false;
+    aside->is_wanted = aside->is_given_up = aside->is_required = false;
     aside->count++;
 }
 
