@@ -161,6 +161,7 @@ struct cluster_facts {
     bool is_in_full_sync;          /* replica: a snapshot is coming in */
     bool has_diverged;             /* replica: it could not apply a write of its primary's stream */
     bool imports_slots;            /* CLUSTER MIGRATESLOTS brings slots to this shard */
+    bool saves_imports;            /* a snapshot with imported slots is due, and has not failed */
     bool exports_slots;            /* primary: such a job takes slots from here, or is about to */
     uint64_t unsaved_since;     /* without an AOF: changes with each snapshot that is followed by a
                                    write; 0: there was no such write */
