@@ -89,7 +89,8 @@ void cluster_save_now(struct cluster *cluster, enum save_manner manner)
     cluster->saved_ms = cluster->now_ms;
     cluster->reveals = false;
     struct cluster_effect *effect = effects_add(cluster, CLUSTER_SAVE);
-    effect->may_wait = manner != SAVE_AND_WAIT;
+    effect->may_wait = manner == SAVE_IN_BACKGROUND || manner == SAVE_WITH_MARKER;
+    effect->may_fail = manner == SAVE_BEFORE_REPLY;
     effect->leaves_marker = manner == SAVE_WITH_MARKER;
     cluster->reveals = reveals;
     ensure(!cluster->save_is_wanted);

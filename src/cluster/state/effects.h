@@ -44,7 +44,7 @@ enum cluster_effect_type {
     CLUSTER_EMIT,        /* event: log and record it */
 };
 
-enum save_manner { SAVE_AND_WAIT, SAVE_IN_BACKGROUND, SAVE_WITH_MARKER };
+enum save_manner { SAVE_AND_WAIT, SAVE_BEFORE_REPLY, SAVE_IN_BACKGROUND, SAVE_WITH_MARKER };
 
 struct cluster_effect {
     enum cluster_effect_type type;
@@ -52,7 +52,8 @@ struct cluster_effect {
     bool may_wait;   /* SAVE: no packet and nobody's answer depends on it. DROP_KEYS: there was
                         no SAVE; the shell makes one beside the loop, and drops behind that */
     bool leaves_marker; /* SAVE that may wait: the next start must know if it was interrupted */
-    bool may_fail;      /* SET_ASIDE: it is tried once, and then counts as done */
+    bool may_fail;      /* SET_ASIDE: it is tried once, and then counts as done. SAVE: a failure
+                           is only retried, as if it may wait */
     uint64_t link;
     bool is_for_heartbeats; /* CONNECT: the other end will go to a desk */
     struct lease_grant *grant; /* owned by the list */
