@@ -105,7 +105,7 @@ def draining_count(node):
 
 def check_voters(reports):
     """The largest odd number of the nodes that are not drained votes, with spares in the
-    minority."""
+    minority. If only two run, a third voter may be away."""
     check_same(reports, "eir_consensus", "off")
     reports[0].expect("eir_consensus", "on", "off")
     if reports[0].info.get("eir_consensus") != "on":
@@ -113,6 +113,10 @@ def check_voters(reports):
     for field in "eir_consensus_leader", "eir_metadata_version", "eir_voters":
         check_same(reports, field)
     reports[0].expect("eir_consensus_leader", *(report.id for report in reports))
+    if reports[0].info["eir_voters"] == "3" and len(reports) == 2 < len(reports[0].members):
+        for report in reports:
+            report.expect("eir_voters_reachable", 2)
+        return
     needed = sum(bool(report.me.slots or report.me.primary != "-" or report.is_witness)
                  for report in reports)
     fewest = min((len(reports) - 1) | 1, 2 * needed - 1, VOTERS_MAX)

@@ -1,7 +1,10 @@
 /* The choice of voters: the largest odd number of healthy members, at most seven, placed so that
  * one failure takes as few as possible.
  *
- * Spares are always a minority, since their machines are the ones that are switched off.
+ * Failures never take them below three: a sole voter that dies leaves the others without a quorum,
+ * however many of them return. So one of three voters may be absent for long.
+ *
+ * Spares are a minority if possible, since their machines are the ones that are switched off.
  *
  * Failed voters are removed before others are added. Adding to {A, B, failed} would need three of
  * four, and a proposal cannot be withdrawn: if the new voter failed too, nothing could commit.
@@ -10,11 +13,13 @@
 
 /* The criteria in their order of importance. Lower is better in each. */
 enum cost_part {
+    COST_ABSENT,
     COST_SPARES,
     COST_ZONE,
     COST_HOST,
-    COST_NO_WITNESS,
-    COST_PRIMARY,
+    COST_SPREAD_END, /* what follows is worth a change only after a wait */
+    COST_NO_WITNESS = COST_SPREAD_END,
+    COST_ROLE,
     COST_QUALITY_END, /* what follows only breaks ties, in favour of changing nothing */
     COST_NEW = COST_QUALITY_END,
     COST_NOT_LEADER,
@@ -62,14 +67,13 @@ static struct cost cost_of(const struct voter_choice *choice, const struct selec
         cost.parts[COST_NEW] += voter_config_find(choice->config, &member->identity) < 0;
     }
     cost.parts[COST_SPARES] = spares - MIN(spares, wanted / 2);
-    /* A majority should survive the loss of all primaries. But a sole voter is a primary: it can
-     * then go on writing whichever other node fails. It is no witness, whose machine is
-     * the one that nobody looks after. */
-    cost.parts[COST_PRIMARY] = primaries - MIN(primaries, wanted / 2);
-    if (wanted == 1) {
-        cost.parts[COST_NO_WITNESS] = selection->count - cost.parts[COST_NO_WITNESS];
-        cost.parts[COST_PRIMARY] = primaries == 0;
-    }
+    /* Only one of the two roles can be a majority that outlives the other. A sole voter is always a
+     * primary: it can then go on writing whichever other node fails. It is no witness, whose
+     * machine is the one that nobody looks after. */
+    cost.parts[COST_ROLE] = choice->prefers_replicas && wanted > 1
+                                ? primaries - MIN(primaries, wanted / 2)
+                                : selection->count - primaries;
+    if (wanted == 1) cost.parts[COST_NO_WITNESS] = selection->count - cost.parts[COST_NO_WITNESS];
     return cost;
 }
 
@@ -94,7 +98,23 @@ static bool has_running_majority(const struct voter_choice *choice)
     return running >= voter_config_majority(choice->config);
 }
 
-/* Adds the member that costs least, of those that may vote and are not selected yet. */
+/* Whether there are to be three voters even if fewer members are healthy. That needs two that
+ * answer. One that stops is among those, unless its vote lets the last node serve alone. */
+static bool keeps_floor(const struct voter_choice *choice)
+{
+    unsigned members = 0, spares = 0, answering = 0;
+    for (size_t i = 0; i < choice->member_count; i++) {
+        const struct voter_prospect *member = &choice->members[i];
+        if (member->health == MEMBER_REMOVED) continue;
+        members++;
+        spares += member->is_spare;
+        answering += may_vote(choice, member, !choice->has_one_owner);
+    }
+    return choice->config->count > 1 && members >= VOTERS_FLOOR &&
+           MIN(members - spares, answering) > VOTERS_FLOOR / 2;
+}
+
+/* Adds the member that costs least: an absent one only if there is no other. */
 static void add_best(const struct voter_choice *choice, struct selection *selection,
                      unsigned wanted)
 {
@@ -106,15 +126,15 @@ static void add_best(const struct voter_choice *choice, struct selection *select
     struct cost best_cost = { 0 };
     for (size_t i = 0; i < choice->member_count; i++) {
         const struct voter_prospect *member = &choice->members[i];
-        if (!may_vote(choice, member, has_majority) || selection_has(selection, &member->identity))
-            continue;
+        if (selection_has(selection, &member->identity)) continue;
         trial.members[selection->count] = member;
         struct cost cost = cost_of(choice, &trial, wanted);
+        cost.parts[COST_ABSENT] = may_vote(choice, member, has_majority) ? 0 : member->health;
         if (best != NULL && cost_compare(&cost, &best_cost, COST_COUNT) >= 0) continue;
         best = member;
         best_cost = cost;
     }
-    ensure(best != NULL);
+    ensure(best != NULL && best->health != MEMBER_REMOVED);
     selection->members[selection->count++] = best;
 }
 
@@ -176,7 +196,16 @@ static bool can_improve(const struct voter_choice *choice, const struct selectio
     (void)remove_worst(choice, &trial, current->count);
     struct cost before = cost_of(choice, current, current->count);
     struct cost after = cost_of(choice, &trial, current->count);
-    return cost_compare(&after, &before, COST_QUALITY_END) < 0;
+    bool is_stable = choice->stable_for_ms >= VOTER_IMPROVEMENT_WAIT_MS;
+    return cost_compare(&after, &before, is_stable ? COST_QUALITY_END : COST_SPREAD_END) < 0;
+}
+
+static struct voter_prospect prospect_of(const struct voter_choice *choice,
+                                         const struct voter_identity *voter)
+{
+    for (size_t i = 0; i < choice->member_count; i++)
+        if (voter_identity_equal(&choice->members[i].identity, voter)) return choice->members[i];
+    return (struct voter_prospect){ .health = MEMBER_REMOVED, .is_silent = true };
 }
 
 /* Which of several voters that must go is removed first: the higher. One that still answers is
@@ -185,10 +214,7 @@ static unsigned removal_urgency(const struct voter_choice *choice,
                                 const struct voter_identity *voter)
 {
     if (voter_identity_equal(voter, &choice->leader)) return 0;
-    for (size_t i = 0; i < choice->member_count; i++)
-        if (voter_identity_equal(&choice->members[i].identity, voter))
-            return choice->members[i].is_silent ? 2 : 1;
-    return 2;
+    return prospect_of(choice, voter).is_silent ? 2 : 1;
 }
 
 /* With three or more voters, one changes at a time. `current` are those that may stay. */
@@ -198,24 +224,28 @@ static struct voter_step next_single_change(const struct voter_choice *choice,
 {
     const struct voter_config *config = choice->config;
     const struct voter_identity *unfit = NULL;
+    bool has_replacement = available > current.count;
+    bool may_change = config->count > wanted || has_replacement;
+    bool do_all_run = true;
     for (unsigned i = 0; i < config->count; i++) {
         const struct voter_identity *voter = &config->voters[i];
+        struct voter_prospect member = prospect_of(choice, voter);
+        may_change |= member.health == MEMBER_REMOVED;
+        do_all_run &= member.health == MEMBER_HEALTHY && !member.is_silent;
         if (selection_has(&current, voter)) continue;
         if (unfit == NULL || removal_urgency(choice, voter) > removal_urgency(choice, unfit))
             unfit = voter;
     }
+    if (!may_change) return (struct voter_step){ .type = VOTERS_STAY };
     if (unfit != NULL) return remove_voter(choice, unfit, &current);
     if (current.count > wanted) {
         const struct voter_prospect *worst = remove_worst(choice, &current, wanted);
         return remove_voter(choice, &worst->identity, &current);
     }
-    bool is_settled = choice->stable_for_ms >= VOTER_IMPROVEMENT_WAIT_MS ||
-                      cost_of(choice, &current, wanted).parts[COST_SPARES] > 0;
-    bool may_grow = choice->stable_for_ms >= VOTER_GROWTH_WAIT_MS || current.count % 2 == 0;
-    bool grows = current.count < wanted && may_grow;
-    bool swaps = current.count == wanted && is_settled && available > wanted &&
-                 can_improve(choice, &current);
-    if (grows || swaps) add_best(choice, &current, wanted);
+    /* One more than an odd number raises the majority, which must not then hang on the new one. */
+    bool may_add = do_all_run || current.count % 2 == 0;
+    if (may_add && (current.count < wanted || can_improve(choice, &current)))
+        add_best(choice, &current, wanted);
     return change_to(choice, &current);
 }
 
@@ -243,11 +273,12 @@ struct voter_step voter_choice_next(const struct voter_choice *choice)
     unsigned wanted =
         MIN(MIN(available, 2 * (available - spares) - 1), (unsigned)VOTERS_WANTED_MAX);
     if (wanted % 2 == 0) wanted--;
+    if (keeps_floor(choice)) wanted = MAX(wanted, VOTERS_FLOOR);
     if (config->count > 2) return next_single_change(choice, current, available, wanted);
 
     /* The leader alone commits any change. Three voters are enough for the first step. */
     struct selection chosen = { 0 };
-    wanted = MIN(wanted, 3u);
+    wanted = MIN(wanted, VOTERS_FLOOR);
     while (chosen.count < wanted) add_best(choice, &chosen, wanted);
     return change_to(choice, &chosen);
 }

@@ -4,18 +4,20 @@
 
 #include "cluster/consensus/value.h"
 
-/* Changes that only improve the voters wait so long, so that a rolling restart causes none. */
+/* Voters follow a change of roles only after so long, so that a rolling restart moves no vote. */
 #define VOTER_IMPROVEMENT_WAIT_MS 60000
-/* More voters survive more, so they wait only until members have stopped coming and going. */
-#define VOTER_GROWTH_WAIT_MS 3000
+/* The fewest voters of which none is indispensable. */
+#define VOTERS_FLOOR 3u
 
+/* From the best voter to the worst. */
 enum member_health {
     MEMBER_HEALTHY,
     MEMBER_STOPPING, /* shutting down, and still voting */
-    MEMBER_FAILED,   /* not heard by the leader for 2.5 heartbeat timeouts, or replaced */
+    MEMBER_FAILED,   /* not heard by the leader for 2.5 heartbeat timeouts; it may return */
+    MEMBER_REMOVED,  /* on its way out of the cluster, so it loses its vote in any case */
 };
 
-/* A voter that is not among the members counts as failed. */
+/* A voter that is not among the members counts as removed. */
 struct voter_prospect {
     struct voter_identity identity;
     enum member_health health;
@@ -32,6 +34,8 @@ struct voter_choice {
     const struct voter_prospect *members;
     size_t member_count;
     time_ms stable_for_ms; /* since members, their health or the leader last changed */
+    bool has_one_owner;    /* of all slots, so that one node could serve alone */
+    bool prefers_replicas; /* cluster-voter-preference */
 };
 
 enum voter_step_type {

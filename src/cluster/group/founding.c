@@ -126,6 +126,9 @@ static struct metadata *metadata_of_view(struct cluster *cluster, uint64_t numbe
     struct metadata *metadata = metadata_create(&group);
     metadata->highest_epoch = epochs_highest(cluster);
     metadata->shape.spent_options = group_size_of_options(cluster);
+    shared_items_put(
+        &metadata->shared.items, SHARED_OPTION, BYTES(SHARED_VOTER_PREFERENCE),
+        bytes_text(cluster->options.prefers_replica_voters ? "replicas" : "primaries"));
     add_members(cluster, metadata);
     add_shards(cluster, metadata, true);
     add_shards(cluster, metadata, false);

@@ -3,7 +3,7 @@
  *
  * Its status says that it stops. If the other running voters are a majority, nothing needs to
  * change but the leader. If they are not, the leader removes it while it can still vote for that
- * (consensus/voter_choice.c). */
+ * (consensus/voter_choice.c), unless the one node that remains could not serve alone. */
 #include "cluster/group/internal.h"
 
 #define LEAVING_MS 2000
@@ -42,6 +42,13 @@ static bool has_running_member(const struct cluster *cluster)
     return false;
 }
 
+static bool can_others_go_on(const struct cluster *cluster)
+{
+    unsigned running = 0;
+    PEERS_EACH(cluster, peer) running += peer->is_member && is_running(cluster, peer);
+    return running > 1 || cluster->size <= 1 || group_config(cluster)->count < VOTERS_FLOOR;
+}
+
 static bool is_needed(struct cluster *cluster)
 {
     struct group *group = cluster->group;
@@ -52,7 +59,8 @@ static bool is_needed(struct cluster *cluster)
     status_ask_voters(cluster, 2 * LOOK_MS);
     if (in_sync_can_be_left(cluster) && cluster->now_ms - group->leaving_ms < LEAVING_MS / 2)
         return true;
-    if (!others_are_majority(cluster, group_config(cluster), group->leaving_ms)) return true;
+    if (!others_are_majority(cluster, group_config(cluster), group->leaving_ms))
+        return can_others_go_on(cluster);
     if (!consensus_view(group->core).is_leader) return false;
     const struct voter_config *config = group_config(cluster);
     for (unsigned i = 0; i < config->count; i++)

@@ -244,6 +244,15 @@ static bool is_being_removed(const struct cluster *cluster, const struct node_id
     return false;
 }
 
+/* Dropping a dead voter of three makes another indispensable, which pays only if that one can
+ * serve alone. */
+static bool is_given_up(const struct cluster *cluster, const struct metadata_member *member,
+                        const struct peer *peer)
+{
+    if (member->is_succeeded) return true;
+    return cluster->size <= 1 && group_peer_is_dead(cluster, peer, group_removal_ms(cluster));
+}
+
 static uint32_t hash_text(const char *text)
 {
     return (uint32_t)hash_bytes(&(struct hash_key){ { 0 } }, bytes_text(text));
@@ -267,12 +276,14 @@ static struct voter_prospect prospect_of(const struct cluster *cluster,
     bool is_voter = voter_config_find(config, &member->identity) >= 0;
     time_ms silent_ms = peer->group.silent_ms != 0 ? cluster->now_ms - peer->group.silent_ms : 0;
     /* Another node at its address has most likely replaced it, as a pod without a disk does. */
-    bool may_return = is_voter && !(peer->flags & NODE_NOADDR) && !member->is_succeeded;
+    bool may_return = is_voter && !(peer->flags & NODE_NOADDR);
     bool is_excused = may_return && !is_urgent && silent_ms < (time_ms)config->silence_ms * 5 / 2;
-    if ((prospect.is_silent && !is_excused) || is_being_removed(cluster, &peer->id))
-        return prospect;
-    bool is_stopping = group_peer_says(cluster, peer, GROUP_IS_STOPPING);
-    prospect.health = is_stopping ? MEMBER_STOPPING : MEMBER_HEALTHY;
+    if (is_being_removed(cluster, &peer->id) ||
+        (prospect.is_silent && is_given_up(cluster, member, peer)))
+        prospect.health = MEMBER_REMOVED;
+    else if (!prospect.is_silent || is_excused)
+        prospect.health =
+            group_peer_says(cluster, peer, GROUP_IS_STOPPING) ? MEMBER_STOPPING : MEMBER_HEALTHY;
     return prospect;
 }
 
@@ -328,6 +339,22 @@ static struct voter_prospect *list_prospects(struct cluster *cluster,
     return members;
 }
 
+static struct voter_choice choice_of(const struct cluster *cluster, const struct metadata *metadata,
+                                     const struct voter_config *config,
+                                     const struct voter_prospect *members)
+{
+    return (struct voter_choice){
+        .config = config,
+        .leader = group_identity(cluster),
+        .members = members,
+        .member_count = metadata->member_count,
+        .stable_for_ms = cluster->now_ms - cluster->group->stable_ms,
+        .has_one_owner = cluster->size <= 1,
+        .prefers_replicas = !shared_items_have(&metadata->shared.items, SHARED_OPTION,
+                                               BYTES(SHARED_VOTER_PREFERENCE), BYTES("primaries")),
+    };
+}
+
 /* A proposal cannot be withdrawn, so the voters that it names must be able to commit it. */
 static bool can_commit(struct cluster *cluster, const struct voter_config *old,
                        const struct voter_config *next)
@@ -336,9 +363,10 @@ static bool can_commit(struct cluster *cluster, const struct voter_config *old,
     bool are_new_ones_there = true;
     for (unsigned i = 0; i < next->count; i++) {
         struct peer *peer = group_find_voter(cluster, &next->voters[i]);
-        heard += !group_peer_is_silent(cluster, peer);
+        if (group_peer_is_silent(cluster, peer)) continue;
+        heard++;
         if (peer == cluster->me || voter_config_find(old, &next->voters[i]) >= 0) continue;
-        bool is_there = peer != NULL && peer->group.status_number == cluster->group->number &&
+        bool is_there = peer->group.status_number == cluster->group->number &&
                         cluster->now_ms - peer->group.status_ms <= TICK_MS;
         if (!is_there) status_ask(cluster, peer, REPEAT_MS);
         are_new_ones_there &= is_there;
@@ -419,9 +447,8 @@ struct voter_step survey_voters(struct cluster *cluster, const struct metadata *
 {
     struct group *group = cluster->group;
     struct voter_prospect *members = list_prospects(cluster, metadata, config);
-    struct voter_step step = voter_choice_next(
-        &(struct voter_choice){ config, group_identity(cluster), members, metadata->member_count,
-                                cluster->now_ms - group->stable_ms });
+    struct voter_choice choice = choice_of(cluster, metadata, config, members);
+    struct voter_step step = voter_choice_next(&choice);
     bool is_early =
         config->count > 2 && are_more_about_to_stop(cluster, members, metadata->member_count);
     memory_free(members);
@@ -445,8 +472,8 @@ struct voter_config survey_first_voters(struct cluster *cluster, const struct me
     struct voter_identity me = group_identity(cluster);
     (void)voter_config_add(&config, &me);
     struct voter_prospect *members = list_prospects(cluster, metadata, &config);
-    config = voter_choice_first(
-        &(struct voter_choice){ &config, me, members, metadata->member_count, 0 });
+    struct voter_choice choice = choice_of(cluster, metadata, &config, members);
+    config = voter_choice_first(&choice);
     memory_free(members);
     return config;
 }

@@ -35,8 +35,8 @@ class Crash(voters.VotersCase):
         self.kill_and_return(cluster, voters.leader_of(cluster))
         wait_until(lambda: int(voters.info(cluster.nodes[0])["eir_consensus_term"]) > term)
 
-    def test_three_shards_of_two_survive_the_loss_of_all_primaries_at_once(self):
-        cluster = self.form(3, 2)
+    def test_preferred_replicas_survive_the_loss_of_all_primaries_at_once(self):
+        cluster = self.form(3, 2, cluster_voter_preference="replicas")
         old = cluster.primaries()
         for node in old:
             node.process.kill()
@@ -86,7 +86,7 @@ class Witness(voters.VotersCase):
         old.kill()
         self.assertIs(voters.wait_writer([new, witness]), new)
         self.expect_healed(cluster)
-        voters.wait_voters(cluster, 1)
+        voters.wait_voters(cluster, 3)
         self.assertTrue(voters.is_primary(witness))  # although the shard lacks a replica
         self.assertEqual(witness.call("DBSIZE"), 0)
         for order in ("REPLICATE", voters.id_of(new)), ("ADDSLOTS", 0):
@@ -98,7 +98,10 @@ class SoleVoter(voters.VotersCase):
         cluster = self.form(1, 3, appendonly="yes", appendfsync="always")
         primary = cluster.primary_of(0)
         first, second = cluster.replicas_of(primary)
+        primary.call("CLUSTER", "PAUSE-PLAN")  # so that dead nodes stay members
         first.kill()
+        for node in primary, second:
+            node.call("DEBUG", "CLUSTER-REMOVAL-TIMEOUT", 1000)
         voters.wait_voters(cluster, 1)
         second.kill()
         wait_until(lambda: sum(row["link"] == "disconnected"

@@ -24,9 +24,10 @@ START_TEST(a_witness_lets_a_pair_replace_its_silent_primary)
 }
 END_TEST
 
-START_TEST(three_shards_lose_all_their_primaries_at_once)
+START_TEST(three_shards_and_a_witness_lose_all_primaries_at_once)
 {
-    struct sim *sim = shape_in_consensus(3, 1, _i);
+    struct sim *sim = world_in_consensus((struct sim_options){
+        .primaries = 3, .replicas = 1, .witnesses = 1, .seed = (uint64_t)_i });
     for (unsigned i = 0; i < 3; i++) sim_crash(sim, PRIMARY(i));
     /* One reset link makes a death a matter of silence. */
     time_ms bound_ms = sim->group.death_is_evident ? 500 : 5000;
@@ -371,6 +372,59 @@ END_TEST
 
 /* --- voters --- */
 
+#define REMOVAL_MS 20000
+
+static void shorten_removal(struct sim *sim)
+{
+    for (unsigned i = 0; i < sim_node_count(sim); i++)
+        sim_node(sim, i)->options.removal_timeout_ms = REMOVAL_MS;
+    all_say(sim, CONSENSUS_YES);
+}
+
+START_TEST(a_dead_voter_of_three_is_dropped_late_and_only_if_one_node_can_serve_alone)
+{
+    struct sim *sim = _i == 0 ? shape_in_consensus(1, 2, 1) : shape_in_consensus(3, 0, 1);
+    shorten_removal(sim);
+    sim_crash(sim, 2);
+    expect_throughout(sim, view_of(sim, 0).voter_count == 3, REMOVAL_MS - 2000);
+    sim_run(sim, 5000);
+    ck_assert_uint_eq(view_of(sim, 0).voter_count, _i == 0 ? 1 : 3);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+START_TEST(the_last_two_nodes_of_several_shards_stop_at_once_and_keep_their_votes)
+{
+    struct sim *sim = shape_in_consensus(3, 0, 1);
+    for (unsigned who = 0; who < 2; who++) {
+        sim_stop(sim, who);
+        expect_within(sim, sim_core(sim, who) == NULL, 500);
+    }
+    expect_throughout(sim, view_of(sim, 2).voter_count == 3, 6000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
+/* Node n is in zone n % 3. Maintenance goes on to the next zone when the replicas are in sync. */
+START_TEST(a_zone_that_returns_has_its_share_of_the_votes_at_once)
+{
+    struct sim *sim = world_in_consensus((struct sim_options){
+        .primaries = 2 + _i % 2, .replicas = 1, .zones = 3, .seed = 1, .by_formation = true });
+    for (unsigned who = 1; who < sim_node_count(sim); who += 3) sim_crash(sim, who);
+    expect_within(sim, !is_voter(sim, 0, 1) && view_of(sim, 0).voter_count == 3, 20000);
+    sim_run(sim, 1000);
+    for (unsigned who = 1; who < sim_node_count(sim); who += 3)
+        sim_restart(sim, who, RESTART_WITH_DATA);
+    sim_run(sim, 500);
+    unsigned votes[3] = { 0 };
+    for (unsigned who = 0; who < sim_node_count(sim); who++)
+        votes[who % 3] += is_voter(sim, 0, who);
+    for (unsigned zone = 0; zone < 3; zone++)
+        ck_assert_uint_lt(2ul * votes[zone], view_of(sim, 0).voter_count);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
 /* A fourth voter beside a dead one would need three answers, and cannot be withdrawn. */
 START_TEST(a_new_voter_that_dies_while_it_replaces_a_dead_one_stops_nothing)
 {
@@ -387,7 +441,7 @@ START_TEST(a_new_voter_that_dies_while_it_replaces_a_dead_one_stops_nothing)
     expect_within(sim, is_voter(sim, leader, next), 10000);
     sim_crash(sim, next);
     expect_throughout(sim, sim_may_write(sim, PRIMARY(0)), 15000);
-    ck_assert_uint_eq(view_of(sim, 0).voter_count, 1);
+    ck_assert_uint_eq(view_of(sim, 0).voter_count, 3);
     heal_and_finish(sim, sim_has_consensus);
 }
 END_TEST
@@ -397,8 +451,8 @@ START_TEST(a_sole_voter_goes_on_whenever_a_returning_node_dies)
 {
     struct sim *sim = shape_in_consensus(1, 2, 1);
     sim_crash(sim, 1);
+    sim_stop(sim, 2);
     expect_within(sim, view_of(sim, 0).voter_count == 1, 10000);
-    sim_crash(sim, 2);
     expect_throughout(sim, sim_may_write(sim, 0), 5000);
     sim_restart(sim, 1, RESTART_WITH_DATA);
     expect_throughout(sim, sim_may_write(sim, 0), 3000);
@@ -418,8 +472,9 @@ START_TEST(a_leader_that_loses_its_store_amid_a_change_of_voters_does_not_stop_t
 {
     struct sim *sim = shape_in_consensus(1, 2, _i);
     unsigned leader = sim_leader(sim), other = (leader + 1) % 3, away = (leader + 2) % 3;
+    shorten_removal(sim);
     sim_isolate(sim, away);
-    expect_within(sim, !is_voter(sim, leader, away), 10000);
+    expect_within(sim, !is_voter(sim, leader, away), 2 * REMOVAL_MS);
     sim_cut(sim, other, leader);
     sim_run(sim, 100);
     sim_crash(sim, leader);
@@ -457,7 +512,7 @@ int main(void)
     TCase *tcase = tcase_create("group failover");
     tcase_add_loop_test(tcase, one_shard_replaces_its_killed_primary, 1, 4);
     tcase_add_loop_test(tcase, a_witness_lets_a_pair_replace_its_silent_primary, 1, 5);
-    tcase_add_loop_test(tcase, three_shards_lose_all_their_primaries_at_once, 1, 6);
+    tcase_add_loop_test(tcase, three_shards_and_a_witness_lose_all_primaries_at_once, 1, 6);
     tcase_add_loop_test(tcase, a_partial_partition_that_lasts_leaves_one_writer, 1, 4);
     tcase_add_loop_test(tcase, a_primary_that_the_leader_does_not_hear_keeps_its_majority, 1, 4);
     tcase_add_loop_test(tcase, a_primary_that_reaches_only_the_leader_is_replaced_soon, 0, 8);
@@ -484,6 +539,10 @@ int main(void)
         tcase, a_rolling_restart_without_disks_keeps_the_data_if_it_waits_for_the_voters, 1, 4);
     tcase_add_loop_test(tcase, a_new_voter_that_dies_while_it_replaces_a_dead_one_stops_nothing, 1,
                         4);
+    tcase_add_loop_test(
+        tcase, a_dead_voter_of_three_is_dropped_late_and_only_if_one_node_can_serve_alone, 0, 2);
+    tcase_add_test(tcase, the_last_two_nodes_of_several_shards_stop_at_once_and_keep_their_votes);
+    tcase_add_loop_test(tcase, a_zone_that_returns_has_its_share_of_the_votes_at_once, 0, 2);
     tcase_add_loop_test(tcase, a_sole_voter_goes_on_whenever_a_returning_node_dies, 0, 12);
     tcase_add_loop_test(tcase, a_leader_that_stops_or_is_forgotten_passes_on_its_leadership, 1, 5);
     tcase_add_loop_test(

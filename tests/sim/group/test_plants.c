@@ -190,7 +190,9 @@ static struct sim *play(int row, enum cluster_plant plant, unsigned *replica)
                                                         .has_consensus = true,
                                                         .serves_partly = true,
                                                         .plant = plant });
-    if (rows[row].begins_classic) all_say(sim, CONSENSUS_AUTO);
+    for (unsigned i = 0; i < sim_node_count(sim); i++)
+        sim_node(sim, i)->options.prefers_replica_voters = true;
+    all_say(sim, rows[row].begins_classic ? CONSENSUS_AUTO : CONSENSUS_YES);
     wait_for(sim, rows[row].begins_classic ? sim_is_classic : sim_has_consensus, 10000, 0);
     sim_run(sim, 3000);
     *replica = rows[row].story(sim);

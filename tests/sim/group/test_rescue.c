@@ -316,7 +316,10 @@ START_TEST(a_sole_voter_goes_on_if_a_new_voter_dies)
     struct sim *sim = shape_in_consensus(1, 2, _i);
     unsigned primary = writer_of(sim, 0), one = (primary + 1) % 3, other = (primary + 2) % 3;
     sim_crash(sim, one);
-    expect_within(sim, view_of(sim, primary).voter_count == 1, 20000);
+    sim_stop(sim, other);
+    expect_within(sim, sim_core(sim, other) == NULL, 5000);
+    expect_within(sim, view_of(sim, primary).voter_count == 1, 1000);
+    sim_restart(sim, other, RESTART_WITH_DATA);
     sim_restart(sim, one, RESTART_WITH_DATA);
     expect_within(sim, is_voter(sim, primary, one), 10000);
     sim_crash(sim, _i % 2 ? one : other);

@@ -3,6 +3,7 @@
 
 #include "base/prng.h"
 #include "lib/suite.h"
+#include <ctype.h>
 
 #define MEMBERS_MAX 12
 
@@ -21,6 +22,7 @@ static void begin(size_t count, unsigned voters, unsigned primaries)
         if (voters >> i & 1) ck_assert(voter_config_add(&config, &members[i].identity));
     }
     choice = (struct voter_choice){ &config, members[0].identity, members, count, 0 };
+    choice.has_one_owner = __builtin_popcount(primaries) <= 1;
 }
 
 static unsigned voters_now(void)
@@ -77,28 +79,49 @@ START_TEST(a_failed_voter_is_removed_before_another_is_added)
 }
 END_TEST
 
-START_TEST(of_two_healthy_members_the_primary_votes_alone_until_a_third_returns)
+/* A letter for each member: healthy, stopping, failed or removed. A capital one votes. */
+static const struct {
+    unsigned primaries;
+    const char *before, *after;
+} floor_cases[] = {
+    { 0x1, "HHF", "HHF" },       /* nobody can replace it */
+    { 0x1, "HHFf", "HHFf" },     /* nor can another absent one */
+    { 0x1, "HHFh", "HHfH" },     /* a healthy one can */
+    { 0x1, "HHSh", "HHSh" },     /* the running voters are a majority */
+    { 0x1, "HSF", "Hsf" },       /* they are not, and the primary can serve alone */
+    { 0x2, "SHF", "sHf" },       /* also if it does not lead */
+    { 0x3, "HSFf", "HSFf" },     /* one of two primaries cannot */
+    { 0x1, "HSFh", "HSfH" },     /* two remain, which need no sole voter */
+    { 0x7, "HHSFFf", "HHSfff" }, /* five become three */
+    { 0x2, "HHR", "hHr" },       /* two members remain */
+    { 0x3, "HHRf", "HHrF" },     /* three remain */
+    { 0x3, "HRFf", "Hrff" },     /* three remain, of which no majority would run */
+    { 0x3, "HHf", "HHF" },       /* the replacement has failed on the way through two */
+    { 0x1, "Hhf", "Hhf" },       /* a sole voter waits for two others */
+    { 0x1, "Hhh", "HHH" },
+};
+
+static unsigned capitals_of(const char *letters)
 {
-    begin(3, 0x7, 0x2);
-    members[2].health = MEMBER_FAILED;
-    ck_assert_uint_eq(settle(0), 0x2);
-    members[2].health = MEMBER_HEALTHY;
-    ck_assert(take_step());
-    ck_assert_uint_eq(voters_now(), 0x7);
+    unsigned bits = 0;
+    for (unsigned i = 0; letters[i] != 0; i++) bits |= (unsigned)(letters[i] < 'a') << i;
+    return bits;
+}
+
+START_TEST(three_voters_stay_unless_members_leave_or_one_node_can_serve_alone)
+{
+    static const char healths[] = "hsfr";
+    const char *before = floor_cases[_i].before;
+    begin(strlen(before), capitals_of(before), floor_cases[_i].primaries);
+    for (unsigned i = 0; before[i] != 0; i++) {
+        members[i].health = (enum member_health)(strchr(healths, tolower(before[i])) - healths);
+        members[i].is_silent = members[i].health == MEMBER_FAILED;
+    }
+    ck_assert_uint_eq(settle(VOTER_IMPROVEMENT_WAIT_MS), capitals_of(floor_cases[_i].after));
 }
 END_TEST
 
-START_TEST(a_stop_changes_nothing_while_the_other_voters_are_a_majority)
-{
-    begin(4, 0x7, 0x4);
-    members[0].health = MEMBER_STOPPING;
-    ck_assert_uint_eq(settle(VOTER_IMPROVEMENT_WAIT_MS), 0x7);
-    members[1].health = MEMBER_STOPPING;
-    ck_assert_uint_eq(settle(0), 0x4);
-}
-END_TEST
-
-START_TEST(improvements_wait_and_spread_over_zones_before_they_prefer_witnesses)
+START_TEST(a_witness_waits_for_its_vote_and_another_zone_does_not)
 {
     begin(4, 0x7, 0x0);
     members[3].is_witness = true;
@@ -109,24 +132,27 @@ START_TEST(improvements_wait_and_spread_over_zones_before_they_prefer_witnesses)
     members[3].is_witness = true;
     members[1].zone = 1;
     members[2].zone = 2;
-    ck_assert_uint_eq(settle(VOTER_IMPROVEMENT_WAIT_MS), 0xe);
+    ck_assert_uint_eq(settle(0), 0xe);
 }
 END_TEST
 
-START_TEST(the_primaries_of_three_shards_become_a_minority_of_five_voters)
+START_TEST(the_preferred_role_has_three_of_five_voters)
 {
-    begin(6, 0x7, 0x7);
+    begin(6, _i ? 0x1f : 0x3b, 0x7);
+    choice.prefers_replicas = _i;
     unsigned voters = settle(VOTER_IMPROVEMENT_WAIT_MS);
     ck_assert_int_eq(__builtin_popcount(voters), 5);
-    ck_assert_int_eq(__builtin_popcount(voters & 0x7), 2);
+    ck_assert_int_eq(__builtin_popcount(voters & 0x7), _i ? 2 : 3);
 }
 END_TEST
 
-START_TEST(more_voters_do_not_wait_as_long_as_better_ones)
+START_TEST(more_voters_come_as_soon_as_all_voters_answer)
 {
     begin(6, 0x7, 0x0);
-    ck_assert_uint_eq(settle(VOTER_GROWTH_WAIT_MS - 1), 0x7);
-    ck_assert_int_eq(__builtin_popcount(settle(VOTER_GROWTH_WAIT_MS)), 5);
+    members[1].is_silent = true;
+    ck_assert_uint_eq(settle(0), 0x7);
+    members[1].is_silent = false;
+    ck_assert_int_eq(__builtin_popcount(settle(0)), 5);
 }
 END_TEST
 
@@ -134,7 +160,7 @@ START_TEST(without_a_primary_a_replica_votes_alone_and_not_the_witness)
 {
     begin(3, 0x7, 0x4);
     members[0].is_witness = true;
-    members[2].health = MEMBER_FAILED;
+    members[2].health = MEMBER_REMOVED;
     ck_assert_uint_eq(settle(0), 0x2);
 }
 END_TEST
@@ -153,11 +179,13 @@ START_TEST(from_any_start_the_voters_become_the_largest_odd_number_of_healthy_me
             if (i > 0 && prng_chance(&prng, 1, 5)) members[i].health = MEMBER_FAILED;
             healthy |= (unsigned)(members[i].health == MEMBER_HEALTHY) << i;
         }
+        choice.prefers_replicas = round % 2;
+        bool keeps_absent = __builtin_popcount(healthy) == 2 && count > 2 && config.count > 1;
         ck_assert_uint_eq(__builtin_popcount(settle(0)) % 2, 1);
         unsigned voters = settle(VOTER_IMPROVEMENT_WAIT_MS);
         int wanted = MIN((__builtin_popcount(healthy) - 1) / 2 * 2 + 1, VOTERS_WANTED_MAX);
-        ck_assert_int_eq(__builtin_popcount(voters), wanted);
-        ck_assert_uint_eq(voters & ~healthy, 0);
+        ck_assert_int_eq(__builtin_popcount(voters), keeps_absent ? 3 : wanted);
+        ck_assert_int_eq(__builtin_popcount(voters & ~healthy), keeps_absent);
     }
 }
 END_TEST
@@ -177,11 +205,11 @@ int main(void)
 {
     TCase *tests = tcase_create("voter_choice");
     tcase_add_test(tests, a_failed_voter_is_removed_before_another_is_added);
-    tcase_add_test(tests, of_two_healthy_members_the_primary_votes_alone_until_a_third_returns);
-    tcase_add_test(tests, a_stop_changes_nothing_while_the_other_voters_are_a_majority);
-    tcase_add_test(tests, improvements_wait_and_spread_over_zones_before_they_prefer_witnesses);
-    tcase_add_test(tests, the_primaries_of_three_shards_become_a_minority_of_five_voters);
-    tcase_add_test(tests, more_voters_do_not_wait_as_long_as_better_ones);
+    tcase_add_loop_test(tests, three_voters_stay_unless_members_leave_or_one_node_can_serve_alone,
+                        0, COUNT_OF(floor_cases));
+    tcase_add_test(tests, a_witness_waits_for_its_vote_and_another_zone_does_not);
+    tcase_add_loop_test(tests, the_preferred_role_has_three_of_five_voters, 0, 2);
+    tcase_add_test(tests, more_voters_come_as_soon_as_all_voters_answer);
     tcase_add_test(tests, without_a_primary_a_replica_votes_alone_and_not_the_witness);
     tcase_add_test(tests,
                    from_any_start_the_voters_become_the_largest_odd_number_of_healthy_members);
