@@ -8,7 +8,7 @@ import signal
 import statistics
 import sys
 import time
-from typing import Any, Callable, ContextManager, Iterator, Optional
+from typing import Any, Any, Callable, ContextManager, Iterator, Optional
 
 import eirtest
 import outages
@@ -93,9 +93,10 @@ def time_once(cluster: Cluster, fault: Fault, victims: list[Server]) -> Optional
 
 
 @contextlib.contextmanager
-def formed(program: str, shape: tuple[int, int], fault: Fault) -> Iterator[Cluster]:
+def formed(program: str, shape: tuple[int, int], fault: Fault,
+           options: dict[str, Any]) -> Iterator[Cluster]:
     cluster = Cluster(shape[0], shape[1] - 1, programs=[program], node_timeout_ms=NODE_TIMEOUT_MS,
-                      loglevel="notice", repl_diskless_sync_delay=0)
+                      loglevel="notice", repl_diskless_sync_delay=0, **options)
     if fault is outages.cut:
         outages.wire(cluster)
     try:
@@ -107,11 +108,13 @@ def formed(program: str, shape: tuple[int, int], fault: Fault) -> Iterator[Clust
 
 def measure(program: str, shape: tuple[int, int], fault: Fault, choose: Choice,
             rounds: int) -> Figure | str:
-    """Each round has a new cluster: after a failover, the leader waits a minute before it makes
-    the primaries a minority of the voters again."""
+    """Each round has a new cluster: after a failover, the leader waits a minute before the
+    votes follow the new roles."""
+    needs_replicas = choose is all_primaries and program == eirtest.eir_server()
+    options = {"cluster_voter_preference": "replicas"} if needs_replicas else {}
     values: list[float] = []
     while len(values) < rounds:
-        with formed(program, shape, fault) as cluster:
+        with formed(program, shape, fault, options) as cluster:
             if choose is the_leader and not has_consensus(cluster):
                 return "has no leader"
             settle(cluster)
