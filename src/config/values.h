@@ -244,9 +244,7 @@ struct config {
     int64_t cluster_blacklist_ttl_s;
     int64_t cluster_link_sendbuf_limit_bytes;
     char *cluster_announce_ip;
-    int64_t cluster_announce_port;
-    int64_t cluster_announce_bus_port;
-    int64_t cluster_announce_tls_port;
+    int64_t cluster_announce_port, cluster_announce_bus_port, cluster_announce_tls_port;
     char *cluster_announce_hostname;
     char *cluster_announce_human_nodename;
     char *cluster_announce_client_ipv4;
