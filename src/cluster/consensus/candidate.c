@@ -5,11 +5,15 @@
  * new as the voter's. So every leader holds all that was committed before it.
  *
  * The pre-vote changes no state. It keeps a node that is cut off, or was removed without knowing
- * it, from raising the term and deposing a leader that the others still hear. */
+ * it, from raising the term and deposing a leader that the others still hear.
+ *
+ * An election must not be overtaken by the next while its votes are being saved, and a candidate
+ * cannot know how slow the voters' disks are. So a node takes no part in pre-votes while it saves a
+ * vote, and a candidate that asks for pre-votes again still counts the votes that arrive. */
 #include "cluster/consensus/internal.h"
 
 #define STAGGER_MS   20  /* between the voters' first attempts, so that votes are rarely split */
-#define RETRY_MIN_MS 100 /* doubles with each attempt, in case saves take longer than that */
+#define RETRY_MIN_MS 100 /* doubles with each attempt, in case answers take longer than that */
 
 static bool trusts_leader(const struct consensus *consensus)
 {
@@ -35,6 +39,22 @@ static void postpone_election(struct consensus *consensus)
         consensus->now_ms + prng_between(&consensus->prng, pause_ms, 2 * pause_ms);
 }
 
+static bool is_saving_vote(const struct consensus *consensus)
+{
+    return consensus->saving.saved_change < consensus->saving.vote_change;
+}
+
+/* The request or the vote leaves only now, and other voters may need as long as this one, after a
+ * save that they have under way. The spread keeps two candidates from splitting the votes again. */
+void candidate_on_saved(struct consensus *consensus)
+{
+    if (!is_saving_vote(consensus)) return;
+    time_ms pause_ms = 2 * consensus_save_age_ms(consensus);
+    if (consensus->election_ms >= consensus->now_ms + pause_ms) return;
+    consensus->election_ms =
+        consensus->now_ms + prng_between(&consensus->prng, pause_ms, 2 * pause_ms);
+}
+
 /* --- giving votes --- */
 
 /* Tells a refused candidate what it has missed. */
@@ -53,7 +73,7 @@ void candidate_on_prevote(struct consensus *consensus, const struct consensus_me
     /* The leader that a follower trusts may belong to a term that is over. */
     bool is_outdated = message->term > consensus->store.term && consensus->role != ROLE_LEADER;
     bool is_wanted = message->is_handover || is_outdated || !trusts_leader(consensus);
-    if (is_wanted && is_up_to_date(consensus, message->accepted)) {
+    if (is_wanted && !is_saving_vote(consensus) && is_up_to_date(consensus, message->accepted)) {
         struct consensus_message grant = consensus_message_of(consensus, CONSENSUS_PREVOTE_GRANT);
         grant.asked_term = message->term;
         consensus_send_saved(consensus, &message->sender.node, grant);
@@ -94,7 +114,8 @@ static void start_prevote(struct consensus *consensus, bool is_handover)
 {
     struct consensus_message request = consensus_message_of(consensus, CONSENSUS_PREVOTE);
     request.is_handover = is_handover;
-    consensus_become(consensus, ROLE_PRECANDIDATE);
+    if (consensus->role != ROLE_CANDIDATE) consensus_become(consensus, ROLE_PRECANDIDATE);
+    consensus->prevotes = 0;
     if (is_handover) consensus->leader = (struct voter_identity){ 0 };
     ask_voters(consensus, request);
     consensus->attempts++;
@@ -119,16 +140,19 @@ void candidate_on_handover(struct consensus *consensus, const struct consensus_m
 void candidate_on_grant(struct consensus *consensus, const struct consensus_message *message)
 {
     bool is_prevote = message->type == CONSENSUS_PREVOTE_GRANT;
-    if (consensus->role != (is_prevote ? ROLE_PRECANDIDATE : ROLE_CANDIDATE)) return;
+    bool has_asked =
+        consensus->role == ROLE_CANDIDATE || (is_prevote && consensus->role == ROLE_PRECANDIDATE);
+    if (!has_asked) return;
     if ((is_prevote ? message->asked_term : message->term) != consensus->store.term) return;
     int index = consensus_voter_index(consensus, &message->sender);
-    if (index >= 0) consensus->grants |= 1u << index;
+    unsigned *grants = is_prevote ? &consensus->prevotes : &consensus->votes;
+    if (index >= 0) *grants |= 1u << index;
 }
 
 /* The node's own vote counts once it is saved, like any other. */
-static bool has_majority(const struct consensus *consensus)
+static bool has_majority(const struct consensus *consensus, unsigned grants)
 {
-    unsigned count = (unsigned)__builtin_popcount(consensus->grants) + 1;
+    unsigned count = (unsigned)__builtin_popcount(grants) + 1;
     return count >= voter_config_majority(accepted_config(consensus)) &&
            consensus_is_saved(consensus);
 }
@@ -155,11 +179,14 @@ void candidate_review(struct consensus *consensus)
             consensus->now_ms + (time_ms)rank(consensus, (unsigned)my_index) * STAGGER_MS;
     if (consensus->now_ms >= consensus->election_ms) {
         /* An attempt that waits for this node's own disk has not begun yet. */
-        if (consensus_is_saved(consensus) || consensus->role == ROLE_FOLLOWER)
+        if (consensus_is_saved(consensus) ||
+            (consensus->role == ROLE_FOLLOWER && !is_saving_vote(consensus)))
             start_prevote(consensus, false);
         else
             postpone_election(consensus);
     }
-    if (consensus->role == ROLE_PRECANDIDATE && has_majority(consensus)) start_vote(consensus);
-    if (consensus->role == ROLE_CANDIDATE && has_majority(consensus)) leader_begin(consensus);
+    if (consensus->role == ROLE_CANDIDATE && has_majority(consensus, consensus->votes))
+        leader_begin(consensus);
+    else if (consensus->role != ROLE_FOLLOWER && has_majority(consensus, consensus->prevotes))
+        start_vote(consensus);
 }

@@ -98,7 +98,10 @@ void consensus_step(struct consensus *consensus, const struct consensus_event *e
     switch (event->type) {
     case CONSENSUS_TIMEOUT: break;
     case CONSENSUS_RECEIVED: receive(consensus, event->message); break;
-    case CONSENSUS_SAVED: consensus_on_save_ended(consensus, false); break;
+    case CONSENSUS_SAVED:
+        candidate_on_saved(consensus);
+        consensus_on_save_ended(consensus, false);
+        break;
     case CONSENSUS_SAVE_FAILED: consensus_on_save_ended(consensus, true); break;
     case CONSENSUS_SUSPECTS: take_suspects(consensus, event); break;
     }

@@ -46,12 +46,14 @@ struct saving {
     uint64_t last_change;
     uint64_t saving_change; /* the last one in the save that is under way */
     uint64_t saved_change;
+    uint64_t vote_change;      /* the last one that was a vote */
     struct stamp saving_stamp; /* of the accepted value, likewise */
     struct stamp saved_stamp;
     bool is_needed;   /* the file differs from the store, if only in the committed value */
     time_ms began_ms; /* of the save under way, or of the first of failed ones; else TIME_NEVER */
     bool is_running;
     time_ms retry_ms; /* no save begins before this */
+    time_ms takes_ms; /* the longest of the recent saves; older ones count less */
     struct unsent_message unsent[UNSENT_MAX];
     unsigned unsent_count;
 };
@@ -77,7 +79,8 @@ struct consensus {
     /* Elections. */
     time_ms election_ms; /* of the next attempt; TIME_NEVER while the leader is trusted */
     unsigned attempts;   /* since a leader was last trusted */
-    unsigned grants;     /* a bit for each voter of the accepted value */
+    unsigned prevotes;   /* of this attempt: a bit for each voter of the accepted value */
+    unsigned votes;      /* of this term, likewise */
 
     /* Leading. */
     struct voter_progress progress[VOTERS_MAX]; /* in the order of the accepted value's voters */
@@ -119,6 +122,8 @@ void consensus_send_saved(struct consensus *consensus, const struct node_id *rec
                           struct consensus_message message);
 void consensus_send_committed(struct consensus *consensus, const struct node_id *receiver);
 bool consensus_is_saved(const struct consensus *consensus);
+/* How long the save under way has run, up to a limit. */
+time_ms consensus_save_age_ms(const struct consensus *consensus);
 void consensus_save_if_needed(struct consensus *consensus);
 void consensus_on_save_ended(struct consensus *consensus, bool has_failed);
 
@@ -150,6 +155,8 @@ void candidate_on_prevote(struct consensus *consensus, const struct consensus_me
 void candidate_on_vote(struct consensus *consensus, const struct consensus_message *message);
 void candidate_on_grant(struct consensus *consensus, const struct consensus_message *message);
 void candidate_on_handover(struct consensus *consensus, const struct consensus_message *message);
+/* Before consensus_on_save_ended, for a save that has succeeded. */
+void candidate_on_saved(struct consensus *consensus);
 /* At the end of every step: starts, continues and wins elections. */
 void candidate_review(struct consensus *consensus);
 

@@ -261,12 +261,14 @@ static void watch_majority(struct consensus *consensus)
         consensus->minority_ms = MIN(consensus->minority_ms, consensus->now_ms);
 }
 
-/* From when on the leader's disk is so slow that another voter should lead. */
+/* From when on the leader's disk is so slow that another voter should lead. A node that was
+ * elected with a slow disk stays: where all disks are slow, each leader would hand over in turn. */
 static time_ms slow_disk_ms(const struct consensus *consensus)
 {
     const struct voter_config *config = accepted_config(consensus);
     if (config->count <= 2 || consensus->saving.began_ms == TIME_NEVER) return TIME_NEVER;
-    return consensus->saving.began_ms + config->silence_ms / 4;
+    return consensus->saving.began_ms +
+           MAX((time_ms)config->silence_ms / 4, 2 * consensus->saving.takes_ms);
 }
 
 static bool has_voter_to_remind(const struct consensus *consensus)

@@ -7,6 +7,8 @@
 #include "cluster/consensus/internal.h"
 
 #define SAVE_RETRY_MS 100
+/* A save that took longer has hung, which says nothing about the next one. */
+#define SAVE_AGE_MAX_MS 10000
 
 /* --- effects --- */
 
@@ -67,7 +69,7 @@ bool consensus_suspects(const struct consensus *consensus, const struct voter_id
 static const unsigned role_may_become[ROLE_COUNT] = {
     [ROLE_FOLLOWER] = FROM_ANY | 1u << ROLE_PRECANDIDATE | 1u << ROLE_LEADER, /* as founder */
     [ROLE_PRECANDIDATE] = FROM_ANY | 1u << ROLE_PRECANDIDATE | 1u << ROLE_CANDIDATE,
-    [ROLE_CANDIDATE] = FROM_ANY | 1u << ROLE_PRECANDIDATE | 1u << ROLE_LEADER,
+    [ROLE_CANDIDATE] = FROM_ANY | 1u << ROLE_LEADER,
     [ROLE_LEADER] = FROM_ANY,
     [ROLE_STOPPED] = 0,
 };
@@ -76,7 +78,7 @@ void consensus_become(struct consensus *consensus, enum consensus_role role)
 {
     ensure(role_may_become[consensus->role] & 1u << role);
     consensus->role = role;
-    consensus->grants = 0;
+    consensus->prevotes = consensus->votes = 0;
     consensus->election_ms = TIME_NEVER;
 }
 
@@ -116,6 +118,7 @@ void consensus_vote(struct consensus *consensus, const struct voter_identity *ca
     ensure(consensus->store.vote.store_id == 0);
     consensus->store.vote = *candidate;
     note_change(consensus);
+    consensus->saving.vote_change = consensus->saving.last_change;
 }
 
 void consensus_accept(struct consensus *consensus, struct consensus_value *value)
@@ -209,6 +212,13 @@ void consensus_save_if_needed(struct consensus *consensus)
     saving->saving_stamp = consensus_value_stamp(saved.accepted);
 }
 
+time_ms consensus_save_age_ms(const struct consensus *consensus)
+{
+    const struct saving *saving = &consensus->saving;
+    ensure(saving->began_ms != TIME_NEVER);
+    return MIN(consensus->now_ms - MAX(saving->began_ms, saving->retry_ms), SAVE_AGE_MAX_MS);
+}
+
 void consensus_on_save_ended(struct consensus *consensus, bool has_failed)
 {
     struct saving *saving = &consensus->saving;
@@ -219,6 +229,7 @@ void consensus_on_save_ended(struct consensus *consensus, bool has_failed)
         saving->retry_ms = consensus->now_ms + SAVE_RETRY_MS;
         return;
     }
+    saving->takes_ms = MAX(consensus_save_age_ms(consensus), saving->takes_ms * 3 / 4);
     saving->began_ms = TIME_NEVER;
     saving->saved_change = saving->saving_change;
     saving->saved_stamp = saving->saving_stamp;

@@ -86,6 +86,42 @@ START_TEST(a_leader_whose_disk_hangs_is_replaced)
 }
 END_TEST
 
+/* The world draws the length of each save. Slow storage is steadier, which is the harder case. */
+static void run_with_slow_disks(unsigned slow_nodes, time_ms save_ms, time_ms for_ms)
+{
+    time_ms ends_ms[NODES_MAX] = { 0 };
+    for (time_ms end_ms = world->now_ms + for_ms; world->now_ms < end_ms; world_run(world, 5)) {
+        if (world->violated != INVARIANT_NONE) return;
+        for (unsigned i = 0; i < world->node_count; i++) {
+            struct world_node *node = &world->nodes[i];
+            if (node->core == NULL) continue;
+            world_propose(world, i);
+            if (!(slow_nodes >> i & 1)) continue;
+            node->save_takes_ms = (time_ms)1 << 40;
+            if (node->saved_ms == TIME_NEVER || node->saved_ms == ends_ms[i]) continue;
+            node->saved_ms = ends_ms[i] =
+                world->now_ms + prng_between(&world->prng, save_ms, save_ms * 5 / 4);
+        }
+    }
+}
+
+/* Every choice of slow disks among five voters, with a leader that stays away or returns. */
+START_TEST(a_leader_is_elected_and_stays_however_slow_the_disks_are)
+{
+    const time_ms save_ms = _i & 64 ? 5 * SILENCE_MS : SILENCE_MS / 2;
+    world = world_create((uint64_t)_i, 5, 5, CONSENSUS_PLANT_NONE, false);
+    world_run(world, SILENCE_MS);
+    world_crash(world, 0);
+    detect_all();
+    if (_i & 32) world_start(world, 0);
+    detect_all();
+    uint64_t commits = world->commits;
+    run_with_slow_disks(_i & 31, save_ms, 20 * save_ms);
+    ck_assert_uint_ge(world->commits, commits + 3);
+    ck_assert_uint_le(view_of(1).store->term, 4);
+}
+END_TEST
+
 START_TEST(with_three_voters_one_changes_at_a_time_and_never_the_leader)
 {
     begin(5, 3);
@@ -177,6 +213,7 @@ int main(void)
     tcase_add_test(tests, a_restarted_or_cut_off_voter_does_not_depose_the_leader);
     tcase_add_test(tests, a_leader_without_a_majority_resigns);
     tcase_add_test(tests, a_leader_whose_disk_hangs_is_replaced);
+    tcase_add_loop_test(tests, a_leader_is_elected_and_stays_however_slow_the_disks_are, 0, 128);
     tcase_add_test(tests, with_three_voters_one_changes_at_a_time_and_never_the_leader);
     tcase_add_test(tests, a_leader_goes_on_when_the_other_voters_die_one_after_the_other);
     tcase_add_test(tests,
