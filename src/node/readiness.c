@@ -21,6 +21,7 @@
  * address of an unready node, and this one still has to answer its peers and its readers. */
 #include "cluster/group_view.h"
 #include "cluster/in_sync_view.h"
+#include "cluster/placement/seeds.h"
 #include "cluster/view.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
@@ -48,6 +49,8 @@ static time_ms discovery_began_ms(const struct node *node)
 static bool is_discovery_over(const struct node *node)
 {
     time_ms since_ms = MAX(discovery_began_ms(node), node->answer_awaited_ms);
+    /* Silence is not absence: a new pod may be cut off from a cluster that runs. */
+    if (node->cluster != NULL) since_ms = MAX(since_ms, seeds_unheard_ms(node->cluster));
     time_ms healthy_ms = node->healthy_ms;
     if (healthy_ms != 0) return node->clock.now_ms - healthy_ms >= LOST_MS;
     return node->clock.now_ms - since_ms >= DISCOVERY_MS;

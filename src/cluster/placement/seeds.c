@@ -18,6 +18,7 @@
 #define SEARCH_MS       5000 /* two tries at the longest pause, in case a name fails to resolve */
 #define ANSWER_MS       1000 /* a seed that has answered before is not silent sooner */
 #define CHECK_MS        2000 /* a check of a client port is given up after so long */
+#define UNRESOLVED_MS   60000
 #define BUS_PORT_OFFSET 10000
 
 static bool is_same_place(const struct address *a, const struct address *b)
@@ -390,16 +391,22 @@ enum seed_state seeds_state(const struct cluster *cluster, const struct seed_pro
 }
 
 /* A name may resolve to an unused address beside one that answers, such as ::1 for localhost. */
-bool seeds_is_other_family(const struct cluster *cluster, const struct seed_probe *probe)
+static bool other_family_reaches(const struct cluster *cluster, const struct seed_probe *probe,
+                                 enum seed_state least)
 {
     const struct seeds *seeds = &cluster->formation.seeds;
     bool is_ipv6 = strchr(probe->address.ip, ':') != NULL;
     for (size_t i = 0; i < seeds->probe_count; i++) {
         const struct seed_probe *other = &seeds->probes[i];
-        if (other->seed_index != probe->seed_index || other->state < SEED_SILENT) continue;
+        if (other->seed_index != probe->seed_index || other->state < least) continue;
         if ((strchr(other->address.ip, ':') != NULL) != is_ipv6) return true;
     }
     return false;
+}
+
+bool seeds_is_other_family(const struct cluster *cluster, const struct seed_probe *probe)
+{
+    return other_family_reaches(cluster, probe, SEED_SILENT);
 }
 
 /* Named nodes restart without their files. Enough of them would form a second cluster while the
@@ -415,6 +422,28 @@ bool seeds_hold_named_node(const struct cluster *cluster)
         if (!seeds_is_other_family(cluster, probe)) return true;
     }
     return false;
+}
+
+/* A node that is not started yet often has no name. But if no name resolves, the name server may be
+ * out of reach too. That doubt ends, since a name may be published only once its node is ready;
+ * except for a named node, whose cluster may keep its data in memory alone. */
+time_ms seeds_unheard_ms(const struct cluster *cluster)
+{
+    const struct formation *formation = &cluster->formation;
+    if (!formation_is_open(cluster)) return formation->joined_ms;
+    bool is_none_resolved = formation->seeds.probe_count > 0;
+    for (size_t i = 0; i < formation->seeds.probe_count; i++) {
+        const struct seed_probe *probe = &formation->seeds.probes[i];
+        enum seed_state state = seeds_state(cluster, probe);
+        is_none_resolved &= state == SEED_UNRESOLVED;
+        if (state == SEED_SILENT) return cluster->now_ms;
+        if (probe->is_guess || other_family_reaches(cluster, probe, SEED_REFUSES)) continue;
+        if (state == SEED_RESOLVING || state == SEED_CONNECTING || state == SEED_UNREACHABLE)
+            return cluster->now_ms;
+    }
+    if (!is_none_resolved) return 0;
+    if (cluster->options.member_name[0] != 0) return cluster->now_ms;
+    return MIN(cluster->now_ms, formation->started_ms + UNRESOLVED_MS);
 }
 
 bool seeds_may_hide_member(const struct cluster *cluster)

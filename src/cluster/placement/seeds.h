@@ -69,6 +69,9 @@ enum seed_state seeds_state(const struct cluster *cluster, const struct seed_pro
 bool seeds_is_other_family(const struct cluster *cluster, const struct seed_probe *probe);
 /* Whether this node has a cluster-member-name, and an address of a seed has not answered. */
 bool seeds_hold_named_node(const struct cluster *cluster);
+/* The last time at which a running cluster may have been hidden from this new node: now, while its
+ * seeds neither answer nor refuse; later, when it joined. 0: there was none. */
+time_ms seeds_unheard_ms(const struct cluster *cluster);
 /* Whether some seed may be a member of a cluster and has not said so yet. */
 bool seeds_may_hide_member(const struct cluster *cluster);
 

@@ -48,7 +48,7 @@ class Reasons(PagesCase):
         port = eirtest.free_port()
         with socket.create_server(("127.0.0.1", port + 10000)):
             node = self.start_fresh(port, cluster_secret="one")
-            self.expect_reason(node, 200, "cannot authenticate with the cluster-secret")
+            self.expect_reason(node, 503, "cannot authenticate with the cluster-secret")
 
     def test_nothing_forms_beside_a_seed_whose_bus_port_is_unknown(self):
         bus_port = eirtest.free_port()
