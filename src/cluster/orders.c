@@ -426,7 +426,7 @@ static void order_serve_empty(struct cluster *cluster, const struct cluster_orde
                               struct cluster_answer *answer)
 {
     ensure(order->type == ORDER_SERVE_EMPTY);
-    if (!group_on_serve_empty(cluster, answer)) lineage_on_serve_empty(cluster, answer);
+    group_on_serve_empty(cluster, answer);
 }
 
 static void order_abandon(struct cluster *cluster, const struct cluster_order *order,

@@ -7,6 +7,7 @@
  *   eir-lineage     the data that its slots are made of (lineage.c)
  *   eir-data-epoch  the epoch of those data
  *   eir-boot        the boot of the machine, unless the node has stopped cleanly
+ *   eir-shard-files "yes": another node of its shard keeps data files (group/copies.c)
  *   eir-votes       votes whose candidates may still win (vote.c)
  *   eir-transfer    slots whose change of owner is in doubt (transfer.c)
  *   eir-secret      "required": a restart must not open the bus to everybody
@@ -66,6 +67,7 @@ static const struct field {
     { "eir-lineage", lineage_write_record, lineage_read_record },
     { "eir-data-epoch", lineage_write_epoch, lineage_read_epoch },
     { "eir-boot", lineage_write_boot, lineage_read_boot },
+    { "eir-shard-files", lineage_write_files, lineage_read_files },
     { "eir-votes", vote_write_casts, vote_read_casts },
     { "eir-transfer", transfer_write_record, transfer_read_record },
     { "eir-secret", write_secret, read_secret },

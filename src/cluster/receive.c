@@ -425,6 +425,14 @@ static void on_ignored(struct cluster *cluster, struct arrival *arrival)
     /* No modules here, and no heartbeats on this link: counted, and that is all. */
 }
 
+static void on_position(struct cluster *cluster, struct arrival *arrival)
+{
+    struct eir_position told;
+    if (eir_position_read(arrival->message->payload, &told)) return;
+    election_on_position(cluster, arrival->sender, &told);
+    group_on_position(cluster, arrival->sender, &told);
+}
+
 static void on_eir(struct cluster *cluster, struct arrival *arrival)
 {
     const struct cluster_message *message = arrival->message;
@@ -439,15 +447,12 @@ static void on_eir(struct cluster *cluster, struct arrival *arrival)
         if (cluster->mode->follows_claims && !identity_is_apart(cluster, message))
             transfer_on_eir(cluster, arrival->sender, message);
         break;
-    case EIR_POSITION:
-        election_on_eir(cluster, arrival->sender, message);
-        lineage_on_eir(cluster, arrival->sender, message);
-        break;
+    case EIR_POSITION: on_position(cluster, arrival); break;
     case EIR_FORMATION: formation_on_eir(cluster, arrival->sender, message); break;
     case EIR_CASTS: vote_on_eir(cluster, arrival->sender, message); break;
     case EIR_HAND_OVER: manual_on_eir(cluster, arrival->sender, message); break;
     case EIR_FAILOVER_REQUEST: failover_request_on_eir(cluster, message); break;
-    case EIR_LINEAGE: lineage_on_eir(cluster, arrival->sender, message); break;
+    case EIR_LINEAGE: lineage_on_request(cluster, arrival->sender, message); break;
     case EIR_TOMBSTONE: tombstone_on_eir(cluster, arrival->sender, message); break;
     case EIR_LOSSES: losses_on_eir(cluster, arrival->link, message); break;
     case EIR_DUPLICATE_ID: duplicate_id_on_eir(cluster, arrival->sender, message); break;

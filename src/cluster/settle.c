@@ -118,7 +118,6 @@ static void on_peer_removed(struct cluster *cluster, struct peer *peer)
     lease_on_peer_removed(cluster, peer);
     formation_on_peer_removed(cluster, peer);
     group_on_peer_removed(peer);
-    lineage_on_peer_removed(cluster, peer);
     migration_on_peer_removed(cluster, peer);
 }
 

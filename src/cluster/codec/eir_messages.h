@@ -90,6 +90,7 @@ enum position_purpose {
     POSITION_FINAL,    /* to a sibling: this is all that I have of our failed primary */
     POSITION_QUESTION, /* of a primary that has restarted, to a replica */
     POSITION_ANSWER,
+    POSITION_NOTICE, /* only for `keeps_files` */
     POSITION_PURPOSE_COUNT
 };
 struct eir_position {
@@ -97,6 +98,12 @@ struct eir_position {
     uint8_t purpose;        /* enum position_purpose */
     bool is_eligible;       /* the sender may take over */
     struct position position;
+    /* The longer form, to nodes with EIR_CAN_RECOVERY: */
+    bool is_extended;
+    bool is_loading;        /* so the position says nothing yet */
+    bool may_recover;       /* only the age of its data may keep it from taking over */
+    bool keeps_files;       /* it has an AOF or save points */
+    uint64_t needed_offset; /* made a replica of the receiver's last process up to date; or 0 */
 };
 void eir_position_write(const struct eir_position *message, struct buffer *into);
 NODISCARD enum err eir_position_read(struct bytes payload, struct eir_position *message);

@@ -72,15 +72,15 @@ const char *election_why_not(const struct candidate *candidate)
     if (candidate->is_manual) return NULL;
     if (candidate->has_nofailover) return "cluster-replica-no-failover is set";
     if (candidate->age_max_ms == TIME_NEVER) return NULL;
-    if (!candidate->has_age)
-        return "the age of this replica's data is unknown; CLUSTER FAILOVER FORCE overrides that";
+    if (!candidate->has_age) return "the age of this replica's data is unknown";
     if (candidate->age_ms <= candidate->age_max_ms) return NULL;
-    return "this replica's data are older than cluster-replica-validity-factor allows; "
-           "CLUSTER FAILOVER FORCE overrides that";
+    return "this replica's data are older than cluster-replica-validity-factor allows";
 }
 
-static const char *why_not(const struct cluster *cluster, enum election_kind kind)
+static const char *why_unfit(const struct cluster *cluster, enum election_kind kind,
+                             bool waives_age)
 {
+    const struct peer *primary = cluster->me->primary;
     const struct cluster_options *options = &cluster->options;
     const struct cluster_facts *facts = &cluster->facts;
     time_ms current_ms = MAX(facts->link_active_ms, cluster->positions.handed_over_ms);
@@ -91,18 +91,20 @@ static const char *why_not(const struct cluster *cluster, enum election_kind kin
                                    .has_synced = position_exists(cluster),
                                    .has_age = current_ms > 0,
                                    .age_max_ms = TIME_NEVER };
-    candidate.age_ms = MAX(cluster->now_ms - current_ms, 0);
+    /* A primary that has crashed writes nothing that this replica could miss. */
+    bool has_crashed = primary != NULL && primary->evidence.has_crashed;
+    time_ms until_ms = has_crashed ? primary->evidence.closed_ms : cluster->now_ms;
+    candidate.age_ms = MAX(until_ms - current_ms, 0);
     /* A primary is silent for a node timeout before it fails: that is not the replica's fault. */
     if (candidate.age_ms > options->node_timeout_ms) candidate.age_ms -= options->node_timeout_ms;
     bool is_bound = peer_needs_in_sync(cluster->me);
-    if (options->replica_validity_factor > 0 && !cluster->terms.is_recovery && !is_bound) {
+    if (options->replica_validity_factor > 0 && !waives_age && !is_bound) {
         candidate.age_max_ms = options->repl_ping_period_ms +
                                options->node_timeout_ms * options->replica_validity_factor;
     }
     ensure(options->node_timeout_ms > 0);
     /* Back from a restart, before anybody told which slots it has: there is nothing to win yet, and
      * voters would oppose a primary that nobody replaces. */
-    const struct peer *primary = cluster->me->primary;
     bool is_failure = kind == ELECTION_FAILURE && primary != NULL;
     if (is_failure && !peer_is_owner(primary) && !first_slot_is_awaited(cluster))
         return "the primary owns no slots";
@@ -117,6 +119,16 @@ static const char *why_not(const struct cluster *cluster, enum election_kind kin
                                           MAX(primary->data_received_ms, primary->created_ms);
     candidate.has_diverged = facts->has_diverged && !is_long_gone;
     return election_why_not(&candidate);
+}
+
+static const char *why_not(const struct cluster *cluster, enum election_kind kind)
+{
+    return why_unfit(cluster, kind, cluster->positions.is_age_waived);
+}
+
+bool election_may_stand(const struct cluster *cluster)
+{
+    return why_unfit(cluster, ELECTION_FAILURE, false) == NULL;
 }
 
 /* --- siblings and ranks --- */
@@ -152,8 +164,12 @@ static bool may_stand(const struct cluster *cluster, const struct peer *sibling)
     if (IS_CLASSIC(cluster) || !sibling->is_eir) return true; /* Valkey: nofailover only */
     if (!peer_is_connected(sibling) || !peer_is_healthy(sibling)) return false;
     const struct position_report *final = position_report_find(cluster, sibling);
-    if (final != NULL && cluster->terms.is_recovery) return final->position.exists;
-    return final != NULL ? final->is_eligible : (sibling->eir_flags & EIR_ELIGIBLE) != 0;
+    if (final == NULL) return (sibling->eir_flags & EIR_ELIGIBLE) != 0;
+    if (final->is_eligible) return true;
+    /* One that has restarted stands too if the recovery finds that it has the best copy. */
+    struct position mine = position_of_me(cluster);
+    return final->may_recover &&
+           (cluster->positions.is_age_waived || position_compare(&final->position, &mine) > 0);
 }
 
 /* A rank is a head start of a quarter of a second, which a slow disk uses up. That costs the last
@@ -443,8 +459,6 @@ const char *election_obstacle_to_request(const struct cluster *cluster, bool is_
     {
         if (!is_sibling(cluster, peer) || !will_tell(cluster, peer)) continue;
         const struct position_report *report = position_report_find(cluster, peer);
-        if (report == NULL && cluster->terms.is_recovery)
-            return "another replica has not said how far its data are";
         if (report != NULL && may_stand(cluster, peer) && is_better(cluster, peer))
             turn_ms += cluster->terms.silence_ms;
     }
@@ -532,7 +546,7 @@ static bool all_have_told(const struct cluster *cluster)
 static void tell_sibling(struct cluster *cluster, struct peer *sibling)
 {
     ensure(sibling != cluster->me);
-    bool is_eligible = why_not(cluster, ELECTION_FAILURE) == NULL;
+    bool is_eligible = election_may_stand(cluster);
     if (position_is_spoken_by(sibling)) {
         position_send(cluster, sibling, POSITION_FINAL, is_eligible);
         return;
@@ -547,11 +561,10 @@ static void tell_sibling(struct cluster *cluster, struct peer *sibling)
     buffer_fini(&payload);
 }
 
-/* Recovery lets replicas stand that have told each other that they may not. It also needs the
- * report of every sibling, so one that was lost must be repeated. */
-static void tell_siblings_in_recovery(struct cluster *cluster)
+/* A recovery needs the report of every sibling, so one that was lost must be repeated. */
+static void tell_siblings_again(struct cluster *cluster)
 {
-    if (!cluster->terms.is_recovery || cluster->election.state < ELECTION_WAITING) return;
+    if (cluster->election.kind != ELECTION_FAILURE || IS_CLASSIC(cluster)) return;
     PEERS_EACH(cluster, peer) if (is_sibling(cluster, peer)) tell_sibling(cluster, peer);
 }
 
@@ -605,6 +618,7 @@ void election_on_primary_failed(struct cluster *cluster)
                                    .until_ms = TIME_NEVER,
                                    .bound_ms = cluster->now_ms };
     role_note_takeover(cluster, true);
+    if (!IS_CLASSIC(cluster)) cluster_deadline_set(cluster, DEADLINE_GROUP, cluster->now_ms);
     bool has_order = !IS_PLANTED(cluster, PLANT_RANK_IGNORED);
     if (!has_order) try_to_stand(cluster);
     else if (IS_CLASSIC(cluster)) line_up(cluster);
@@ -667,7 +681,7 @@ void election_on_deadline(struct cluster *cluster)
     case ELECTION_COLLECTING: line_up(cluster); break;
     case ELECTION_WAITING:
     case ELECTION_REQUESTING:
-        tell_siblings_in_recovery(cluster);
+        tell_siblings_again(cluster);
         try_to_stand(cluster);
         break;
     case ELECTION_STANDING:
@@ -716,15 +730,14 @@ static void on_nack(struct cluster *cluster, struct peer *sender,
     wait_for_retry(cluster, delay_ms, vote_text((enum vote)nack.reason));
 }
 
-static void on_final(struct cluster *cluster, struct peer *sender,
-                     const struct eir_position *final)
+void election_on_position(struct cluster *cluster, struct peer *sender,
+                          const struct eir_position *final)
 {
     ensure(sender != cluster->me);
     if (!is_sibling(cluster, sender) || final->purpose != POSITION_FINAL) return;
     if (!node_id_equal(&final->primary, &cluster->me->primary->id)) return;
     bool is_first = position_report_find(cluster, sender) == NULL;
-    position_report_put(cluster,
-                        &(struct position_report){ sender, final->position, final->is_eligible });
+    position_report_put(cluster, sender, final);
     enum election_state state = cluster->election.state;
     if (state == ELECTION_COLLECTING && all_have_told(cluster)) line_up(cluster);
     /* It comes late, and may have been away when I told mine. */
@@ -739,12 +752,10 @@ void election_on_eir(struct cluster *cluster, struct peer *sender,
     struct eir_position final;
     ensure(message->type == MESSAGE_EIR);
     if (message->eir_type == EIR_NACK) on_nack(cluster, sender, message);
-    if (message->eir_type == EIR_POSITION && !eir_position_read(message->payload, &final))
-        on_final(cluster, sender, &final);
     if (message->eir_type == EIR_OFFSET && !eir_offset_read(message->payload, &offset)) {
         final = (struct eir_position){ offset.primary, POSITION_FINAL, offset.is_eligible,
                                        position_from_offset(offset.offset) };
-        on_final(cluster, sender, &final);
+        election_on_position(cluster, sender, &final);
     }
 }
 
@@ -761,9 +772,10 @@ static void on_equal_epoch(struct cluster *cluster, const struct peer *sender,
     wait_for_retry(cluster, retry_delay_ms(cluster), "another node has that config epoch");
 }
 
-void election_on_new_incarnation(struct cluster *cluster, const struct peer *peer)
+void election_on_new_incarnation(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer != cluster->me);
+    peer->election.files_told = FILES_UNKNOWN;
     if (peer_is_voter(peer)) cluster->election.bound_ms = cluster->now_ms;
 }
 
@@ -825,7 +837,12 @@ void election_on_primary_grew(struct cluster *cluster, struct peer *primary)
 void election_restart_ranks(struct cluster *cluster)
 {
     cluster->election.bound_ms = cluster->now_ms;
-    tell_siblings_in_recovery(cluster);
+}
+
+void election_waive_age(struct cluster *cluster, bool is_waived)
+{
+    if (cluster->positions.is_age_waived != is_waived) election_restart_ranks(cluster);
+    cluster->positions.is_age_waived = is_waived;
 }
 
 void election_on_mode_changed(struct cluster *cluster)

@@ -8,6 +8,7 @@
 struct cluster;
 struct peer;
 struct cluster_facts;
+struct eir_position;
 
 enum election_state {
     ELECTION_IDLE,
@@ -43,12 +44,14 @@ struct election {
     const char *obstacle; /* static text: what last kept me from winning; NULL: nothing yet */
 };
 
+enum files { FILES_UNKNOWN, FILES_NONE, FILES_KEPT }; /* an AOF or save points */
+
 /* What an election keeps about each node. A simulation holds a million of these: keep it small. */
 struct election_peer {
     uint64_t vote_epoch;   /* the last epoch in which this node voted for me */
     uint64_t nack_epoch;   /* the last epoch in which it refused */
     time_ms quiet_ms; /* a PING sent then was answered by a replica whose elections were over */
-    bool was_silent;  /* my replica: it was connected during my restart check, and did not answer */
+    uint8_t files, files_told; /* enum files: of its process, and as I have told that of mine */
 };
 
 /* Whether I may stand, as plain facts; the reason why not is static text, NULL: I may. */
@@ -79,11 +82,13 @@ void election_start_manual(struct cluster *cluster, enum election_kind kind,
 /* AUTH_ACK from a known node outside handshake; its header is already applied. */
 void election_on_vote(struct cluster *cluster, struct peer *voter,
                       const struct cluster_message *message);
-/* EIR_NACK, EIR_OFFSET or EIR_POSITION from a known Eir node. */
+void election_on_position(struct cluster *cluster, struct peer *sender,
+                          const struct eir_position *final);
+/* EIR_NACK or EIR_OFFSET from a known Eir node. */
 void election_on_eir(struct cluster *cluster, struct peer *sender,
                      const struct cluster_message *message);
 /* It has started anew, and votes for nobody for a while (vote.c). */
-void election_on_new_incarnation(struct cluster *cluster, const struct peer *peer);
+void election_on_new_incarnation(struct cluster *cluster, struct peer *peer);
 /* A header of this known node was applied: epochs, flags or offset may be new. */
 void election_on_header(struct cluster *cluster, struct peer *sender,
                         const struct cluster_message *message);
@@ -101,6 +106,10 @@ const char *election_obstacle_to_request(const struct cluster *cluster, bool is_
 void election_request_promotion(struct cluster *cluster);
 /* No promotion was possible until now: better replicas get their head start anew. */
 void election_restart_ranks(struct cluster *cluster);
+/* Whether this replica may stand against a failed primary, without the exception below. */
+bool election_may_stand(const struct cluster *cluster);
+/* The recovery has chosen a replica whose data are too old for that: age counts no more. */
+void election_waive_age(struct cluster *cluster, bool is_waived);
 /* The mode has changed: an election that runs goes on by the new rules. */
 void election_on_mode_changed(struct cluster *cluster);
 enum takeover_reason election_takeover_reason(const struct cluster *cluster);

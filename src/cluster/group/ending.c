@@ -53,7 +53,7 @@ static bool has_vanished(const struct cluster *cluster, const struct node_id *no
     const struct metadata *metadata = cluster->group->committed.metadata;
     const struct metadata_member *member =
         metadata != NULL ? metadata_find_member(metadata, node) : NULL;
-    return member != NULL && loss_member_has_vanished(cluster, member);
+    return member != NULL && names_member_has_vanished(cluster, member);
 }
 
 static bool has_newer_value(const struct cluster *cluster, const struct peer *peer)

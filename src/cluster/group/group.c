@@ -1,6 +1,7 @@
 /* Consensus mode's entry points: the start, messages, and the review that ends each of them. */
 #include "cluster/consensus/delta.h"
 #include "cluster/group/planning.h"
+#include "cluster/group/recovery.h"
 
 #define IDLE_REVIEW_MS 1000
 #define FETCH_PAUSE_MS 50
@@ -132,6 +133,7 @@ static void review_group(struct cluster *cluster)
     succession_review(cluster);
     minority_review(cluster);
     durability_review(cluster);
+    recovery_review(cluster);
     promotion_review(cluster);
     in_sync_review(cluster);
     moves_review(cluster);
@@ -150,6 +152,7 @@ void group_on_deadline(struct cluster *cluster)
     group_review_at(cluster, cluster->now_ms + IDLE_REVIEW_MS);
     joining_review(cluster);
     if (group_is_active(group)) review_group(cluster);
+    if (group->standing != STANDING_IN) recovery_review(cluster);
     status_review(cluster);
     if (group_is_active(group))
         leading_review(cluster);
@@ -261,7 +264,7 @@ static void on_message_of_group(struct cluster *cluster, struct peer *sender,
         if (is_on) steps_on_message(cluster, sender, message->body);
         break;
     case GROUP_COPY:
-        if (is_on) recovery_on_message(cluster, sender, message);
+        if (is_on) copies_on_report(cluster, sender, message);
         break;
     case GROUP_MESSAGE_END: ensure_unreachable();
     }

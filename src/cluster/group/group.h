@@ -39,16 +39,13 @@ bool status_is_unsynced(const struct cluster *cluster, const struct cluster_fact
 
 /* --- serving.c --- */
 bool group_serves(const struct cluster *cluster, const char **why_not);
-extern const char group_why_sync_loss[], group_why_sync_loss_behind[]; /* two of those reasons */
-/* Replaces the reason of the restart check where that waits for the voters. */
-void group_explain_restart(const struct cluster *cluster, const char **why_not);
+const char *group_why_restarting(const struct cluster *cluster); /* unless lineage_serves */
 bool group_may_move_slots(const struct cluster *cluster);
 
-/* --- loss.c and recovery.c --- */
-/* This replica's shard has no copy of its data left. */
-bool group_is_loss_known(const struct cluster *cluster);
-/* ORDER_SERVE_EMPTY. False, and not answered, unless that is so or it has an in-sync set. */
-bool group_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer);
+/* --- copies.c and recovery.c --- */
+void group_on_position(struct cluster *cluster, struct peer *sender,
+                       const struct eir_position *told);
+void group_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer);
 
 /* --- in_sync.c and durability.c --- */
 void group_on_in_sync_order(struct cluster *cluster, const struct cluster_order *order,

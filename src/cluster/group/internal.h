@@ -13,9 +13,8 @@
  *   apply.c      the view (roles, slots, epochs) from the metadata
  *   modes.c      the rows of struct mode
  *   promotion.c  failover and restart;  moves.c: slots;  stopping.c: SIGTERM;  joining.c
- *   recovery.c   the same as loss.c and a restart, for a shard with an in-sync set
+ *   recovery.h   names the files for a shard that has lost its primary's process
  *   durability.c whether the files hold what earlier processes have acknowledged
- *   loss.c       a shard whose primary will not return: recovery, and known loss
  *   in_sync.c    changing and leaving the in-sync set
  *   minority.c   a primary that hears no majority is marked FAIL
  *   tenure.c     leases;  fence.c: confirming that none runs any more
@@ -31,6 +30,7 @@
 #define EIR_CLUSTER_GROUP_INTERNAL_H
 
 #include "cluster/consensus/voter_choice.h"
+#include "cluster/election/recovery_rules.h"
 #include "cluster/group/group.h"
 #include "cluster/group/state.h"
 
@@ -80,6 +80,7 @@ void group_send_value(struct cluster *cluster, struct peer *peer, struct consens
 bool group_peer_is_silent(const struct cluster *cluster, const struct peer *peer);
 /* After so long a dead member is removed. */
 time_ms group_removal_ms(const struct cluster *cluster);
+time_ms group_peer_absent_ms(const struct cluster *cluster, const struct peer *peer);
 /* It is suspected, and nothing was heard of it for so long in this run. */
 bool group_peer_is_dead(const struct cluster *cluster, const struct peer *peer, time_ms for_ms);
 /* The process that has the voter's store; NULL if there is none, as far as is known. */
@@ -134,6 +135,8 @@ bool names_give(struct metadata *metadata, struct metadata_member *member, const
 /* Whether this identity will never run again, as this node sees it: a fresh node with its name is
  * heard while it is not, or it has returned in this group with another store. Needs no quorum. */
 bool group_member_is_gone(const struct cluster *cluster, const struct metadata_member *member);
+/* It is gone, and no process with its node id runs any more. */
+bool names_member_has_vanished(const struct cluster *cluster, const struct metadata_member *member);
 /* That fresh node, or the member's own peer with its new store; NULL if it is not gone. */
 struct peer *group_find_successor(const struct cluster *cluster,
                                   const struct metadata_member *member);
@@ -192,15 +195,7 @@ bool joining_admits(struct cluster *cluster, const struct cluster_message *messa
 void joining_follow(struct cluster *cluster, struct peer *primary, enum event_kind why);
 void joining_review(struct cluster *cluster);
 
-/* --- loss.c --- */
-/* The member is gone, and no process with its node id runs any more. */
-bool loss_member_has_vanished(const struct cluster *cluster, const struct metadata_member *member);
-/* The cluster is a cache, and has waited long enough for this node. */
-bool loss_is_given_up(const struct cluster *cluster, const struct peer *peer);
-bool loss_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer);
-void loss_review(struct cluster *cluster); /* sets `terms.is_recovery` and `terms.accepts_loss` */
-
-/* --- in_sync.c, durability.c and recovery.c --- */
+/* --- in_sync.c and durability.c --- */
 struct process in_sync_own_process(const struct cluster *cluster);
 unsigned in_sync_copies(const struct cluster *cluster); /* as committed; 0 in classic mode */
 bool in_sync_is_changing(const struct cluster *cluster);
@@ -214,11 +209,6 @@ bool durability_is_vouching(const struct cluster *cluster);
 void durability_on_facts(struct cluster *cluster);
 void durability_forget(struct cluster *cluster);
 void durability_review(struct cluster *cluster);
-void recovery_on_message(struct cluster *cluster, const struct peer *sender,
-                         const struct group_message *message);
-void recovery_take_over(struct cluster *cluster); /* whatever this node lacks */
-void recovery_clear(struct cluster *cluster);
-void recovery_review(struct cluster *cluster); /* sets `recovery.is_wanted` */
 
 /* --- rescue.c --- */
 /* The group cannot commit any more. False: all are heard, and none has a value to go on from. */

@@ -130,3 +130,10 @@ void names_review(struct cluster *cluster)
         group_review_at(cluster, cluster->now_ms + TICK_MS);
     }
 }
+
+bool names_member_has_vanished(const struct cluster *cluster, const struct metadata_member *member)
+{
+    if (member->is_succeeded) return true;
+    const struct peer *successor = group_find_successor(cluster, member);
+    return successor != NULL && !node_id_equal(&successor->id, &member->identity.node);
+}

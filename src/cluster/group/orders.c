@@ -3,7 +3,7 @@
  *
  * A command whose effect holds already answers OK, because tools send it to every node. */
 #include "cluster/gossip/rules.h"
-#include "cluster/group/internal.h"
+#include "cluster/group/recovery.h"
 
 #define NO_QUORUM_MS 2000
 #define NEWEST_MS    200 /* a refusal waits so long to hear whether there are newer metadata */
@@ -46,7 +46,8 @@ static enum order_progress forget(struct cluster *cluster, struct group_order *p
         return pending->has_acted ? ORDER_IS_DONE : ORDER_IS_CLASSIC;
     }
     /* A recovery that waits for the primary may have no other nodes than its replicas. */
-    bool may_be_primary = pending->has_acted || cluster->group->recovery.is_waiting;
+    bool may_be_primary = pending->has_acted ||
+                          (peer_needs_in_sync(cluster->me) && cluster->group->recovery.is_waiting);
     if (peer != NULL && peer == cluster->me->primary && !may_be_primary &&
         peer_needs_in_sync(peer) && group_peer_is_silent(cluster, peer) && !peer_is_failed(peer))
         return REFUSE(answer, "ERR Can't forget my master before it is flagged fail. Try again "
@@ -400,7 +401,7 @@ static enum order_progress give_up_if_late(struct cluster *cluster, struct group
     if (is_in && cluster->now_ms > pending->began_ms) status_ask_voters(cluster, TICK_MS);
     if (cluster->now_ms - pending->quorum_ms >= NO_QUORUM_MS) {
         if (pending->order.type == ORDER_FAILOVER && in_sync_copies(cluster) > 0) {
-            cluster->group->recovery.consent_until_ms = 0;
+            cluster->group->consent_until_ms = 0;
         } else if (pending->order.type == ORDER_FAILOVER && peer_is_replica(cluster->me)) {
             group_abandon(cluster, "CLUSTER FAILOVER TAKEOVER was run without a quorum");
             return ORDER_IS_CLASSIC;

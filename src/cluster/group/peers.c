@@ -190,12 +190,16 @@ time_ms group_removal_ms(const struct cluster *cluster)
     return wanted_ms > 0 ? wanted_ms : REMOVAL_MS;
 }
 
+time_ms group_peer_absent_ms(const struct cluster *cluster, const struct peer *peer)
+{
+    time_ms heard_ms = MAX(MAX(peer->data_received_ms, peer->answered_ms), peer->created_ms);
+    return cluster->now_ms - MAX(heard_ms, cluster->group->began_ms);
+}
+
 bool group_peer_is_dead(const struct cluster *cluster, const struct peer *peer, time_ms for_ms)
 {
     if (peer == cluster->me || (peer_is_healthy(peer) && peer_is_placed(peer))) return false;
-    time_ms heard_ms = MAX(MAX(peer->data_received_ms, peer->answered_ms), peer->created_ms);
-    if (cluster->now_ms - MAX(heard_ms, cluster->group->began_ms) < for_ms) return false;
-    return group_peer_is_silent(cluster, peer);
+    return group_peer_absent_ms(cluster, peer) >= for_ms && group_peer_is_silent(cluster, peer);
 }
 
 struct peer *group_find_voter(const struct cluster *cluster, const struct voter_identity *voter)

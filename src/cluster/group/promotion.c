@@ -3,7 +3,7 @@
  *
  * Who asks, and when, is decided as in classic mode (election/). This file only turns that into
  * requests. */
-#include "cluster/group/internal.h"
+#include "cluster/group/recovery.h"
 
 /* The leader alone can have a replica promoted, but it cannot give it a lease. An automatic
  * failover to such a replica would drop the primary's last writes, and serve nobody. */
@@ -45,15 +45,13 @@ static bool has_all_writes(const struct cluster *cluster, const struct metadata_
            cluster->facts.offset >= offer->offset;
 }
 
-static void review_replica(struct cluster *cluster, const struct metadata_shard *shard,
-                           bool was_recovery)
+static void review_replica(struct cluster *cluster, const struct metadata_shard *shard)
 {
     struct group *group = cluster->group;
     const struct election *election = &cluster->election;
     if (election->state != ELECTION_IDLE) {
         bool has_quorum = reaches_voters(cluster, election->kind == ELECTION_FAILURE);
-        if (!has_quorum || cluster->terms.is_recovery != was_recovery)
-            election_restart_ranks(cluster);
+        if (!has_quorum) election_restart_ranks(cluster);
         if (!has_quorum) status_ask_voters(cluster, TICK_MS);
         group_review_at(cluster, cluster->now_ms + TICK_MS);
     }
@@ -87,7 +85,8 @@ static void review_replica(struct cluster *cluster, const struct metadata_shard 
                                                  [ELECTION_PAUSED] = PROMOTION_PLANNED,
                                                  [ELECTION_FORCED] = PROMOTION_FORCED };
     group->takeover = election_takeover_reason(cluster);
-    group->is_recovering = cluster->terms.is_recovery;
+    group->is_recovering =
+        copies_is_gone(cluster, cluster->me->primary) || cluster->positions.is_age_waived;
     request_promotion(cluster, shard, kinds[election->kind]);
 }
 
@@ -125,8 +124,7 @@ static void review_primary(struct cluster *cluster, const struct metadata_shard 
     const struct recovery *recovery = &cluster->group->recovery;
     if (recovery->is_wanted)
         lineage_end_check(cluster, "no node of the in-sync set has newer data");
-    const char *why_not;
-    bool is_wanted = cluster->positions.has_facts && lineage_serves(cluster, &why_not) &&
+    bool is_wanted = cluster->positions.has_facts && lineage_serves(cluster) &&
                      node_id_is_none(&shard->successor.node) && !cluster->facts.is_stopping;
     if (peer_needs_in_sync(cluster->me)) is_wanted &= recovery->is_wanted;
     if (is_wanted)
@@ -141,13 +139,10 @@ static void review_primary(struct cluster *cluster, const struct metadata_shard 
 void promotion_review(struct cluster *cluster)
 {
     const struct metadata_shard *shard = group_my_shard(cluster);
-    bool was_recovery = cluster->terms.is_recovery;
-    loss_review(cluster);
-    recovery_review(cluster);
     if (shard == NULL) cluster->terms.may_be_promoted = false;
     if (shard == NULL) return;
     if (peer_is_replica(cluster->me))
-        review_replica(cluster, shard, was_recovery);
+        review_replica(cluster, shard);
     else
         review_primary(cluster, shard);
 }

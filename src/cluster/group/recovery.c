@@ -1,226 +1,233 @@
-/* A shard with an in-sync set whose primary has restarted or will not return.
+/* Carries out the recovery of this node's shard: keeps the time of its waits, has the chosen node
+ * promoted, and records what that has given up.
  *
- * When the primary merely fails, a process of the set is elected (election/). In all other cases
- * the shard's nodes tell each other what they hold, and each comes to the same result:
- *
- *   a process of the set may take over  -> the one that has most does, unless the restarted
- *                                          primary has a complete copy with more
- *   a node of the set is not heard      -> they wait: it may have the only complete copy
- *   one of them has a complete copy     -> the heard node that has most is promoted, as the set
- *                                          alone; outside the set it may have asynchronous writes
- *   none has                            -> the loss is known: they wait for CLUSTER SERVE-EMPTY
- *                                          at one that has most, unless the cluster is a cache
- *
- * A copy is complete if it has all that the node's process in the set has acknowledged
- * (durability.c). That replaces the checks of election/lineage.c and loss.c for such a shard. */
-#include "cluster/group/internal.h"
+ * A restarted primary decides for its shard, and asks a better replica to take over. The replicas
+ * of an absent one each decide for themselves, and so do all nodes with an in-sync set. Two that
+ * differ harm nothing, since the voters promote only one. */
+#include "cluster/group/recovery.h"
 
-#define TELL_MS    50
-#define REPORT_MS  1000 /* so long a report counts */
-#define AWAITED_MS 2000 /* before the log names a node that is not heard */
+#include "cluster/gossip/losses.h"
+#include "cluster/liveness/rules.h"
 
-/* In the token of GROUP_COPY. */
-enum copy_flag { COPY_IS_COMPLETE = 1, COPY_MAY_STAND = 2 };
+/* --- the case --- */
 
-/* --- reports --- */
-
-static struct copy_report own_report(const struct cluster *cluster,
-                                     const struct metadata_shard *shard)
+static const struct metadata_shard *find_shard(const struct cluster *cluster)
 {
-    const struct peer *me = cluster->me;
-    struct copy_report report = { in_sync_own_process(cluster), shard->revision, cluster->now_ms,
-                                  position_of_me(cluster) };
-    if (cluster->shown.is_data_lost && cluster->lineage.loaded_offset > 0)
-        report.position.offset = cluster->lineage.loaded_offset;
-    struct shard_position reached = { report.position.epoch.config_epoch, report.position.offset };
-    report.is_complete = report.position.exists && !report.position.has_diverged &&
-                         position_reaches(reached, shard->minimum) &&
-                         durability_covers(cluster, me->in_sync_incarnation);
-    report.may_stand = !cluster->facts.is_stopping && group_has_quorum(cluster) &&
-                       (peer_is_primary(me) || !cluster->options.replica_no_failover);
-    return report;
+    return cluster->group->standing == STANDING_IN ? group_my_shard(cluster) : NULL;
 }
 
-static bool is_in_shard(const struct cluster *cluster, const struct peer *peer)
+static bool lacks_primary(const struct cluster *cluster)
 {
-    return peer->is_member && peers_share_shard(peer, cluster->me);
-}
-
-static void tell(struct cluster *cluster, const struct metadata_shard *shard,
-                 const struct copy_report *report)
-{
-    struct recovery *recovery = &cluster->group->recovery;
-    if (recovery->told_revision == shard->revision && cluster->now_ms - recovery->told_ms < TELL_MS)
-        return;
-    recovery->told_revision = shard->revision;
-    recovery->told_ms = cluster->now_ms;
-    struct buffer body = { 0 };
-    eir_position_write(&(struct eir_position){ .primary = shard->primary.node,
-                                               .purpose = POSITION_FINAL,
-                                               .position = report->position },
-                       &body);
-    struct group_message message = { .type = GROUP_COPY,
-                                     .shard = request_name(shard),
-                                     .body = buffer_bytes(&body) };
-    if (report->is_complete) message.token |= COPY_IS_COMPLETE;
-    if (report->may_stand) message.token |= COPY_MAY_STAND;
-    PEERS_EACH(cluster, peer) if (is_in_shard(cluster, peer)) group_send(cluster, peer, &message);
-    buffer_fini(&body);
-}
-
-static struct copy_report *find_row(const struct recovery *recovery, const struct node_id *node)
-{
-    for (size_t i = 0; i < recovery->report_count; i++)
-        if (node_id_equal(&recovery->reports[i].process.node, node)) return &recovery->reports[i];
-    return NULL;
-}
-
-void recovery_on_message(struct cluster *cluster, const struct peer *sender,
-                         const struct group_message *message)
-{
-    struct recovery *recovery = &cluster->group->recovery;
-    struct eir_position told;
-    if (!is_in_shard(cluster, sender) || eir_position_read(message->body, &told)) return;
-    struct copy_report *row = find_row(recovery, &sender->id);
-    if (row == NULL) {
-        recovery->reports =
-            memory_realloc(recovery->reports, (recovery->report_count + 1) * sizeof(*row));
-        row = &recovery->reports[recovery->report_count++];
-        recovery->told_revision = 0; /* it may have missed this node's */
+    const struct metadata_shard *shard = find_shard(cluster);
+    const struct peer *primary = peer_shard_primary(cluster->me);
+    if (!cluster->positions.has_facts) return false;
+    if (peer_needs_in_sync(cluster->me)) {
+        if (shard == NULL) return false;
+        if (primary == cluster->me) return !group_is_started(cluster);
+        if (shard->state != SHARD_SERVING || peer_is_failed(primary)) return true;
+        return primary->incarnation != 0 && primary->incarnation != shard->primary.incarnation;
     }
-    *row = (struct copy_report){ .process = { sender->id, sender->incarnation },
-                                 .revision = message->shard.revision,
-                                 .heard_ms = cluster->now_ms,
-                                 .position = told.position,
-                                 .is_complete = (message->token & COPY_IS_COMPLETE) != 0,
-                                 .may_stand = (message->token & COPY_MAY_STAND) != 0 };
+    if (primary == cluster->me) return cluster->shown.is_data_lost;
+    if (!peer_is_owner(primary)) return false;
+    if (peer_is_failed(primary))
+        return !failure_is_answered(primary) || copies_is_gone(cluster, primary);
+    bool is_planned =
+        cluster->election.state != ELECTION_IDLE && cluster->election.kind == ELECTION_PAUSED;
+    return !copies_hears(primary) && !is_planned;
+}
+
+static bool has_quorum(const struct cluster *cluster)
+{
+    if (group_is_active(cluster->group)) return group_has_quorum(cluster);
+    unsigned heard = 0;
+    VOTERS_EACH(cluster, peer) heard += peer == cluster->me || copies_hears(peer);
+    return heard >= cluster_quorum(cluster) || cluster->shown.is_mute; /* which asks nobody */
+}
+
+/* Until the voters agree, this replica may be the one that is cut off. */
+static bool is_failure_open(const struct cluster *cluster)
+{
+    const struct peer *primary = cluster->me->primary;
+    return primary != NULL && !peer_is_failed(primary) && !peer_needs_in_sync(cluster->me);
+}
+
+/* A bound runs only with a quorum, and not for the time that this process was paused. */
+static void keep_time(struct cluster *cluster, struct recovery_case *shard)
+{
+    struct recovery *recovery = &cluster->group->recovery;
+    if (recovery->since_ms == 0) recovery->since_ms = cluster->now_ms;
+    if (recovery->wait.reason != RECOVERY_NONE && recovery->wait.until_ms != TIME_NEVER)
+        recovery->waited_ms += MIN(cluster->now_ms - recovery->decided_ms, RECOVERY_GRACE_MS);
+    if (!shard->has_quorum) recovery->waited_ms = 0;
+    recovery->decided_ms = cluster->now_ms;
+    unsigned heard = 0;
+    shard->absent_ms = peer_is_primary(cluster->me) ? recovery->waited_ms : LOSS_PATIENCE_MS;
+    for (const struct copy *copy = shard->copies; copy < shard->copies + shard->count; copy++) {
+        heard += copy->presence == COPY_HEARD;
+        if (copy->presence != COPY_UNHEARD) continue;
+        time_ms absent_ms = group_peer_absent_ms(cluster, peers_find(cluster, &copy->id));
+        shard->absent_ms = MIN(shard->absent_ms, absent_ms);
+    }
+    if (heard > recovery->heard_count_max) recovery->heard_ms = cluster->now_ms;
+    recovery->heard_count_max = MAX(recovery->heard_count_max, heard);
+    shard->waited_ms = recovery->waited_ms;
+    shard->quiet_ms = cluster->now_ms - recovery->heard_ms;
+}
+
+static struct recovery_case make_case(const struct cluster *cluster, const struct copy *copies,
+                                      size_t count)
+{
+    const struct cluster_options *options = &cluster->options;
+    bool is_named = options->member_name[0] != 0 && cluster->mode->kind == MODE_CONSENSUS;
+    return (struct recovery_case){
+        .copies = copies,
+        .count = count,
+        .policy = lineage_may_be_replaced(cluster) ? LOSS_NO : group_loss_policy(cluster),
+        .has_in_sync_set = peer_needs_in_sync(cluster->me),
+        .has_quorum = has_quorum(cluster) && !is_failure_open(cluster),
+        .keeps_files = options->keeps_files || cluster->lineage.others_keep_files,
+        .misses_volume =
+            is_named && !cluster->facts.has_keys && lineage_is_ahead_of(cluster, &copies->position),
+        .node_timeout_ms = options->node_timeout_ms,
+        .silence_ms = group_silence_ms(cluster),
+        .TEST_FIELD(plant) = options->TEST_FIELD(plant),
+    };
+}
+
+/* --- telling operators --- */
+
+static struct event_slots shard_slots(struct cluster *cluster)
+{
+    return event_slot_set(peer_slots(cluster, peer_shard_primary(cluster->me)));
+}
+
+static void log_wait(struct cluster *cluster, const struct recovery_wait *wait, time_ms left_ms)
+{
+    struct event_node node = event_peer(peers_find(cluster, &wait->node));
+    if (wait->reason == RECOVERY_DATA_LOST && peer_needs_in_sync(cluster->me))
+        cluster_emit(cluster, EVENT_SYNC_LOSS_KNOWN, .slots = shard_slots(cluster));
+    else if (wait->reason == RECOVERY_DATA_LOST)
+        cluster_emit(cluster, EVENT_LOSS_KNOWN, .slots = shard_slots(cluster));
+    else if (left_ms != TIME_NEVER)
+        cluster_emit(cluster, EVENT_RECOVERY_BOUND, .node = node, .duration_ms = left_ms);
+    else if (peer_is_primary(cluster->me) && !peer_needs_in_sync(cluster->me))
+        cluster_emit(cluster, EVENT_RESTART_AWAITS_REPLICA, .node = node);
+    else
+        cluster_emit(cluster, EVENT_RECOVERY_AWAITS, .node = node);
+}
+
+static void show_wait(struct cluster *cluster, const struct recovery_verdict *verdict)
+{
+    struct recovery *recovery = &cluster->group->recovery;
+    struct recovery_wait wait = { verdict->reason, .until_ms = TIME_NEVER }, old = recovery->wait;
+    if (verdict->node != NULL) wait.node = verdict->node->id;
+    if (verdict->left_ms != TIME_NEVER) wait.until_ms = cluster->now_ms + verdict->left_ms;
+    if (is_failure_open(cluster)) wait.reason = RECOVERY_NONE;
+    recovery->wait = wait;
+    bool is_same = wait.reason == old.reason && node_id_equal(&wait.node, &old.node) &&
+                   (wait.until_ms == TIME_NEVER) == (old.until_ms == TIME_NEVER);
+    if (!is_same || wait.until_ms != old.until_ms) cluster_changed(cluster);
+    if (!is_same) recovery->log_ms = cluster->now_ms + RECOVERY_GRACE_MS;
+    /* Not for a node that merely connects a moment later. */
+    bool is_due = wait.reason == RECOVERY_AWAITS_NODE && cluster->now_ms >= recovery->log_ms &&
+                  verdict->left_ms > RECOVERY_GRACE_MS;
+    if (!is_due && (is_same || wait.reason != RECOVERY_DATA_LOST)) return;
+    recovery->log_ms = TIME_NEVER;
+    log_wait(cluster, &wait, verdict->left_ms);
+}
+
+/* What is at stake if `winner` serves. */
+static void note_stakes(struct recovery *recovery, const struct recovery_case *shard,
+                        const struct copy *winner)
+{
+    recovery->given_up_count = 0;
+    recovery->is_behind = recovery->lacks_report = false;
+    for (const struct copy *copy = shard->copies; copy < shard->copies + shard->count; copy++) {
+        recovery->is_behind |=
+            copy->presence == COPY_HEARD && recovery_may_have_more(copy, shard->copies);
+        recovery->lacks_report |= copy->presence == COPY_LOADING;
+        if (recovery_may_have_more(copy, winner) &&
+            recovery->given_up_count < COUNT_OF(recovery->given_up))
+            recovery->given_up[recovery->given_up_count++] = copy->id;
+    }
+}
+
+static void record_loss(struct cluster *cluster)
+{
+    struct recovery *recovery = &cluster->group->recovery;
+    if (!recovery->is_loss || recovery->is_loss_recorded) return;
+    recovery->is_loss_recorded = true;
+    losses_record(cluster, recovery->given_up, recovery->given_up_count);
+}
+
+/* --- acting --- */
+
+/* One that has had the time of a forced election and has not won stands behind the others. */
+static void ask_to_take_over(struct cluster *cluster, struct peer *replica)
+{
+    struct recovery *recovery = &cluster->group->recovery;
+    const struct cluster_options *options = &cluster->options;
+    if (!node_id_equal(&recovery->asked.node, &replica->id) ||
+        recovery->asked.incarnation != replica->incarnation) {
+        recovery->asked = (struct process){ replica->id, replica->incarnation };
+        recovery->first_asked_ms = cluster->now_ms;
+        cluster_emit(cluster, EVENT_RESTART_ASKS_REPLICA, .node = event_peer(replica),
+                     .offset = (int64_t)position_of(cluster, replica).offset);
+    } else if (cluster->now_ms - recovery->asked_ms < RECOVERY_GRACE_MS / 2) {
+        return;
+    }
+    recovery->asked_ms = cluster->now_ms;
+    time_ms patience_ms = options->manual_failover_timeout_ms + options->node_timeout_ms;
+    if (cluster->now_ms - recovery->first_asked_ms >= patience_ms)
+        recovery->passed_over = replica->id;
+    lineage_send_request(cluster, replica);
+}
+
+static const char *why_primary_serves(const struct recovery_case *shard,
+                                      const struct recovery_verdict *verdict)
+{
+    if (verdict->gives_up) return "the wait for a replica has reached its bound";
+    if (verdict->row > ROW_NO_DATA) return "no reachable replica has newer data";
+    return shard->count == 1 ? "this shard has no replicas" : "no replica has newer data";
+}
+
+static void act_as_primary(struct cluster *cluster, const struct recovery_case *shard,
+                           const struct recovery_verdict *verdict)
+{
+    struct peer *peer = verdict->node != NULL ? peers_find(cluster, &verdict->node->id) : NULL;
+    bool is_valkey = peer != NULL && peer != cluster->me && !peer->is_eir && !peer_is_failed(peer);
+    bool promotes = verdict->reason == RECOVERY_PROMOTES, was_mute = cluster->shown.is_mute;
+    /* A Valkey replica takes over only from a failed primary. It drops its links meanwhile. */
+    cluster->shown.is_mute = is_valkey && (promotes || was_mute);
+    if (cluster->shown.is_mute && !was_mute) cluster_emit(cluster, EVENT_RESTART_AWAITS_VALKEY);
+    if (!shard->has_quorum) cluster->group->recovery.asked = (struct process){ 0 };
+    if (!promotes) return;
+    record_loss(cluster); /* only this node knows whom it has not heard */
+    if (peer == cluster->me)
+        lineage_end_check(cluster, why_primary_serves(shard, verdict));
+    else if (!is_valkey)
+        ask_to_take_over(cluster, peer);
+}
+
+void recovery_take_over(struct cluster *cluster)
+{
+    cluster->group->consent_until_ms = cluster->now_ms + ORDER_TIMEOUT_MS;
+    cluster->group->consent_tenure = group_my_shard(cluster)->primary.version;
     group_review_soon(cluster);
 }
 
-static const struct copy_report *find_report(const struct cluster *cluster, const struct peer *peer,
-                                             const struct metadata_shard *shard)
+static void accept_loss(struct cluster *cluster, const char *cause)
 {
-    const struct copy_report *row = find_row(&cluster->group->recovery, &peer->id);
-    bool counts = row != NULL && row->process.incarnation == peer->incarnation &&
-                  row->revision == shard->revision && cluster->now_ms - row->heard_ms < REPORT_MS;
-    return counts ? row : NULL;
+    const struct election *election = &cluster->election;
+    bool is_forced = election->state != ELECTION_IDLE && election->kind != ELECTION_FAILURE;
+    if (is_forced || cluster->now_ms < cluster->group->consent_until_ms) return;
+    cluster_emit(cluster, EVENT_LOSS_ACCEPTED, .cause = cause, .slots = shard_slots(cluster));
+    if (peer_needs_in_sync(cluster->me))
+        recovery_take_over(cluster);
+    else
+        election_start_manual(cluster, ELECTION_FORCED, TAKEOVER_LOST_DATA,
+                              cluster->now_ms + cluster->options.manual_failover_timeout_ms);
 }
-
-/* --- what they add up to --- */
-
-/* Each report is borrowed, and NULL if there is none such. */
-struct copies {
-    const struct copy_report *process;  /* the best process of the set that may stand */
-    const struct copy_report *node;     /* the best of any node of the set that may stand */
-    const struct copy_report *heir;     /* the same, also among nodes outside the set */
-    const struct copy_report *newest;   /* the same, also among those that may not stand */
-    const struct copy_report *any;      /* the best of all that may stand */
-    const struct copy_report *best;     /* the same, also among those that may not */
-    const struct copy_report *complete; /* the complete copy with the lowest position */
-    const struct peer *absent;          /* a node of the set that has not reported */
-    bool lacks_outsider;                /* a node outside the set has not */
-    bool awaits_process;                /* a running process of the set has not reported */
-    bool awaits_any;                    /* some running node of the shard has not */
-    bool lacks_report;                  /* the same, however long it takes */
-};
-
-static int compare(const struct cluster *cluster, const struct copy_report *a,
-                   const struct copy_report *b)
-{
-    if (IS_PLANTED(cluster, PLANT_RECOVERY_BY_OFFSET))
-        return (a->position.offset > b->position.offset) -
-               (a->position.offset < b->position.offset);
-    return position_compare(&a->position, &b->position);
-}
-
-/* Of equal copies the primary's wins, which spares the clients a failover. */
-static void keep_best(const struct cluster *cluster, const struct copy_report **best,
-                      const struct copy_report *report)
-{
-    const struct node_id *primary = &group_my_shard(cluster)->primary.node;
-    int order = *best == NULL ? 1 : compare(cluster, report, *best);
-    if (order == 0)
-        order = node_id_equal(&report->process.node, primary) -
-                node_id_equal(&(*best)->process.node, primary);
-    if (order == 0) order = node_id_compare(&(*best)->process.node, &report->process.node);
-    if (order > 0) *best = report;
-}
-
-/* In a group every restart of a primary brings a new config epoch. So a later history within one
- * config epoch was begun in classic mode, after a downgrade, and need not continue the earlier. */
-static bool has_forked(const struct copy_report *report, const struct copy_report *complete)
-{
-    if (complete == NULL || report->is_complete) return false;
-    const struct data_epoch *its = &report->position.epoch, *known = &complete->position.epoch;
-    return its->config_epoch == known->config_epoch && its->restart_ms > known->restart_ms;
-}
-
-static void add_report(const struct cluster *cluster, struct copies *copies,
-                       const struct peer *peer, const struct copy_report *report)
-{
-    bool has_diverged = report->position.has_diverged || has_forked(report, copies->complete);
-    if (!has_diverged) keep_best(cluster, &copies->newest, report);
-    keep_best(cluster, &copies->best, report);
-    if (!report->may_stand) return;
-    keep_best(cluster, &copies->any, report);
-    if (has_diverged) return;
-    keep_best(cluster, &copies->heir, report);
-    if (peer->in_sync_incarnation == 0) return;
-    keep_best(cluster, &copies->node, report);
-    bool is_living = report->is_complete || IS_PLANTED(cluster, PLANT_MEMBER_BY_NODE_ID);
-    if (is_living && peer_is_in_sync(cluster, peer)) keep_best(cluster, &copies->process, report);
-}
-
-static void add_silence(const struct cluster *cluster, struct copies *copies,
-                        const struct peer *peer)
-{
-    const struct metadata_member *member = metadata_find_member(group_metadata(cluster), &peer->id);
-    if (loss_member_has_vanished(cluster, member) || loss_is_given_up(cluster, peer)) return;
-    if (peer->in_sync_incarnation != 0) copies->absent = peer;
-    copies->lacks_outsider |= peer->in_sync_incarnation == 0;
-    bool is_late =
-        cluster->now_ms - cluster->group->recovery.since_ms >= group_silence_ms(cluster) / 2;
-    if (group_peer_is_silent(cluster, peer)) return;
-    copies->lacks_report |= !group_peer_is_incapable(cluster, peer);
-    if (is_late) return;
-    copies->awaits_any = true;
-    copies->awaits_process |= peer_is_in_sync(cluster, peer);
-}
-
-static const struct copy_report *find_complete(const struct cluster *cluster,
-                                               const struct metadata_shard *shard,
-                                               const struct copy_report *mine)
-{
-    const struct copy_report *lowest = NULL;
-    PEERS_EACH(cluster, peer)
-    {
-        if (!is_in_shard(cluster, peer)) continue;
-        const struct copy_report *report =
-            peer == cluster->me ? mine : find_report(cluster, peer, shard);
-        if (report == NULL || !report->is_complete) continue;
-        if (lowest == NULL || compare(cluster, report, lowest) < 0) lowest = report;
-    }
-    return lowest;
-}
-
-static struct copies find_copies(const struct cluster *cluster, const struct metadata_shard *shard,
-                                 const struct copy_report *mine)
-{
-    struct copies copies = { .best = mine, .complete = find_complete(cluster, shard, mine) };
-    PEERS_EACH(cluster, peer)
-    {
-        if (!is_in_shard(cluster, peer)) continue;
-        const struct copy_report *report =
-            peer == cluster->me ? mine : find_report(cluster, peer, shard);
-        if (report != NULL)
-            add_report(cluster, &copies, peer, report);
-        else
-            add_silence(cluster, &copies, peer);
-    }
-    return copies;
-}
-
-/* --- the outcome --- */
 
 static void want(struct cluster *cluster, enum promotion_kind kind)
 {
@@ -228,173 +235,121 @@ static void want(struct cluster *cluster, enum promotion_kind kind)
     cluster->group->recovery.kind = kind;
 }
 
-static void set_loss_known(struct cluster *cluster, bool is_known)
+static void act(struct cluster *cluster, const struct recovery_case *shard,
+                const struct recovery_verdict *verdict)
 {
-    struct recovery *recovery = &cluster->group->recovery;
-    if (recovery->is_loss_known == is_known) return;
-    recovery->is_loss_known = is_known;
-    cluster_changed(cluster);
-    if (is_known && !cluster->terms.accepts_loss)
-        cluster_emit(cluster, EVENT_SYNC_LOSS_KNOWN,
-                     .slots = event_slot_set(peer_slots(cluster, peer_shard_primary(cluster->me))));
-}
-
-static void log_absent(struct cluster *cluster, const struct peer *absent)
-{
-    struct recovery *recovery = &cluster->group->recovery;
-    if (cluster->now_ms - recovery->since_ms < AWAITED_MS) return;
-    if (node_id_equal(&recovery->awaited, &absent->id)) return;
-    recovery->awaited = absent->id;
-    cluster_emit(cluster, EVENT_RECOVERY_AWAITS, .node = event_peer(absent));
-}
-
-static void accept_loss(struct cluster *cluster, const char *cause)
-{
-    if (cluster->now_ms < cluster->group->recovery.consent_until_ms) return;
-    cluster_emit(cluster, EVENT_LOSS_ACCEPTED, .cause = cause,
-                 .slots = event_slot_set(peer_slots(cluster, peer_shard_primary(cluster->me))));
-    recovery_take_over(cluster);
-}
-
-/* After a power cut the nodes find the voters at different times. One that is or may be a better
- * choice gets a heartbeat timeout to do so. */
-static bool is_yielding(struct cluster *cluster)
-{
-    struct recovery *recovery = &cluster->group->recovery;
-    if (recovery->yielding_ms == 0) recovery->yielding_ms = cluster->now_ms;
-    return cluster->now_ms - recovery->yielding_ms < group_silence_ms(cluster);
-}
-
-/* As in the restart check, cluster-replica-no-failover gives way when the primary is back without
- * its data: nobody else could ever serve the shard. */
-static void recover(struct cluster *cluster, const struct copies *copies,
-                    const struct copy_report *mine, const struct copy_report *of_primary)
-{
-    if (copies->heir != NULL && compare(cluster, copies->heir, copies->complete) >= 0) {
-        if (copies->heir != mine) return;
-        /* What another has more are writes of the asynchronous class. */
-        bool is_newest = !copies->lacks_outsider && compare(cluster, copies->newest, mine) <= 0;
-        if (is_newest || !is_yielding(cluster)) want(cluster, PROMOTION_RECOVERY);
+    const struct copy *mine = shard->copies;
+    const struct copy *winner = verdict->reason == RECOVERY_PROMOTES ? verdict->node : NULL;
+    bool is_lost = verdict->row == ROW_SET_LOST;
+    if (!shard->has_in_sync_set && mine->is_primary) {
+        act_as_primary(cluster, shard, verdict);
         return;
     }
-    if (copies->newest != mine || compare(cluster, mine, copies->complete) < 0) return;
-    if (of_primary == NULL) return;
-    bool lacks_writes = has_forked(of_primary, copies->complete) ||
-                        compare(cluster, of_primary, copies->complete) < 0;
-    if (!lacks_writes) return;
-    if (!cluster->facts.is_stopping && group_has_quorum(cluster) && !is_yielding(cluster))
-        want(cluster, PROMOTION_RECOVERY);
+    if (!shard->has_in_sync_set) {
+        election_waive_age(cluster, winner != NULL && !winner->is_eligible);
+        is_lost = !mine->position.exists || mine->is_below_minimum;
+    }
+    if (winner != mine || cluster->facts.is_stopping) return;
+    if (is_lost) accept_loss(cluster, "cluster-accept-loss allows that");
+    if (verdict->row == ROW_SET_COMPLETE) want(cluster, PROMOTION_RECOVERY);
+    if (verdict->row == ROW_SET_PROCESS)
+        want(cluster, mine->is_primary ? PROMOTION_RESTART : PROMOTION_FORCED);
 }
 
-/* True if the loss is known. */
-static bool decide(struct cluster *cluster, const struct metadata_shard *shard,
-                   const struct copy_report *mine)
+/* What an eligible replica lacks is the loss of an ordinary failover, which is not recorded. */
+static bool is_loss(const struct cluster *cluster, const struct recovery_verdict *verdict)
 {
-    struct copies copies = find_copies(cluster, shard, mine);
-    const struct peer *primary = peer_shard_primary(cluster->me);
-    const struct copy_report *of_primary =
-        primary == cluster->me ? mine : find_report(cluster, primary, shard);
-    bool is_behind = compare(cluster, copies.best, mine) > 0;
-    if (cluster->group->recovery.is_behind != is_behind) cluster_changed(cluster);
-    cluster->group->recovery.is_behind = is_behind;
-    cluster->group->recovery.lacks_report = copies.lacks_report;
-    /* A primary that has stopped cleanly may have more than any replica: asynchronous writes. */
-    if (copies.process != NULL && copies.node->is_complete &&
-        node_id_equal(&copies.node->process.node, &primary->id) &&
-        compare(cluster, copies.node, copies.process) > 0) {
-        if (copies.node == mine && !copies.awaits_process) want(cluster, PROMOTION_RECOVERY);
-        return false;
-    }
-    if (copies.process != NULL) {
-        /* Against a primary that is not heard, the replicas hold an election. */
-        if (copies.process == mine && of_primary != NULL && !copies.awaits_process)
-            want(cluster, primary == cluster->me ? PROMOTION_RESTART : PROMOTION_FORCED);
-        return false;
-    }
-    if (copies.absent != NULL) {
-        cluster->group->recovery.is_waiting = true;
-        log_absent(cluster, copies.absent);
-        return false;
-    }
-    if (copies.complete != NULL) {
-        recover(cluster, &copies, mine, of_primary);
-        return false;
-    }
-    if (cluster->terms.accepts_loss && copies.any == mine && !copies.awaits_any)
-        accept_loss(cluster, "cluster-accept-loss is yes");
-    return group_has_quorum(cluster) && !copies.lacks_report;
+    if (verdict->gives_up || verdict->row == ROW_SET_LOST) return true;
+    if (verdict->row > ROW_NO_DATA || verdict->node->is_eligible) return false;
+    if (peer_is_replica(cluster->me)) return verdict->row == ROW_NO_DATA;
+    return lineage_is_ahead_of(cluster, &verdict->node->position);
 }
 
-static bool lacks_primary(const struct cluster *cluster, const struct metadata_shard *shard)
-{
-    const struct peer *primary = peer_shard_primary(cluster->me);
-    if (!node_id_is_none(&shard->successor.node)) return false;
-    if (primary == cluster->me) return !group_is_started(cluster);
-    if (shard->state != SHARD_SERVING || peer_is_failed(primary)) return true;
-    return primary->incarnation != 0 && primary->incarnation != shard->primary.incarnation;
-}
-
-void recovery_clear(struct cluster *cluster)
+static void decide(struct cluster *cluster)
 {
     struct recovery *recovery = &cluster->group->recovery;
-    set_loss_known(cluster, false);
+    size_t count;
+    struct copy *copies = copies_create(cluster, &count);
+    struct recovery_case shard = make_case(cluster, copies, count);
+    keep_time(cluster, &shard);
+    copies_exchange(cluster, copies);
+    struct recovery_verdict verdict = recovery_decide(&shard);
+    bool promotes = verdict.reason == RECOVERY_PROMOTES;
+    note_stakes(recovery, &shard, promotes && copies->is_primary ? verdict.node : copies);
+    /* A node that an operator promotes while the shard waits gives up what it waited for. */
+    recovery->is_waiting = !promotes && verdict.reason != RECOVERY_NONE &&
+                           verdict.row != ROW_CURRENT_REPLICA && verdict.row != ROW_SET_PROCESS;
+    recovery->orders_before = cluster->counters.takeovers[TAKEOVER_ORDER];
+    if (promotes) recovery->is_loss = is_loss(cluster, &verdict);
+    show_wait(cluster, &verdict);
+    act(cluster, &shard, &verdict);
+    memory_free(copies);
+}
+
+static void finish(struct cluster *cluster)
+{
+    struct recovery *recovery = &cluster->group->recovery;
+    bool was_ordered = cluster->counters.takeovers[TAKEOVER_ORDER] > recovery->orders_before;
+    recovery->is_loss |= recovery->is_waiting && was_ordered;
+    if (peer_is_owner(cluster->me)) record_loss(cluster);
+    if (recovery->wait.reason != RECOVERY_NONE) cluster_changed(cluster);
+    election_waive_age(cluster, false);
     memory_free(recovery->reports);
-    *recovery = (struct recovery){ .consent_until_ms = recovery->consent_until_ms,
-                                   .consent_tenure = recovery->consent_tenure };
-}
-
-void recovery_take_over(struct cluster *cluster)
-{
-    struct recovery *recovery = &cluster->group->recovery;
-    recovery->consent_until_ms = cluster->now_ms + ORDER_TIMEOUT_MS;
-    recovery->consent_tenure = group_my_shard(cluster)->primary.version;
-    group_review_soon(cluster);
-}
-
-/* As without a set, a restarted primary may also be told not to wait for a node that is away. */
-bool group_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer)
-{
-    if (group_my_shard(cluster) == NULL || !peer_needs_in_sync(cluster->me))
-        return loss_on_serve_empty(cluster, answer);
-    const struct recovery *recovery = &cluster->group->recovery;
-    bool is_primary = peer_is_primary(cluster->me);
-    if (is_primary && group_is_started(cluster)) {
-        order_refuse(answer, "ERR This node serves its slots already");
-    } else if (recovery->is_behind) {
-        order_refuse(answer, "ERR Another node of this shard has newer data, which this would "
-                             "discard. Run CLUSTER SERVE-EMPTY there, or stop that node");
-    } else if (recovery->lacks_report) {
-        order_refuse(answer, "ERR A running node of this shard has not told yet whether it has "
-                             "newer data. Try again, or stop that node");
-    } else if (recovery->is_loss_known || (is_primary && recovery->is_waiting)) {
-        accept_loss(cluster, "CLUSTER SERVE-EMPTY was run");
-        order_confirm(answer, "OK");
-    } else {
-        order_refuse(answer, "ERR Another node of the in-sync set may have this shard's data. "
-                             "CLUSTER FAILOVER TAKEOVER on a replica overrides that");
-    }
-    return true;
+    *recovery = (struct recovery){ 0 };
 }
 
 void recovery_review(struct cluster *cluster)
 {
-    struct recovery *recovery = &cluster->group->recovery;
-    const struct metadata_shard *shard = group_my_shard(cluster);
-    bool is_bound = shard != NULL && peer_needs_in_sync(cluster->me);
-    /* Tools give their consent at every node. It does not cover what the first winner writes. */
-    if (!is_bound || shard->primary.version != recovery->consent_tenure)
-        recovery->consent_until_ms = 0;
-    recovery->is_wanted = recovery->is_waiting = false;
-    if (is_bound && lacks_primary(cluster, shard) && cluster->positions.has_facts) {
-        if (recovery->since_ms == 0) recovery->since_ms = cluster->now_ms;
-        struct copy_report mine = own_report(cluster, shard);
-        tell(cluster, shard, &mine);
-        set_loss_known(cluster, decide(cluster, shard, &mine));
-        group_review_at(cluster, recovery->told_ms + TELL_MS);
-    } else if (recovery->since_ms != 0 || recovery->report_count > 0) {
-        recovery_clear(cluster);
+    struct group *group = cluster->group;
+    const struct metadata_shard *shard = find_shard(cluster);
+    struct peer *primary = peer_shard_primary(cluster->me);
+    /* A node that has just joined has never heard that one, and would wait for a node timeout. */
+    if (shard != NULL && primary->group.is_succeeded && group_peer_is_silent(cluster, primary))
+        failure_declare(cluster, primary);
+    if (cluster->now_ms - group->files_noted_ms >= TICK_MS) {
+        group->files_noted_ms = cluster->now_ms;
+        copies_note_files(cluster);
     }
-    if (is_bound && cluster->now_ms < recovery->consent_until_ms &&
-        node_id_is_none(&shard->successor.node))
-        want(cluster, PROMOTION_TAKEOVER);
+    /* Tools give their consent at every node. It does not cover what the first winner writes. */
+    if (shard == NULL || shard->primary.version != group->consent_tenure)
+        group->consent_until_ms = 0;
+    if (!node_id_equal(&group->recovery.primary, &primary->id)) finish(cluster);
+    bool has_successor = shard != NULL && !node_id_is_none(&shard->successor.node);
+    group->recovery.is_wanted = false;
+    if (lacks_primary(cluster) && !has_successor) decide(cluster);
+    if (!lacks_primary(cluster)) finish(cluster);
+    if (peer_shard_primary(cluster->me) == primary) group->recovery.primary = primary->id;
+    if (cluster->now_ms >= group->consent_until_ms || has_successor) return;
+    group->recovery.is_loss |= group->recovery.is_waiting;
+    want(cluster, PROMOTION_TAKEOVER);
+}
+
+/* A restarted primary may be told not to wait for a node that is away. A replica may not: its
+ * primary could still be serving, which CLUSTER FAILOVER FORCE and TAKEOVER are there for. */
+void group_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer)
+{
+    struct recovery *recovery = &cluster->group->recovery;
+    bool has_set = find_shard(cluster) != NULL && peer_needs_in_sync(cluster->me);
+    bool is_primary = peer_is_primary(cluster->me);
+    bool is_lost = recovery->wait.reason == RECOVERY_DATA_LOST;
+    if (has_set ? group_is_started(cluster) : !is_lost && !cluster->shown.is_data_lost) {
+        order_refuse(answer, "ERR This node serves its slots already");
+    } else if (has_set && recovery->is_behind) {
+        order_refuse(answer, "ERR Another node of this shard has newer data, which this would "
+                             "discard. Run eir-cli --cluster recover, or stop that node");
+    } else if (has_set && recovery->lacks_report) {
+        order_refuse(answer, "ERR A running node of this shard has not told yet whether it has "
+                             "newer data. Try again, or stop that node");
+    } else if (has_set && !is_lost && !(is_primary && recovery->is_waiting)) {
+        order_refuse(answer, "ERR Another node of the in-sync set may have this shard's data. "
+                             "If it is gone for good, run eir-cli --cluster recover");
+    } else {
+        recovery->is_loss = has_set || !is_primary || !lineage_is_complete(cluster);
+        if (has_set || !is_primary)
+            accept_loss(cluster, "CLUSTER SERVE-EMPTY was run");
+        else
+            lineage_end_check(cluster, "CLUSTER SERVE-EMPTY was run");
+        group_review_at(cluster, cluster->now_ms);
+        order_confirm(answer, "OK");
+    }
 }

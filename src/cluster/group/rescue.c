@@ -88,13 +88,14 @@ static bool is_still_applying(const struct cluster *cluster, const struct peer *
 static bool is_needed(const struct cluster *cluster, const struct metadata_member *member)
 {
     const struct peer *peer = peers_find(cluster, &member->identity.node);
-    if (peer == cluster->me || loss_member_has_vanished(cluster, member)) return false;
+    if (peer == cluster->me || names_member_has_vanished(cluster, member)) return false;
     if (is_still_applying(cluster, peer)) return false;
     if (IS_PLANTED(cluster, PLANT_RESCUE_BY_SOME)) return !group_peer_is_silent(cluster, peer);
     const struct voter_config *config = &cluster->group->rescue.base.value->config;
     for (unsigned i = 0; i < config->count; i++)
         if (node_id_equal(&config->voters[i].node, &member->identity.node)) return true;
-    return !loss_is_given_up(cluster, peer);
+    return peer == NULL || group_loss_policy(cluster) != LOSS_YES ||
+           !group_peer_is_dead(cluster, peer, LOSS_PATIENCE_MS);
 }
 
 /* A vote closes a node until the rescue is complete, so none begins that would have to wait. */

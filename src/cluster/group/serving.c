@@ -1,11 +1,14 @@
 /* What consensus mode keeps a node from doing: serving, and moving slots. */
 #include "cluster/group/internal.h"
 
-const char group_why_sync_loss[] = "No node of this shard is known to have all synchronous writes. "
-                                   "To go on with this node's data, run CLUSTER SERVE-EMPTY here";
-const char group_why_sync_loss_behind[] =
-    "No node of this shard is known to have all synchronous writes. Another node has newer data: "
-    "to go on with those, run CLUSTER SERVE-EMPTY there";
+static const char *why_lost(const struct cluster *cluster)
+{
+    return peer_needs_in_sync(cluster->me)
+               ? "No node of this shard is known to have all synchronous writes. To go on without "
+                 "them, run eir-cli --cluster recover"
+               : "Data of this shard are lost on all its nodes. To serve its slots without them, "
+                 "run eir-cli --cluster recover";
+}
 
 bool group_serves(const struct cluster *cluster, const char **why_not)
 {
@@ -19,10 +22,8 @@ bool group_serves(const struct cluster *cluster, const char **why_not)
         *why_not = "This node has seen two different metadata with one version";
     else if (group->awaited_until_ms != 0)
         *why_not = "The cluster has formed, and is electing its voters";
-    else if (group->recovery.is_loss_known && !cluster->terms.accepts_loss)
-        *why_not = group->recovery.is_behind ? group_why_sync_loss_behind : group_why_sync_loss;
-    else if (group_is_loss_known(cluster) && !cluster->terms.accepts_loss)
-        *why_not = lineage_why_known_loss;
+    else if (group->recovery.wait.reason == RECOVERY_DATA_LOST)
+        *why_not = why_lost(cluster);
     else if (is_primary && group_metadata(cluster) == NULL)
         *why_not = "This node waits for the cluster's metadata from a voter";
     else if (is_primary && shard != NULL && !group_tenure_is_mine(cluster, &shard->primary))
@@ -32,21 +33,21 @@ bool group_serves(const struct cluster *cluster, const char **why_not)
     return false;
 }
 
-/* The restart check cannot end without the voters, so its own text would mislead. */
-void group_explain_restart(const struct cluster *cluster, const char **why_not)
+const char *group_why_restarting(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;
-    if (group->standing != STANDING_IN || !cluster->shown.is_data_checked) return;
-    if (group_config(cluster) == NULL)
-        *why_not = "This node has lost its metadata file and waits for the other nodes. If one "
-                   "is gone for good and none has that file, run CLUSTER ABANDON";
-    else if (group->is_quorum_loss_logged)
-        *why_not = "This node has restarted and waits for a majority of the voters";
-    else if (group->recovery.is_loss_known)
-        (void)group_serves(cluster, why_not);
-    else if (peer_needs_in_sync(cluster->me))
-        *why_not = "This node has restarted and waits for the other nodes of the in-sync set. If "
-                   "one is gone for good, run CLUSTER FORGET for it";
+    const struct recovery_wait *wait = &group->recovery.wait;
+    if (!cluster->shown.is_data_checked) return "This node has not loaded its data yet";
+    if (group->standing == STANDING_IN && group_config(cluster) == NULL)
+        return "This node has lost its metadata file and waits for the other nodes. If one is gone "
+               "for good, run eir-cli --cluster recover";
+    if (wait->reason == RECOVERY_NEEDS_QUORUM)
+        return "This node has restarted and waits for a majority of the voters";
+    if (wait->reason == RECOVERY_DATA_LOST) return why_lost(cluster);
+    if (wait->reason == RECOVERY_AWAITS_NODE && wait->until_ms == TIME_NEVER)
+        return "This node has restarted and waits for a node that may have newer data. If that is "
+               "gone for good, run eir-cli --cluster recover";
+    return "This node has restarted and is checking whether a replica has newer data";
 }
 
 bool group_may_move_slots(const struct cluster *cluster)

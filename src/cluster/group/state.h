@@ -6,6 +6,7 @@
 #include "cluster/codec/eir_messages.h"
 #include "cluster/consensus/consensus.h"
 #include "cluster/consensus/group_messages.h"
+#include "cluster/state/recovery_wait.h"
 #include "cluster/state/status.h"
 
 /* A value with its data parsed. Both are owned, or both NULL. */
@@ -128,22 +129,36 @@ struct copy_report {
     bool is_complete, may_stand;
 };
 
+/* All of it ends when the shard has a serving primary again. */
 struct recovery {
+    struct node_id primary; /* whose process is lost */
+    struct recovery_wait wait;
+    time_ms since_ms; /* 0: the shard has a primary */
+    time_ms decided_ms, told_ms, log_ms;
+    time_ms waited_ms;
+    unsigned heard_count_max;
+    time_ms heard_ms; /* when that last rose */
+
+    /* A restarted primary without an in-sync set. */
+    uint64_t needed_offset; /* makes a replica up to date, as the voters say; 0: none knows */
+    struct process asked;   /* to take over */
+    time_ms first_asked_ms, asked_ms;
+    struct node_id passed_over;
+
+    /* With an in-sync set. */
     struct copy_report *reports; /* owned */
     size_t report_count;
-    time_ms since_ms;    /* the shard has had no primary since then; 0: it has one */
-    time_ms yielding_ms; /* since then this node could recover, but lets another; 0: never */
-    time_ms told_ms;
-    uint64_t told_revision;
-    struct node_id awaited; /* as last logged */
-    bool is_waiting;        /* for a node of the set, since no process of it can take over */
-    bool is_loss_known;
-    bool is_behind;           /* another node has more of what is left */
-    bool lacks_report;        /* of a running node, which may have more */
-    time_ms consent_until_ms; /* an operator's, that this node takes over with what it has */
-    uint64_t consent_tenure;  /* the version of the tenure that it is to replace */
-    bool is_wanted;           /* this node is to request its promotion, of this kind: */
+    bool is_behind;    /* another node has more of what is left */
+    bool lacks_report; /* of a running node, which may have more */
+    bool is_wanted;    /* this node is to request its promotion, of this kind: */
     enum promotion_kind kind;
+
+    /* What a promotion gives up. */
+    bool is_waiting;        /* for data, so an operator's promotion is a loss */
+    uint64_t orders_before; /* such promotions of this node so far */
+    bool is_loss, is_loss_recorded;
+    struct node_id given_up[16];
+    size_t given_up_count;
 };
 
 struct group {
@@ -200,7 +215,9 @@ struct group {
     uint64_t promotion_revision; /* that this replica has last named in a promotion */
     enum takeover_reason takeover;
     bool is_recovering;
-    bool is_loss_known; /* this replica has found that its shard has no copy left */
+    time_ms consent_until_ms; /* an operator's, that this node takes over with what it has */
+    uint64_t consent_tenure;  /* the version of the tenure that it is to replace */
+    time_ms files_noted_ms;
     uint64_t recoveries;
     struct in_sync_state in_sync;
     struct sync_record sync_record;

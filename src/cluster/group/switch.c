@@ -73,8 +73,6 @@ static void forget_group(struct cluster *cluster)
     core_destroy(cluster);
     rescue_clear(cluster);
     group->rescue.promised = 0;
-    group->is_loss_known = false;
-    recovery_clear(cluster);
     durability_forget(cluster);
     group->in_sync = (struct in_sync_state){ 0 };
     member_reports_clear(cluster);

@@ -47,17 +47,12 @@ struct mode {
     void (*continue_transfer)(struct cluster *cluster);
 };
 
-/* With cluster-accept-loss, a node that may have newer data is awaited for so long. */
-#define LOSS_PATIENCE_MS 60000
-
 /* What the group has decided, as far as the rules below it need that. Zero in classic mode. */
 struct group_terms {
     time_ms silence_ms;    /* the heartbeat timeout of all members */
     uint64_t tenure_token; /* for this primary's heartbeats; 0: it has no tenure */
     bool may_be_removed;   /* this replica has restarted, and may no longer be a member */
     bool may_be_promoted;  /* a commit may make this replica the primary at any moment */
-    bool is_recovery;      /* its shard has no primary left, and all its other nodes are heard */
-    bool accepts_loss;     /* cluster-accept-loss, as it holds for the cluster */
 };
 
 #endif

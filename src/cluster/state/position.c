@@ -66,7 +66,12 @@ void position_send(struct cluster *cluster, struct peer *peer, enum position_pur
     struct eir_position message = { .primary = peer_shard_primary(cluster->me)->id,
                                     .purpose = (uint8_t)purpose,
                                     .is_eligible = is_eligible,
-                                    .position = position_of_me(cluster) };
+                                    .position = position_of_me(cluster),
+                                    .is_extended = (peer->eir_capabilities & EIR_CAN_RECOVERY) != 0,
+                                    .is_loading = !cluster->positions.has_facts,
+                                    .may_recover = election_is_eligible(cluster),
+                                    .keeps_files = cluster->options.keeps_files,
+                                    .needed_offset = peer->former_offset };
     struct buffer payload = { 0 };
     eir_position_write(&message, &payload);
     send_eir(cluster, peer, EIR_POSITION, buffer_bytes(&payload));
@@ -93,14 +98,17 @@ void position_report_remove(struct cluster *cluster, const struct peer *peer)
     positions->reports[report - positions->reports] = positions->reports[--positions->report_count];
 }
 
-void position_report_put(struct cluster *cluster, const struct position_report *report)
+void position_report_put(struct cluster *cluster, const struct peer *peer,
+                         const struct eir_position *told)
 {
     struct positions *positions = &cluster->positions;
-    position_report_remove(cluster, report->peer);
+    struct position_report report = { peer, told->position, told->is_eligible, told->may_recover,
+                                      told->is_loading };
+    position_report_remove(cluster, peer);
     ensure(positions->report_count < cluster->peer_count);
     positions->reports =
-        memory_realloc(positions->reports, (positions->report_count + 1) * sizeof(*report));
-    positions->reports[positions->report_count++] = *report;
+        memory_realloc(positions->reports, (positions->report_count + 1) * sizeof(report));
+    positions->reports[positions->report_count++] = report;
 }
 
 void position_reports_clear(struct cluster *cluster)

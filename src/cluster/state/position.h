@@ -22,6 +22,8 @@ struct position_report {
     const struct peer *peer; /* borrowed */
     struct position position;
     bool is_eligible; /* it may start an election; to its primary: it has not restarted */
+    bool may_recover; /* it would stand if the recovery chose it */
+    bool is_loading;
 };
 
 /* Whether the replication connection leads to this replica's primary (election/primary_check.c). */
@@ -35,6 +37,7 @@ struct primary_check {
 struct positions {
     enum attachment attachment;
     bool has_facts;                  /* loading has finished, so the facts are valid */
+    bool is_age_waived;              /* election_waive_age */
     struct position_report *reports; /* owned */
     uint32_t report_count;
     /* When this node, paused, gave its slots to its present primary; else 0. It then had all that
@@ -68,7 +71,8 @@ void position_send(struct cluster *cluster, struct peer *peer, enum position_pur
 /* NULL: it has made none. Borrowed until the reports change. */
 const struct position_report *position_report_find(const struct cluster *cluster,
                                                    const struct peer *peer);
-void position_report_put(struct cluster *cluster, const struct position_report *report);
+void position_report_put(struct cluster *cluster, const struct peer *peer,
+                         const struct eir_position *told);
 void position_report_remove(struct cluster *cluster, const struct peer *peer);
 void position_reports_clear(struct cluster *cluster);
 

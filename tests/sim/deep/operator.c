@@ -2,8 +2,9 @@
  * directly from the node's output. */
 #include "operator.h"
 
-#include "cluster/election/lineage.h"
+#include "cluster/recovery_view.h"
 #include "cluster/state/order.h"
+#include "cluster/state/position.h"
 #include "cluster/view.h"
 #include "commits.h"
 #include "linear.h"
@@ -186,13 +187,17 @@ void operator_create_cluster(struct deep *deep)
 static void accept_sync_loss(struct deep *deep, unsigned group)
 {
     unsigned best = DEEP_NOBODY;
+    struct position newest = { 0 };
     for (unsigned who = 0; who < deep->node_count; who++) {
         if (!(commits_shard(deep, group) & NODE_BIT(who))) continue;
         if (!deep->nodes[who].has_loaded) return;
-        struct cluster_status status;
-        cluster_status(deep->nodes[who].node->cluster, &status);
-        if (status.serves || strstr(status.why_not, "SERVE-EMPTY") == NULL) return;
-        if (strstr(status.why_not, "SERVE-EMPTY here") != NULL) best = who;
+        const struct cluster *cluster = deep->nodes[who].node->cluster;
+        if (cluster_recovery_wait(cluster).reason != RECOVERY_DATA_LOST) return;
+        struct position position;
+        cluster_own_position(cluster, &position);
+        if (position_compare(&position, &newest) < 0) continue;
+        best = who;
+        newest = position;
     }
     if (best == DEEP_NOBODY) return;
     for (unsigned other = 0; other < GROUP_COUNT && deep->ledger->has_lost_voters; other++)
@@ -207,7 +212,7 @@ static void accept_known_loss(struct deep *deep, unsigned who)
     if (!deep->options.has_names || !deep_is_up(deep, who)) return;
     struct cluster_status status;
     cluster_status(deep->nodes[who].node->cluster, &status);
-    if (!status.serves && status.why_not == lineage_why_known_loss)
+    if (status.needs_operator && strstr(status.why_not, "lost on all its nodes") != NULL)
         operator_ask(deep, who, "CLUSTER SERVE-EMPTY");
 }
 

@@ -1,4 +1,5 @@
 /* Histories of worlds that use consensus: how they are drawn, and how their end is judged. */
+#include "cluster/group/state.h"
 #include "sim/group/faults.h"
 
 #include "cluster/consensus/requests.h"
@@ -348,7 +349,9 @@ static bool awaits_abandon(const struct sim *sim)
 
 static void consent_to_loss(struct sim *sim, struct sim_node *node)
 {
-    if (node->status.why_not != group_why_sync_loss || node->status.serves) return;
+    const struct recovery *recovery = &node->core->group->recovery;
+    if (recovery->wait.reason != RECOVERY_DATA_LOST || recovery->is_behind) return;
+    if (!peer_needs_in_sync(node->core->me)) return;
     check_consent_needed(sim, node);
     if (node->group.orders_pending > 0) return;
     if (sim_order(sim, node->index, &(struct cluster_order){ .type = ORDER_SERVE_EMPTY }, NULL))

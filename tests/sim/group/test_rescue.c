@@ -2,7 +2,7 @@
  * loss. */
 #include "sim/group/story_test.h"
 
-#include "cluster/election/lineage.h"
+#include "cluster/election/recovery_rules.h"
 #include "cluster/state/mode.h"
 
 static uint64_t bit_of(unsigned who)
@@ -106,7 +106,7 @@ static bool says_lost(struct sim *sim, unsigned who)
 {
     struct cluster_status status;
     sim_status(sim, who, &status);
-    return status.needs_operator && status.why_not == lineage_why_known_loss;
+    return status.needs_operator && strstr(status.why_not, "lost on all its nodes") != NULL;
 }
 
 static void declare_a_cache(struct sim *sim)
@@ -416,7 +416,7 @@ START_TEST(a_shard_without_a_copy_waits_for_the_operator)
     expect_within(sim, find_saying_lost(sim) != NOBODY, 10000);
     expect_throughout(sim, writer_of(sim, 0) == NOBODY, 2 * LOSS_PATIENCE_MS);
     ck_assert_uint_ne(writer_of(sim, SLOT_COUNT - 1), NOBODY);
-    ck_assert(has_logged(sim, "To serve the slots without them, run CLUSTER SERVE-EMPTY here"));
+    ck_assert(has_logged(sim, "without them, run eir-cli --cluster recover"));
     unsigned who = find_saying_lost(sim);
     ck_assert(sim_order(sim, who, &(struct cluster_order){ .type = ORDER_SERVE_EMPTY }, NULL));
     expect_within(sim, writer_of(sim, 0) == who, 5000);

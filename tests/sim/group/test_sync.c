@@ -49,7 +49,7 @@ static bool asks_for_consent(struct sim *sim, sim_who who)
 {
     struct cluster_status status;
     sim_status(sim, who, &status);
-    return status.needs_operator && status.why_not == group_why_sync_loss;
+    return status.needs_operator && strstr(status.why_not, "all synchronous writes") != NULL;
 }
 
 static void expect_refusal(struct sim *sim, sim_who who, struct cluster_order order,

@@ -1,0 +1,298 @@
+/* The table of recovery. The best copy among the heard nodes serves; the first row that matches
+ * says how long the others are awaited:
+ *
+ *   1  all are heard or gone, and one has data       not at all
+ *   2  the same, and none has data                   not at all, unless a volume may be missing
+ *   3  the primary's copy is complete                a moment
+ *   4  an eligible replica is up to date             a moment
+ *   5  one lags, or the primary has its AOF          the node timeout
+ *   6  the primary is heard, and there is an old     a minute
+ *      copy; or none, and no node keeps files
+ *   7  anything else                                 for ever
+ *
+ * Row 7 has no bound because the absent node may have everything, and may only boot more slowly.
+ * A shard with an in-sync set has promised more, and gives up no node of that set. */
+#include "cluster/election/recovery_rules.h"
+
+#include "base/ensure.h"
+#include "cluster/state/position.h"
+
+#define HAS_PLANT(shard, bug) TEST_HOOK((shard)->plant == (bug))
+
+static int compare(const struct recovery_case *shard, const struct copy *a, const struct copy *b)
+{
+    ensure(shard->count > 0);
+    if (HAS_PLANT(shard, PLANT_RECOVERY_BY_OFFSET))
+        return (a->position.offset > b->position.offset) -
+               (a->position.offset < b->position.offset);
+    return position_compare(&a->position, &b->position);
+}
+
+bool recovery_may_have_more(const struct copy *copy, const struct copy *winner)
+{
+    if (copy->presence != COPY_HEARD) return copy->presence != COPY_GONE;
+    return position_compare(&copy->position, &winner->position) > 0;
+}
+
+/* Of equal copies the primary's wins, which spares the clients a failover. */
+static void keep_best(const struct recovery_case *shard, const struct copy **best,
+                      const struct copy *copy)
+{
+    int order = *best == NULL ? 1 : compare(shard, copy, *best);
+    if (order == 0) order = copy->is_primary - (*best)->is_primary;
+    if (order == 0) order = copy->is_eligible - (*best)->is_eligible;
+    if (order == 0) order = node_id_compare(&(*best)->id, &copy->id);
+    if (order > 0) *best = copy;
+}
+
+/* Each is NULL if there is none such. All but the first three are the best of their kind. */
+struct census {
+    const struct copy *primary;
+    const struct copy *absent;   /* one that loads, or else the primary, or else any */
+    const struct copy *complete; /* the complete copy with the lowest position */
+    const struct copy *best, *standing, *eligible;
+    bool has_data; /* a copy reaches the minimum position */
+};
+
+static struct census take_census(const struct recovery_case *shard)
+{
+    struct census census = { 0 };
+    for (const struct copy *copy = shard->copies; copy < shard->copies + shard->count; copy++) {
+        if (copy->is_primary) census.primary = copy;
+        if (copy->presence == COPY_GONE && !HAS_PLANT(shard, PLANT_RECOVERY_IGNORES_GONE)) continue;
+        if (copy->presence != COPY_HEARD) {
+            if (census.absent == NULL || copy->presence == COPY_LOADING ||
+                (copy->is_primary && census.absent->presence != COPY_LOADING))
+                census.absent = copy;
+            continue;
+        }
+        keep_best(shard, &census.best, copy);
+        if (copy->may_stand) keep_best(shard, &census.standing, copy);
+        if (copy->is_eligible && !copy->is_below_minimum) keep_best(shard, &census.eligible, copy);
+        census.has_data |= copy->position.exists && !copy->is_below_minimum;
+        if (copy->is_complete &&
+            (census.complete == NULL || compare(shard, copy, census.complete) < 0))
+            census.complete = copy;
+    }
+    ensure(census.primary != NULL && census.best != NULL);
+    return census;
+}
+
+static struct recovery_verdict verdict_of(enum recovery_row row, enum recovery_reason reason,
+                                          const struct copy *node)
+{
+    return (struct recovery_verdict){ row, reason, node, TIME_NEVER };
+}
+
+static struct recovery_verdict await(enum recovery_row row, const struct copy *node,
+                                     time_ms left_ms)
+{
+    ensure(left_ms > 0);
+    bool is_loading = node->presence == COPY_LOADING;
+    return (struct recovery_verdict){ row,
+                                      is_loading ? RECOVERY_AWAITS_LOADING : RECOVERY_AWAITS_NODE,
+                                      node, left_ms };
+}
+
+/* Where others wait for an operator, a cache waits until the absent nodes are a minute away. */
+static time_ms left_for_cache_ms(const struct recovery_case *shard, const struct copy *absent)
+{
+    if (shard->policy != LOSS_YES || absent->presence == COPY_LOADING) return TIME_NEVER;
+    return MAX(LOSS_PATIENCE_MS - shard->absent_ms, RECOVERY_GRACE_MS - shard->waited_ms);
+}
+
+/* --- without an in-sync set --- */
+
+static enum recovery_row find_row(const struct recovery_case *shard, const struct census *census)
+{
+    const struct copy *primary = census->primary;
+    bool is_back = primary->presence == COPY_HEARD;
+    bool has_data = census->has_data && !(shard->misses_volume && census->best == primary);
+    if (census->absent == NULL) return has_data ? ROW_ALL_HEARD : ROW_NO_DATA;
+    if (is_back && primary->is_complete && !HAS_PLANT(shard, PLANT_COMPLETE_COPY_WAITS))
+        return ROW_COMPLETE_PRIMARY;
+    if (census->eligible != NULL) {
+        bool is_current =
+            census->eligible->is_up_to_date && !HAS_PLANT(shard, PLANT_CURRENT_REPLICA_WAITS);
+        return is_current ? ROW_CURRENT_REPLICA : ROW_RECENT_COPY;
+    }
+    if (is_back && has_data) return primary->has_aof ? ROW_RECENT_COPY : ROW_OLD_COPY;
+    /* An unheard primary may only be cut off, with all keys in its memory. */
+    bool is_empty = !has_data && !shard->keeps_files && primary->presence != COPY_UNHEARD;
+    return is_empty ? ROW_OLD_COPY : ROW_OTHER;
+}
+
+static time_ms find_left_ms(const struct recovery_case *shard, const struct census *census,
+                            enum recovery_row row)
+{
+    /* The voters have applied rows 4 and 5 before they marked the primary as failed. */
+    if (census->primary->presence != COPY_HEARD && census->eligible != NULL) return 0;
+    time_ms bound_ms = RECOVERY_GRACE_MS;
+    if (row == ROW_OTHER && !HAS_PLANT(shard, PLANT_RESTARTED_REPLICA_WINS))
+        return left_for_cache_ms(shard, census->absent);
+    if (row == ROW_RECENT_COPY || row == ROW_OLD_COPY) {
+        if (census->absent->presence == COPY_LOADING) return TIME_NEVER;
+        if (shard->policy == LOSS_NO && !census->best->is_eligible) return TIME_NEVER;
+        if (HAS_PLANT(shard,
+                      row == ROW_OLD_COPY ? PLANT_OLD_SNAPSHOT_WAITS : PLANT_POWER_LOSS_WAITS))
+            return TIME_NEVER;
+        /* A replica may take a restarted primary for a duplicate for one node timeout, and then
+         * still has to answer (gossip/duplicate_id.c). */
+        bound_ms += shard->node_timeout_ms;
+        if (row == ROW_OLD_COPY && shard->policy != LOSS_YES)
+            bound_ms = MAX(bound_ms, LOSS_PATIENCE_MS);
+    }
+    return MAX(bound_ms - shard->waited_ms, RECOVERY_GRACE_MS - shard->quiet_ms);
+}
+
+/* An empty shard that served by itself would turn a missing volume into missing keys. Nodes without
+ * names serve, because their users delete the data files to empty a cluster. */
+static bool awaits_volume(const struct recovery_case *shard, const struct census *census)
+{
+    if (HAS_PLANT(shard, PLANT_EMPTY_SHARD_WAITS)) return true;
+    if (!shard->misses_volume && census->primary->presence != COPY_GONE) return false;
+    return shard->policy == LOSS_NO || (shard->policy == LOSS_AUTO && shard->keeps_files);
+}
+
+/* The best copy cannot be promoted by itself, and no other replica has more than the primary. It
+ * is a Valkey node, which the voters must elect, or has been asked in vain. */
+static struct recovery_verdict defer_to_best(const struct recovery_case *shard,
+                                             const struct census *census,
+                                             struct recovery_verdict verdict)
+{
+    const struct copy *primary = census->primary;
+    verdict.node = census->best;
+    if (shard->policy == LOSS_NO || (!primary->position.exists && shard->policy != LOSS_YES))
+        return verdict;
+    /* The wait of its row may come first, and Valkey's election takes up to three node timeouts. */
+    verdict.left_ms = 2 * LOSS_PATIENCE_MS + 3 * shard->node_timeout_ms - shard->waited_ms;
+    if (verdict.left_ms > 0) return verdict;
+    return (struct recovery_verdict){ ROW_OLD_COPY, RECOVERY_PROMOTES, primary, TIME_NEVER, true };
+}
+
+static struct recovery_verdict decide_by_table(const struct recovery_case *shard,
+                                               const struct census *census)
+{
+    enum recovery_row row = find_row(shard, census);
+    if (row == ROW_NO_DATA && awaits_volume(shard, census))
+        return verdict_of(row, RECOVERY_DATA_LOST, NULL);
+    time_ms left_ms = census->absent != NULL ? find_left_ms(shard, census, row) : 0;
+    if (left_ms > 0) return await(row, census->absent, left_ms);
+
+    const struct copy *winner = census->standing;
+    struct recovery_verdict verdict = verdict_of(row, RECOVERY_PROMOTES, winner);
+    verdict.gives_up = row >= ROW_RECENT_COPY;
+    if (winner == census->best) return verdict;
+    if (winner == census->primary) return defer_to_best(shard, census, verdict);
+    /* Even a replica that will not stand keeps its data from being replaced by none. */
+    bool has_nothing = winner == NULL || !winner->position.exists || winner->is_below_minimum;
+    if (has_nothing && (winner == NULL || compare(shard, census->best, winner) > 0))
+        return verdict_of(row, RECOVERY_NO_FAILOVER, census->best);
+    return verdict;
+}
+
+/* --- with an in-sync set --- */
+
+/* In a group every restart of a primary brings a new config epoch. So a later history within one
+ * config epoch was begun in classic mode, after a downgrade, and need not continue the earlier. */
+static bool has_forked(const struct copy *copy, const struct copy *complete)
+{
+    if (complete == NULL || copy->is_complete) return false;
+    const struct data_epoch *its = &copy->position.epoch, *known = &complete->position.epoch;
+    return its->config_epoch == known->config_epoch && its->restart_ms > known->restart_ms;
+}
+
+struct set_census {
+    const struct copy *newest;    /* the best copy of the set's history, */
+    const struct copy *successor; /* that may also stand, */
+    const struct copy *process;   /* and is a running process of the set */
+    const struct copy *absent;    /* a node of the set */
+    const struct copy *late;      /* a process of the set that runs, and has not told yet */
+};
+
+static struct set_census take_set_census(const struct recovery_case *shard,
+                                         const struct census *census)
+{
+    struct set_census set = { 0 };
+    for (const struct copy *copy = shard->copies; copy < shard->copies + shard->count; copy++) {
+        bool is_loading = copy->presence == COPY_LOADING;
+        if (copy->is_in_set && (is_loading || (copy->presence == COPY_UNHEARD && !set.absent)))
+            set.absent = copy;
+        if (is_loading && copy->is_set_process) set.late = copy;
+        if (copy->presence != COPY_HEARD) continue;
+        if (copy->position.has_diverged || has_forked(copy, census->complete)) continue;
+        keep_best(shard, &set.newest, copy);
+        if (!copy->may_stand) continue;
+        keep_best(shard, &set.successor, copy);
+        bool is_whole = copy->is_complete || HAS_PLANT(shard, PLANT_MEMBER_BY_NODE_ID);
+        if (is_whole && copy->is_set_process) keep_best(shard, &set.process, copy);
+    }
+    return set;
+}
+
+/* No process of the set can take over, and a copy is complete. */
+static struct recovery_verdict choose_complete(const struct recovery_case *shard,
+                                               const struct census *census,
+                                               const struct set_census *set)
+{
+    const struct copy *winner = set->successor, *primary = census->primary;
+    ensure(set->newest != NULL); /* a complete copy has not diverged */
+    if (winner == NULL || compare(shard, winner, census->complete) < 0) {
+        /* cluster-replica-no-failover gives way when the primary is back without its data: nobody
+         * else could ever serve the shard. */
+        bool lacks_writes =
+            primary->presence == COPY_HEARD && (has_forked(primary, census->complete) ||
+                                                compare(shard, primary, census->complete) < 0);
+        if (!lacks_writes) return verdict_of(ROW_SET_COMPLETE, RECOVERY_NO_FAILOVER, set->newest);
+        winner = set->newest;
+    }
+    /* After a power cut the nodes find the voters at different times. One that is or may be a
+     * better choice, by asynchronous writes, gets a heartbeat timeout to do so. */
+    bool is_first_choice = winner->may_stand && compare(shard, set->newest, winner) <= 0;
+    const struct copy *better = is_first_choice ? census->absent : set->newest;
+    time_ms left_ms = shard->silence_ms - MIN(shard->waited_ms, shard->quiet_ms);
+    if (better != NULL && left_ms > 0) return await(ROW_SET_COMPLETE, better, left_ms);
+    return verdict_of(ROW_SET_COMPLETE, RECOVERY_PROMOTES, winner);
+}
+
+static struct recovery_verdict decide_with_set(const struct recovery_case *shard,
+                                               const struct census *census)
+{
+    struct set_census set = take_set_census(shard, census);
+    const struct copy *primary = census->primary;
+    if (set.process != NULL) {
+        if (primary->presence != COPY_HEARD) /* the replicas hold an election */
+            return verdict_of(ROW_SET_PROCESS, RECOVERY_NONE, NULL);
+        time_ms left_ms = shard->silence_ms / 2 - shard->waited_ms;
+        if (set.late != NULL && left_ms > 0) return await(ROW_SET_PROCESS, set.late, left_ms);
+        /* A primary that has stopped cleanly may have more than any replica. */
+        if (primary->is_complete && primary->may_stand && compare(shard, primary, set.process) > 0)
+            return verdict_of(ROW_SET_COMPLETE, RECOVERY_PROMOTES, primary);
+        return verdict_of(ROW_SET_PROCESS, RECOVERY_PROMOTES, set.process);
+    }
+    time_ms left_ms = set.absent != NULL ? left_for_cache_ms(shard, set.absent) : 0;
+    if (left_ms > 0) return await(ROW_OTHER, set.absent, left_ms);
+
+    struct recovery_verdict verdict = verdict_of(ROW_SET_LOST, RECOVERY_DATA_LOST, NULL);
+    if (census->complete != NULL)
+        verdict = choose_complete(shard, census, &set);
+    else if (census->absent != NULL && census->absent->presence == COPY_LOADING)
+        verdict = await(ROW_SET_LOST, census->absent, TIME_NEVER);
+    else if (shard->policy == LOSS_YES && census->standing != NULL)
+        verdict = verdict_of(ROW_SET_LOST, RECOVERY_PROMOTES, census->standing);
+    verdict.gives_up = verdict.reason == RECOVERY_PROMOTES && set.absent != NULL;
+    return verdict;
+}
+
+struct recovery_verdict recovery_decide(const struct recovery_case *shard)
+{
+    struct census census = take_census(shard);
+    struct recovery_verdict verdict =
+        shard->has_in_sync_set ? decide_with_set(shard, &census) : decide_by_table(shard, &census);
+    /* Without a quorum this node may not know the policy, and nodes that return together with the
+     * voters must still be heard. Neither matters to a primary that hears its whole shard. */
+    bool is_final = verdict.row <= ROW_NO_DATA && verdict.reason == RECOVERY_PROMOTES &&
+                    verdict.node->is_primary && !shard->misses_volume;
+    if (shard->has_quorum || is_final) return verdict;
+    return verdict_of(verdict.row, RECOVERY_NEEDS_QUORUM, NULL);
+}

@@ -1,0 +1,282 @@
+/* The copies of a shard: what its nodes tell each other of their data while it has no primary, and
+ * the input that this makes for election/recovery_rules.h.
+ *
+ * A restarted primary asks its replicas, and the replicas of a failed one have the reports of their
+ * election. With an in-sync set every node tells every other, for one revision of the shard. */
+#include "cluster/group/recovery.h"
+
+#define REPORT_MS 1000 /* so long a report for an in-sync set counts: ten are sent meanwhile */
+
+/* In the token of GROUP_COPY. */
+enum copy_flag { COPY_IS_COMPLETE = 1, COPY_MAY_STAND = 2 };
+
+bool copies_hears(const struct peer *peer)
+{
+    return peer_is_connected(peer) && peer_is_healthy(peer) && peer->answered_ms > 0;
+}
+
+/* In classic mode this includes a former primary that does not follow yet: it has data. */
+static bool is_in_shard(const struct cluster *cluster, const struct peer *peer)
+{
+    const struct peer *primary = peer_shard_primary(cluster->me);
+    if (peer == cluster->me || peer == primary) return true;
+    if (primary->has_in_sync_set && !peer->is_member) return false;
+    return peer->primary == primary || (peers_share_shard(peer, cluster->me) &&
+                                        peer->slot_count == 0 && !(peer->flags & NODE_HANDSHAKE));
+}
+
+bool copies_is_gone(const struct cluster *cluster, const struct peer *peer)
+{
+    if (cluster->group->standing != STANDING_IN || group_my_shard(cluster) == NULL) return false;
+    const struct metadata_member *member = metadata_find_member(group_metadata(cluster), &peer->id);
+    if (member == NULL) return true;
+    /* A takeover without data is forced, so this node's own view of the primary is not enough. */
+    if (peer == cluster->me->primary && !peer_needs_in_sync(cluster->me))
+        return member->is_succeeded;
+    return names_member_has_vanished(cluster, member);
+}
+
+static bool is_below_minimum(const struct cluster *cluster, const struct position *position)
+{
+    const struct metadata_shard *shard = group_my_shard(cluster);
+    struct shard_position reached = { position->epoch.config_epoch, position->offset };
+    return shard != NULL && !position_reaches(reached, shard->minimum);
+}
+
+/* --- with an in-sync set --- */
+
+static void describe_me_in_set(const struct cluster *cluster, struct copy *copy)
+{
+    copy->is_complete = copy->position.exists && !copy->position.has_diverged &&
+                        !is_below_minimum(cluster, &copy->position) &&
+                        durability_covers(cluster, cluster->me->in_sync_incarnation);
+    copy->may_stand = !cluster->facts.is_stopping && group_has_quorum(cluster) &&
+                      (copy->is_primary || !cluster->options.replica_no_failover);
+}
+
+static void tell_set(struct cluster *cluster, const struct copy *mine)
+{
+    const struct metadata_shard *shard = group_my_shard(cluster);
+    struct buffer body = { 0 };
+    eir_position_write(
+        &(struct eir_position){ .primary = shard->primary.node, .position = mine->position },
+        &body);
+    struct group_message message = { .type = GROUP_COPY,
+                                     .shard = request_name(shard),
+                                     .body = buffer_bytes(&body) };
+    if (mine->is_complete) message.token |= COPY_IS_COMPLETE;
+    if (mine->may_stand) message.token |= COPY_MAY_STAND;
+    PEERS_EACH(cluster, peer) if (is_in_shard(cluster, peer)) group_send(cluster, peer, &message);
+    buffer_fini(&body);
+}
+
+static struct copy_report *find_report(const struct recovery *recovery, const struct node_id *node)
+{
+    for (size_t i = 0; i < recovery->report_count; i++)
+        if (node_id_equal(&recovery->reports[i].process.node, node)) return &recovery->reports[i];
+    return NULL;
+}
+
+void copies_on_report(struct cluster *cluster, const struct peer *sender,
+                      const struct group_message *message)
+{
+    struct recovery *recovery = &cluster->group->recovery;
+    struct eir_position told;
+    if (!is_in_shard(cluster, sender) || eir_position_read(message->body, &told)) return;
+    struct copy_report *row = find_report(recovery, &sender->id);
+    if (row == NULL) {
+        recovery->reports =
+            memory_realloc(recovery->reports, (recovery->report_count + 1) * sizeof(*row));
+        row = &recovery->reports[recovery->report_count++];
+        recovery->told_ms = 0; /* it may have missed this node's */
+    }
+    *row = (struct copy_report){ .process = { sender->id, sender->incarnation },
+                                 .revision = message->shard.revision,
+                                 .heard_ms = cluster->now_ms,
+                                 .position = told.position,
+                                 .is_complete = (message->token & COPY_IS_COMPLETE) != 0,
+                                 .may_stand = (message->token & COPY_MAY_STAND) != 0 };
+    group_review_soon(cluster);
+}
+
+static void describe_in_set(const struct cluster *cluster, const struct peer *peer,
+                            struct copy *copy)
+{
+    const struct copy_report *row = find_report(&cluster->group->recovery, &peer->id);
+    if (row == NULL || row->process.incarnation != peer->incarnation ||
+        row->revision != group_my_shard(cluster)->revision ||
+        cluster->now_ms - row->heard_ms >= REPORT_MS) {
+        if (!group_peer_is_silent(cluster, peer)) copy->presence = COPY_LOADING;
+        return;
+    }
+    copy->presence = COPY_HEARD;
+    copy->position = row->position;
+    copy->is_complete = row->is_complete && !row->position.has_diverged;
+    copy->may_stand = row->may_stand;
+}
+
+/* --- without one --- */
+
+/* The voters are asked too, for the offset that makes a replica up to date. */
+static void ask_for_positions(struct cluster *cluster)
+{
+    unsigned voters_left = cluster->group->recovery.waited_ms < RECOVERY_GRACE_MS ? VOTERS_MAX : 0;
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer == cluster->me || !copies_hears(peer) || !position_is_spoken_by(peer)) continue;
+        bool is_replica = peer->primary == cluster->me;
+        if (!is_replica && (voters_left == 0 || !peer_is_voter(peer))) continue;
+        voters_left -= !is_replica;
+        position_send(cluster, peer, POSITION_QUESTION, false);
+    }
+}
+
+void copies_exchange(struct cluster *cluster, const struct copy *mine)
+{
+    struct recovery *recovery = &cluster->group->recovery;
+    /* Links come up within the first milliseconds, and each pause then delays a plain restart. */
+    time_ms pause_ms = cluster->now_ms - recovery->since_ms < TICK_MS ? REPEAT_MS / 2 : TICK_MS;
+    if (cluster->now_ms - recovery->told_ms >= pause_ms) {
+        recovery->told_ms = cluster->now_ms;
+        if (peer_needs_in_sync(cluster->me))
+            tell_set(cluster, mine);
+        else if (mine->is_primary)
+            ask_for_positions(cluster);
+    }
+    group_review_at(cluster, recovery->told_ms + pause_ms);
+}
+
+void group_on_position(struct cluster *cluster, struct peer *sender,
+                       const struct eir_position *told)
+{
+    struct recovery *recovery = &cluster->group->recovery;
+    if (!position_is_spoken_by(sender)) return;
+    if (told->is_extended) sender->election.files = told->keeps_files ? FILES_KEPT : FILES_NONE;
+    bool is_of_shard = node_id_equal(&told->primary, &peer_shard_primary(cluster->me)->id);
+    if (is_of_shard) group_review_at(cluster, cluster->now_ms);
+    if (told->purpose == POSITION_QUESTION) {
+        bool is_my_primary = is_of_shard && sender == cluster->me->primary;
+        /* An earlier release takes no answer to mean that this node is loading. */
+        if (told->is_extended || (is_my_primary && cluster->positions.has_facts))
+            position_send(cluster, sender, POSITION_ANSWER, cluster->facts.link_active_ms > 0);
+    }
+    if (told->purpose != POSITION_ANSWER || !cluster->shown.is_data_lost) return;
+    recovery->needed_offset = MAX(recovery->needed_offset, told->needed_offset);
+    if (is_of_shard) position_report_put(cluster, sender, told);
+}
+
+/* Where heartbeats are much faster than the node timeout, the voters wait for the latter only if
+ * no replica is up to date. Elsewhere only the primary's last header can show that. */
+static bool is_up_to_date(const struct cluster *cluster, const struct position *position)
+{
+    const struct peer *primary = cluster->me->primary;
+    uint64_t needed = cluster->group->recovery.needed_offset;
+    if (primary == NULL) return needed > 0 && position->is_attached && position->offset >= needed;
+    time_ms timeout_ms = cluster->options.node_timeout_ms;
+    if (primary->failed_hard || primary->failed_ms - primary->data_received_ms < timeout_ms)
+        return true;
+    bool is_fast = cluster->terms.silence_ms > 0 && 2 * cluster->terms.silence_ms < timeout_ms;
+    return !is_fast && position->offset >= primary->offset;
+}
+
+/* Keys that this shard never wrote were put here by an operator, who restores a backup. */
+static bool replaces_by_backup(const struct position *mine, const struct position *theirs)
+{
+    bool is_unrelated = memcmp(mine->history_id, theirs->history_id, sizeof(mine->history_id)) != 0;
+    return is_unrelated && (!mine->exists || mine->epoch.config_epoch == 0) && mine->has_keys &&
+           !theirs->has_keys;
+}
+
+static void describe_replica(const struct cluster *cluster, const struct peer *peer,
+                             const struct copy *mine, struct copy *copy)
+{
+    const struct recovery *recovery = &cluster->group->recovery;
+    if (copy->is_primary || !copies_hears(peer)) return;
+    const struct position_report *report = position_report_find(cluster, peer);
+    if (peer->primary != peer_shard_primary(cluster->me)) { /* it follows soon, or has left */
+        time_ms heard_for_ms = cluster->now_ms - peer->outbound->created_ms;
+        if (heard_for_ms >= 2 * RECOVERY_GRACE_MS) copy->presence = COPY_GONE;
+    } else if (report == NULL && position_is_spoken_by(peer)) {
+        if (mine->is_primary && !(peer->eir_capabilities & EIR_CAN_RECOVERY))
+            copy->presence = COPY_LOADING; /* it answers PINGs meanwhile, and no questions */
+    } else if (report != NULL && report->is_loading) {
+        copy->presence = COPY_LOADING;
+    } else {
+        copy->presence = COPY_HEARD;
+        copy->position = position_of(cluster, peer);
+        if (mine->is_primary && replaces_by_backup(&mine->position, &copy->position))
+            copy->position = (struct position){ 0 };
+        copy->is_eligible =
+            copy->position.exists && (report != NULL ? report->is_eligible : mine->is_primary);
+        /* A restarted primary overrides cluster-replica-no-failover: nobody else could serve. */
+        copy->may_stand = mine->is_primary ? peer->is_eir && !copy->position.has_diverged &&
+                                                 !node_id_equal(&peer->id, &recovery->passed_over)
+                                           : !(peer->flags & NODE_NOFAILOVER);
+    }
+}
+
+static void describe_me(const struct cluster *cluster, struct copy *copy)
+{
+    copy->is_complete = copy->is_primary && lineage_is_complete(cluster);
+    copy->has_aof = cluster->options.has_aof && !cluster->facts.lacks_aof && copy->position.exists;
+    copy->is_eligible = !copy->is_primary && election_may_stand(cluster);
+    copy->may_stand = copy->is_primary || !cluster->options.replica_no_failover;
+}
+
+/* --- both --- */
+
+static struct copy describe(const struct cluster *cluster, const struct peer *peer,
+                            const struct copy *mine)
+{
+    bool has_set = peer_needs_in_sync(cluster->me);
+    struct copy copy = { .id = peer->id,
+                         .is_primary = peer == peer_shard_primary(cluster->me),
+                         .is_in_set = peer->in_sync_incarnation != 0,
+                         .is_set_process = peer_is_in_sync(cluster, peer) };
+    if (peer == cluster->me) {
+        copy.presence = COPY_HEARD;
+        copy.position = lineage_position(cluster);
+        (has_set ? describe_me_in_set : describe_me)(cluster, &copy);
+    } else if (has_set) {
+        describe_in_set(cluster, peer, &copy);
+    } else {
+        describe_replica(cluster, peer, mine, &copy);
+    }
+    if (copy.presence == COPY_UNHEARD && copies_is_gone(cluster, peer)) copy.presence = COPY_GONE;
+    copy.is_up_to_date = is_up_to_date(cluster, &copy.position);
+    copy.is_below_minimum =
+        peer_is_replica(cluster->me) && is_below_minimum(cluster, &copy.position);
+    return copy;
+}
+
+struct copy *copies_create(const struct cluster *cluster, size_t *count)
+{
+    *count = 0;
+    PEERS_EACH(cluster, peer) *count += is_in_shard(cluster, peer);
+    struct copy *copies = memory_alloc_zero(*count * sizeof(*copies)), *next = copies;
+    ensure(cluster->peers[0] == cluster->me);
+    PEERS_EACH(cluster, peer)
+    if (is_in_shard(cluster, peer)) *next++ = describe(cluster, peer, copies);
+    return copies;
+}
+
+/* A primary without persistence often has a replica with it. That must be known when the replica is
+ * away, so each node tells the others of its shard beforehand, and they note it in nodes.conf. */
+void copies_note_files(struct cluster *cluster)
+{
+    struct lineage *lineage = &cluster->lineage;
+    uint8_t mine = cluster->options.keeps_files ? FILES_KEPT : FILES_NONE;
+    bool others_keep_files = false;
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer == cluster->me || !is_in_shard(cluster, peer)) continue;
+        struct election_peer *its = &peer->election;
+        others_keep_files |=
+            its->files == FILES_UNKNOWN ? lineage->others_keep_files : its->files == FILES_KEPT;
+        if (!copies_hears(peer) || !(peer->eir_capabilities & EIR_CAN_RECOVERY)) continue;
+        if (its->files_told != mine) position_send(cluster, peer, POSITION_NOTICE, false);
+        its->files_told = mine;
+    }
+    if (lineage->others_keep_files != others_keep_files) cluster_save_later(cluster);
+    lineage->others_keep_files = others_keep_files;
+}
