@@ -1,6 +1,6 @@
 /* Partial cuts at the default timeouts: a shard that could have a writer has one within three
  * silence timeouts, as tools/chaos demands of real processes. As soon after their end, no
- * primary is marked FAIL.
+ * primary is marked FAIL. Only the cuts of needs_node_timeout get that timeout in addition.
  *
  * Random histories allow some node timeouts for that, so they miss a failover that only the node
  * timeout brings about. Each direction of each link is cut or whole. Shapes with few nodes try
@@ -16,6 +16,7 @@
 #include <stdlib.h>
 
 #define SILENCE_MS 2000
+#define TIMEOUT_MS 15000
 
 static const struct shape {
     unsigned primaries, replicas, witnesses;
@@ -51,6 +52,30 @@ static void cut_graph(struct sim *sim, const struct shape *shape, uint64_t seed)
     }
 }
 
+static bool are_linked(const struct sim *sim, uint32_t a, uint32_t b)
+{
+    return net_reaches(sim, a, b) && net_reaches(sim, b, a);
+}
+
+/* A primary has lost its majority and its replica, but still reaches a voter. It tells that one
+ * that it has no successor. */
+static bool needs_node_timeout(struct sim *sim, const struct shape *shape)
+{
+    const struct voter_config *config = &group_last_value(group_in_force(sim))->config;
+    for (unsigned primary = 0; primary < shape->primaries; primary++) {
+        unsigned linked = 0, others = 0;
+        for (unsigned i = 0; i < config->count; i++) {
+            uint32_t voter = group_node_of(sim, &config->voters[i])->index;
+            linked += are_linked(sim, primary, voter);
+            others += are_linked(sim, primary, voter) && voter != primary;
+        }
+        if (linked < voter_config_majority(config) && others > 0 &&
+            !are_linked(sim, primary, sim_index(sim, REPLICA(primary, 0))))
+            return true;
+    }
+    return false;
+}
+
 static void print_cuts(const struct sim *sim)
 {
     printf("cut:");
@@ -79,7 +104,7 @@ static bool survives(size_t index, uint64_t seed, bool is_verbose)
     struct sim *sim = sim_create(&(struct sim_options){ .primaries = shape->primaries,
                                                         .replicas = shape->replicas,
                                                         .witnesses = shape->witnesses,
-                                                        .node_timeout_ms = 15000,
+                                                        .node_timeout_ms = TIMEOUT_MS,
                                                         .silence_timeout_ms = SILENCE_MS,
                                                         .seed = seed,
                                                         .has_consensus = true,
@@ -92,7 +117,8 @@ static bool survives(size_t index, uint64_t seed, bool is_verbose)
     sim->group.service_lag_ms = SILENCE_MS; /* a primary that is cut off uses up its lease */
     cut_graph(sim, shape, seed);
     if (is_verbose) print_cuts(sim);
-    sim_run(sim, 20000);
+    if (needs_node_timeout(sim, shape)) sim->group.service_bound_ms += TIMEOUT_MS;
+    sim_run(sim, MAX(20000, sim->group.service_bound_ms + 2 * SILENCE_MS));
     sim_heal(sim);
     if (!sim_run_until(sim, nobody_sees_a_failed_owner, 3 * SILENCE_MS))
         sim_fail(sim, "service-in-time", "a FAIL has outlasted the cuts");
