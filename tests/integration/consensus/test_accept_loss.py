@@ -1,0 +1,104 @@
+"""Where the value of cluster-accept-loss comes from: commands, files, and earlier releases."""
+import pathlib
+
+import eirtest
+import voters
+from eirtest import wait_until
+from test_names import NamesCase
+
+OPTION = "cluster-accept-loss"
+
+
+def wait_policy(cluster, value):
+    wait_until(lambda: all(node.call("CONFIG", "GET", OPTION)[1] == value.encode()
+                           for node in cluster.nodes), 20, "every node has " + value)
+
+
+def restart_all(cluster, value):
+    voters.kill_all(cluster)
+    for node in cluster.nodes:
+        node.options[OPTION] = value
+        node.start()
+
+
+def wait_noted(cluster):
+    """The metadata name the option in its value, in what most agree on, and in each note."""
+    for node in cluster.nodes:
+        path = pathlib.Path(voters.metadata_path(node))
+        wait_until(lambda: path.read_bytes().count(OPTION.encode()) >= 2 + len(cluster.nodes))
+
+
+class Changes(NamesCase):
+    def test_files_bring_back_a_cache_that_is_down(self):
+        cluster = self.form_named(1, 3, cluster_accept_loss="no")
+        wait_noted(cluster)
+        restart_all(cluster, "no")
+        wait_until(lambda: any("lost" in str(node.client().ask("GET", voters.KEY))
+                               for node in cluster.nodes), 20, "the shard waits")
+        restart_all(cluster, "yes")
+        self.assertEqual(voters.read_everywhere(cluster), {None})
+        wait_policy(cluster, "yes")
+        restart_all(cluster, "auto")
+        wait_policy(cluster, "auto")
+
+    def test_neither_the_founder_nor_unchanged_files_undo_auto(self):
+        cluster = self.form(1, 3, cluster_accept_loss="yes", appendonly="yes")
+        cluster.nodes[1].call("CONFIG", "SET", OPTION, "auto")
+        wait_policy(cluster, "auto")
+        restart_all(cluster, "yes")
+        self.settle(cluster)
+        wait_policy(cluster, "auto")
+
+    def test_a_rewritten_file_has_auto_only_from_its_author(self):
+        for written, expected in ("yes", []), ("auto", [OPTION + " auto"]):
+            server = self.new_server(words=["{folder}/eir.conf", "--port", "{port}",
+                                            "--bind", "127.0.0.1", "--dir", "{folder}"])
+            path = pathlib.Path(server.folder, "eir.conf")
+            path.write_text("%s %s\n" % (OPTION, written))
+            server.start().call("CONFIG", "SET", OPTION, "auto")
+            server.call("CONFIG", "REWRITE")
+            self.assertEqual([line for line in path.read_text().splitlines() if OPTION in line],
+                             expected)
+
+
+@eirtest.needs_released
+class Upgrade(voters.VotersCase):
+    def form_released(self, **options):
+        cluster = self.new_cluster(1, 3, **options)
+        for node in cluster.nodes:
+            node.program = eirtest.released_server(3)
+        return self.settle(cluster.start())
+
+    def roll(self, cluster, program):
+        for node in cluster.nodes:
+            node.stop()
+            node.program = program
+            node.start()
+            self.settle(cluster)
+
+    @eirtest.long
+    def test_the_default_becomes_auto(self):
+        cluster = self.form_released()
+        self.roll(cluster, eirtest.eir_server())
+        wait_policy(cluster, "auto")
+
+    def test_the_value_of_the_files_stays(self):
+        cluster = self.form_released(cluster_accept_loss="no")
+        self.roll(cluster, eirtest.eir_server())
+        wait_policy(cluster, "no")
+
+    @eirtest.long
+    def test_the_value_of_a_command_stays_and_auto_leaves_the_way_back_open(self):
+        cluster = self.form_released()
+        cluster.nodes[0].call("CONFIG", "SET", OPTION, "no")
+        self.roll(cluster, eirtest.eir_server())
+        wait_policy(cluster, "no")
+        cluster.nodes[0].call("CONFIG", "SET", OPTION, "auto")
+        self.roll(cluster, eirtest.released_server(3))
+        wait_policy(cluster, "no")
+        for node in cluster.nodes:
+            self.assertNotIn("does not know the option", node.log())
+
+
+if __name__ == "__main__":
+    eirtest.main()

@@ -1,0 +1,185 @@
+/* Records of losses. Nodes 0 to 2 are primaries; 3 and 6 are the replicas of node 0. */
+#include "unit/cluster/toy_story.h"
+
+#include "cluster/loss_view.h"
+#include "cluster/settle.h"
+#include "cluster/state/internal.h"
+#include "lib/suite.h"
+
+enum { ABSENT = 3, SIBLING = 6, NODES = 7 };
+#define DAY_MS    ((time_ms)24 * 60 * 60 * 1000)
+#define SPREAD_MS 4000
+
+static void record(struct toy *toy, int index, const struct node_id *given_up, time_ms age_ms)
+{
+    struct toy_node *node = &toy->nodes[index];
+    step_begin(node->core, toy->now_ms, TOY_WALL_MS + toy->now_ms - age_ms, &node->effects);
+    losses_record(node->core, given_up, given_up != NULL);
+    step_end(node->core, false);
+    toy_perform(toy, index);
+    toy_run(toy, 5);
+}
+
+static void expect_shown(struct toy *toy, size_t count)
+{
+    for (int i = 0; i < NODES; i++)
+        if (toy_lives(toy, i)) ck_assert_uint_eq(cluster_loss_count(toy->nodes[i].core), count);
+}
+
+static void expect_silence(struct toy *toy)
+{
+    toy_run(toy, SPREAD_MS);
+    const uint64_t *sent = &toy->nodes[1].core->counters.sent[MESSAGE_EIR];
+    uint64_t before = *sent;
+    toy_run(toy, SPREAD_MS);
+    ck_assert_uint_eq(*sent, before);
+}
+
+static void acknowledge(struct toy *toy, int index)
+{
+    struct cluster_order order = { .type = ORDER_ACKNOWLEDGE_LOSS };
+    ck_assert_str_eq(toy_do(toy, index, order), "OK");
+    toy_run(toy, 5);
+}
+
+static void hold(struct toy *toy, int index, char history, uint64_t offset, bool has_keys)
+{
+    struct cluster_facts *facts = &toy->nodes[index].facts;
+    memset(facts->history_id, history, sizeof(facts->history_id));
+    facts->offset = offset;
+    facts->has_keys = has_keys;
+    facts->has_synced = true;
+    toy_facts(toy, index);
+}
+
+/* Whether it may sync at any moment soon after its restart. */
+static bool returns_and_syncs(struct toy *toy, char history, uint64_t offset, bool has_keys)
+{
+    toy_create_core(toy, ABSENT);
+    toy->nodes[ABSENT].facts.unchecked_connection = 1;
+    hold(toy, ABSENT, history, offset, has_keys);
+    for (time_ms waited_ms = 0; waited_ms < SPREAD_MS; waited_ms++) {
+        toy_run(toy, 1);
+        if (cluster_primary_is_checked(toy->nodes[ABSENT].core, 1)) return true;
+    }
+    return false;
+}
+
+static struct toy *given_up_at_offset_5000(time_ms age_ms)
+{
+    struct toy *toy = toy_settled(NODES, 3, 1);
+    struct node_id absent = toy_id(toy, ABSENT);
+    toy_crash(toy, ABSENT);
+    hold(toy, 0, 'a', 5000, true);
+    hold(toy, SIBLING, 'a', 5000, true);
+    record(toy, 0, &absent, age_ms);
+    return toy;
+}
+
+START_TEST(a_loss_and_its_acknowledgement_reach_nodes_that_were_down)
+{
+    struct toy *toy = toy_settled(NODES, 3, 1);
+    toy_crash(toy, 4);
+    record(toy, 0, NULL, 0);
+    expect_shown(toy, 1);
+    toy_restart(toy, 4);
+    expect_silence(toy);
+    for (int i = 0; i < NODES; i++) ck_assert(toy_trace_has(toy, i, "has lost data"));
+
+    toy_crash(toy, 4);
+    acknowledge(toy, 5);
+    expect_shown(toy, 0);
+    toy_restart(toy, 4);
+    ck_assert(slot_set_has(&cluster_loss_at(toy->nodes[4].core, 0)->slots, 0));
+    expect_silence(toy);
+    expect_shown(toy, 0);
+    toy_destroy(toy);
+}
+END_TEST
+
+static const struct {
+    char history;
+    uint64_t offset;
+    bool has_keys, saves;
+} copies[] = {
+    { 'a', 5001, true, true }, { 'a', 5000, true, false },  { 'a', 10, true, false },
+    { 'b', 10, true, true },   { 'b', 6000, false, false },
+};
+
+START_TEST(a_node_that_may_have_more_saves_once_before_it_syncs)
+{
+    struct toy *toy = given_up_at_offset_5000(0);
+    bool syncs = returns_and_syncs(toy, copies[_i].history, copies[_i].offset, copies[_i].has_keys);
+    ck_assert_int_eq(syncs, !copies[_i].saves);
+    toy->nodes[ABSENT].facts.set_aside_count += copies[_i].saves;
+    toy_facts(toy, ABSENT);
+    ck_assert(cluster_primary_is_checked(toy->nodes[ABSENT].core, 1));
+    toy_run(toy, 200);
+    toy_crash(toy, ABSENT);
+    ck_assert(returns_and_syncs(toy, 'c', 9000, true));
+    toy_destroy(toy);
+}
+END_TEST
+
+START_TEST(it_saves_after_a_day_an_acknowledgement_and_a_failover)
+{
+    struct toy *toy = given_up_at_offset_5000(DAY_MS - 1000);
+    expect_shown(toy, 1);
+    toy_run(toy, SPREAD_MS);
+    expect_shown(toy, 0);
+    acknowledge(toy, 1);
+    toy_crash(toy, 0);
+    ck_assert_int_ge(toy_await(toy, SIBLING, 0, 20000), 0);
+    ck_assert(!returns_and_syncs(toy, 'a', 6000, true));
+    toy->nodes[ABSENT].facts.set_aside_count++;
+    toy_facts(toy, ABSENT);
+    ck_assert(cluster_primary_is_checked(toy->nodes[ABSENT].core, 1));
+    toy_destroy(toy);
+}
+END_TEST
+
+START_TEST(many_later_losses_do_not_displace_the_record_that_a_node_needs)
+{
+    struct toy *toy = given_up_at_offset_5000(0);
+    for (int i = 0; i < LOSS_RECORDS_MAX + 6; i++) record(toy, i % 3, NULL, 0);
+    ck_assert(!returns_and_syncs(toy, 'a', 6000, true));
+    expect_silence(toy);
+    expect_shown(toy, LOSS_RECORDS_MAX);
+    toy_destroy(toy);
+}
+END_TEST
+
+START_TEST(stored_records_are_read_again)
+{
+    FILE *file = fopen(TESTS_DATA "/released/losses/nodes.conf", "r");
+    ck_assert_ptr_nonnull(file);
+    char text[2048];
+    size_t size = fread(text, 1, sizeof(text), file);
+    fclose(file);
+    struct toy *toy = toy_create(1, 1);
+    toy_crash(toy, 0);
+    buffer_clear(&toy->nodes[0].disk);
+    buffer_append(&toy->nodes[0].disk, bytes_of(text, size));
+    toy_restart(toy, 0);
+    ck_assert_uint_eq(cluster_loss_count(toy->nodes[0].core), 1); /* another is acknowledged */
+    const struct loss_record *loss = cluster_loss_at(toy->nodes[0].core, 0);
+    ck_assert_int_eq(loss->wall_ms, TOY_WALL_MS);
+    ck_assert_uint_eq(slot_set_count(&loss->slots), 101);
+    ck_assert_uint_eq(loss->given_up_count, 2);
+    ck_assert_uint_eq(loss->offset, 5000);
+    ck_assert_uint_eq(loss->returned, 2);
+    toy_destroy(toy);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tests = tcase_create("losses");
+    tcase_add_test(tests, a_loss_and_its_acknowledgement_reach_nodes_that_were_down);
+    tcase_add_loop_test(tests, a_node_that_may_have_more_saves_once_before_it_syncs, 0,
+                        COUNT_OF(copies));
+    tcase_add_test(tests, it_saves_after_a_day_an_acknowledgement_and_a_failover);
+    tcase_add_test(tests, many_later_losses_do_not_displace_the_record_that_a_node_needs);
+    tcase_add_test(tests, stored_records_are_read_again);
+    return suite_run("losses", tests);
+}
