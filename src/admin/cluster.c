@@ -3,6 +3,7 @@
  * Arguments are checked here; whether an order makes sense is the core's to say. */
 #include "admin/cluster_moves.h"
 #include "admin/cluster_events.h"
+#include "admin/cluster_health.h"
 #include "admin/cluster_orders.h"
 #include "admin/cluster_replies.h"
 #include "admin/cluster_shape.h"
@@ -299,6 +300,12 @@ static void run_serve_empty(struct call *call)
     give_order(call, &order);
 }
 
+static void run_acknowledge_loss(struct call *call)
+{
+    struct cluster_order order = order_of(call, ORDER_ACKNOWLEDGE_LOSS);
+    give_order(call, &order);
+}
+
 static void run_abandon(struct call *call)
 {
     struct cluster_order order = order_of(call, ORDER_ABANDON);
@@ -459,6 +466,10 @@ static const char *const help_lines[] = {
     "DELSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]",
     "    Delete slots information which are between <start-slot> and <end-slot> from current "
     "node.",
+    "HEALTH",
+    "    Return whether the cluster serves, and each problem with its reason and remedy.",
+    "ACKNOWLEDGE-LOSS",
+    "    Remove the losses of data so far from CLUSTER HEALTH, on all nodes.",
     "EVENTS [<count>]",
     "    Return this node's last events, oldest first: failovers, syncs, moves, stalls, limits.",
     "FAILOVER [FORCE|TAKEOVER]",
@@ -725,6 +736,15 @@ static const struct command cluster_commands[] = {
       .since = "9.1.0", .complexity = "O(N) where N is the total number of Cluster nodes",
       .summary = "Returns the cluster's mode, its voters, and the losses that it survives.",
       .tips = "nondeterministic_output" },
+    { .name = "health", .run = cluster_run_health, .arity = 2,
+      .flags = CMD_LOADING | CMD_STALE, .group = GROUP_CLUSTER,
+      .since = "9.1.0", .complexity = "O(N) where N is the total number of Cluster nodes",
+      .summary = "Returns whether the cluster serves, and each problem with its remedy.",
+      .tips = "nondeterministic_output" },
+    { .name = "acknowledge-loss", .run = run_acknowledge_loss, .arity = 2,
+      .flags = ORDER_FLAGS, .group = GROUP_CLUSTER,
+      .since = "9.1.0", .complexity = "O(N) where N is the total number of Cluster nodes",
+      .summary = "Removes the losses of data so far from the health of the cluster." },
     { .name = "events", .run = cluster_run_events, .arity = -2,
       .flags = CMD_ADMIN | CMD_LOADING | CMD_STALE, .group = GROUP_CLUSTER,
       .args = "[count:integer]", .since = "9.1.0",

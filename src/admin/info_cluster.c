@@ -1,8 +1,10 @@
 /* The cluster sections of INFO. The second one is also the reply of CLUSTER INFO. */
+#include "admin/cluster_health.h"
 #include "admin/info.h"
 #include "cluster/view.h"
 #include "node/auth/secret.h"
 #include "node/bus/bus.h"
+#include "node/bus/health_watch.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
 #include <stdio.h>
@@ -220,17 +222,19 @@ void info_cluster_info(struct node *node, struct info_sink *sink)
     if (node->cluster == NULL) return;
     struct cluster_status status;
     cluster_status(node->cluster, &status);
+    struct health health;
+    health_watch_judge(node, &health);
     const struct info_row rows[] = {
-        { "cluster_state", STATE(status.is_ok && status.serves, "ok", "fail"),
+        { "cluster_state", STATE(health.is_ok, "ok", "fail"),
           GAUGE("cluster_state", "Whether the cluster state is ok on this node") },
         { "cluster_slots_assigned", INT(status.slots_assigned),
           GAUGE("cluster_slots_assigned", "Slots with an owner") },
-        { "cluster_slots_ok", INT(status.slots_ok),
-          GAUGE("cluster_slots_ok", "Slots whose owner is neither PFAIL nor FAIL") },
-        { "cluster_slots_pfail", INT(status.slots_pfail),
+        { "cluster_slots_ok", INT(health.slots_assigned - health.slots_pfail - health.slots_fail),
+          GAUGE("cluster_slots_ok", "Slots with an owner that count as neither PFAIL nor FAIL") },
+        { "cluster_slots_pfail", INT(health.slots_pfail),
           GAUGE("cluster_slots_pfail", "Slots whose owner is suspected (PFAIL)") },
-        { "cluster_slots_fail", INT(status.slots_fail),
-          GAUGE("cluster_slots_fail", "Slots whose owner is marked FAIL") },
+        { "cluster_slots_fail", INT(health.slots_fail),
+          GAUGE("cluster_slots_fail", "Slots whose owner is marked FAIL, or keeps refusing them") },
         { "cluster_nodes_pfail", INT(status.nodes_pfail),
           GAUGE("cluster_nodes_pfail", "Nodes that are suspected (PFAIL)") },
         { "cluster_nodes_fail", INT(status.nodes_fail),
@@ -250,6 +254,8 @@ void info_cluster_info(struct node *node, struct info_sink *sink)
     info_add(sink, rows, COUNT_OF(rows));
     print_traffic(node, sink);
     print_eir_fields(node, &status, sink);
+    info_health(&health, sink);
+    health_fini(&health);
     info_consensus(node, sink);
     info_shape(node, sink);
     print_lease(node, true, sink);

@@ -17,6 +17,7 @@
 #include "node/backup/last.h"
 #include "node/bus/bus.h"
 #include "node/bus/failover_order.h"
+#include "node/bus/health_watch.h"
 #include "node/bus/in_sync.h"
 #include "node/bus/load_report.h"
 #include "node/bus/metadata_file.h"
@@ -140,6 +141,7 @@ static const struct service *const services[] = {
     &set_aside_service,
     &pending_orders_service,
     &voters_service,
+    &health_watch_service,
     &peer_stats_service,
     &secret_service,
     &slot_stats_service,

@@ -19,6 +19,7 @@ fuzz_harnesses = [
   ['events', node_dep, '5000'],
   ['functions', [commands_dep, script_dep]],
   ['group', cluster_dep],
+  ['health_report', cluster_dep],
   ['http', os_dep],
   ['local_input', local_input_dep],
   ['msgpack', interpreter_dep],

@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "cluster/plan_view.h"
 #include "cluster/view.h"
+#include "node/bus/health_watch.h"
 #include "node/bus/own_stats.h"
 #include "node/bus/peer_stats.h"
 #include "node/bus/voters.h"
@@ -127,7 +128,30 @@ static void take_plan(struct status *status, const struct node *node,
     plan_destroy(plan);
 }
 
-static void take_cluster(struct status *status, const struct node *node)
+static void take_verdict(struct status *status, struct node *node, bool needs_operator)
+{
+    struct health health;
+    health_watch_judge(node, &health);
+    struct buffer summary = { 0 };
+    health_print_summary(&health, &summary);
+    buffer_append_byte(&summary, 0);
+    struct status_verdict *verdict = &status->cluster->verdict;
+    verdict->state = health.state;
+    verdict->is_ok = health.is_ok;
+    verdict->summary = keep(status, summary.data);
+    if (health.problem_count > 0) {
+        const struct health_problem *worst = health.problems;
+        verdict->is_forming = worst->kind == PROBLEM_NO_CLUSTER && !needs_operator;
+        verdict->remedy = keep(status, problem_remedy(worst));
+        verdict->since_wall_ms = health_watch_wall_ms(node, worst->since_ms);
+        if (worst->until_ms != TIME_NEVER)
+            verdict->until_wall_ms = health_watch_wall_ms(node, worst->until_ms);
+    }
+    buffer_fini(&summary);
+    health_fini(&health);
+}
+
+static void take_cluster(struct status *status, struct node *node)
 {
     struct group_view group;
     cluster_group_view(node->cluster, &group);
@@ -141,16 +165,9 @@ static void take_cluster(struct status *status, const struct node *node)
     memset(cluster, 0, offsetof(struct status_cluster, owners));
     cluster->mode = group.mode == MODE_CONSENSUS ? "consensus" : "classic";
     cluster->hides_cluster = config_hides_cluster(node->config);
-    cluster->is_ok = state.is_ok;
-    cluster->serves = state.serves;
-    cluster->needs_operator = state.needs_operator;
-    cluster->lacks_quorum = group.mode == MODE_CONSENSUS && !group.has_quorum;
     cluster->name = keep(status, node->config->cluster_name);
-    cluster->why_not = keep(status, state.serves ? "" : state.why_not);
     cluster->epoch = state.current_epoch;
-    cluster->shard_count = state.size;
-    cluster->slots_assigned = state.slots_assigned;
-    cluster->slots_fail = state.slots_fail;
+    take_verdict(status, node, state.needs_operator);
     memcpy(cluster->owners, cluster_slot_owners(node->cluster), sizeof(cluster->owners));
     voters_judge_survival(node, &cluster->survival);
     take_plan(status, node, &group);

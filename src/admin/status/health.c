@@ -1,4 +1,7 @@
-/* The one line at the top of the status page: a table of findings, the worst first. */
+/* The one line at the top of the status page: a table of findings, the worst first.
+ *
+ * Whether a cluster serves is the verdict of cluster/health.c. The other findings come from the
+ * statistics that only the page asks for, and also cover a server without a cluster. */
 #include "admin/status/internal.h"
 
 #include "base/ensure.h"
@@ -30,11 +33,6 @@ static void say_node(const struct status *status, const struct status_node *node
 /* ---- findings about single nodes ---- */
 
 typedef bool (*node_test)(const struct status_node *node);
-
-static bool is_down(const struct status_node *node)
-{
-    return node->condition == CONDITION_DOWN;
-}
 
 static bool is_missing(const struct status_node *node)
 {
@@ -86,35 +84,28 @@ static bool say_loading(const struct status *status, struct buffer *summary)
     return status->loading != 0;
 }
 
+static bool say_verdict(const struct status *status, enum health_state least,
+                        struct buffer *summary)
+{
+    if (status->cluster == NULL || status->cluster->verdict.state < least) return false;
+    buffer_append_text(summary, status_text_at(status, status->cluster->verdict.summary));
+    return true;
+}
+
 static bool say_forming(const struct status *status, struct buffer *summary)
 {
-    const struct status_cluster *cluster = status->cluster;
-    if (cluster == NULL || cluster->shard_count > 0 || cluster->needs_operator) return false;
-    buffer_append_text(summary, cluster->why_not != 0 ? status_text_at(status, cluster->why_not)
-                                                      : "No node has slots yet");
-    return true;
+    return status->cluster != NULL && status->cluster->verdict.is_forming &&
+           say_verdict(status, HEALTH_DOWN, summary);
 }
 
 static bool say_outage(const struct status *status, struct buffer *summary)
 {
-    const struct status_cluster *cluster = status->cluster;
-    if (cluster == NULL) return false;
-    unsigned lost = SLOT_COUNT - cluster->slots_assigned + cluster->slots_fail;
-    const struct survival *survival = &cluster->survival;
-    if (cluster->needs_operator && cluster->why_not != 0)
-        buffer_append_text(summary, status_text_at(status, cluster->why_not));
-    else if (cluster->lacks_quorum && survival->voters_reachable > survival->voters / 2)
-        buffer_append_text(summary, "No quorum: the voters have no leader");
-    else if (cluster->lacks_quorum)
-        buffer_printf(summary, "No quorum: this node reaches %u of %u voters",
-                      survival->voters_reachable, survival->voters);
-    else if (lost > 0)
-        buffer_printf(summary, "%s%u %s no working primary",
-                      cluster->is_ok ? "" : "The cluster is down: ", lost,
-                      lost == 1 ? "slot has" : "slots have");
-    else if (!cluster->is_ok)
-        buffer_append_text(summary, "The cluster is down, as this node sees it");
-    return summary->size > 0;
+    return say_verdict(status, HEALTH_PARTLY_DOWN, summary);
+}
+
+static bool say_risk(const struct status *status, struct buffer *summary)
+{
+    return say_verdict(status, HEALTH_AT_RISK, summary);
 }
 
 /* Of a node that clients need: a replica or a spare that does not serve yet is no outage. */
@@ -188,7 +179,7 @@ static const struct finding {
     { LEVEL_CRITICAL, .say = say_refusal },
     { LEVEL_CRITICAL, NULL, is_missing_owner, "has slots and does not answer",
       "have slots and do not answer" },
-    { LEVEL_WARNING, NULL, is_down, "is down", "are down" },
+    { LEVEL_WARNING, .say = say_risk },
     { LEVEL_WARNING, NULL, is_missing, "does not answer", "do not answer" },
     { LEVEL_WARNING, NULL, cannot_save, "cannot write its files", "cannot write their files" },
     { LEVEL_WARNING, NULL, is_full, "is nearly out of memory", "are nearly out of memory" },

@@ -5,6 +5,7 @@
 #include "admin/status/status.h"
 #include "base/event_record.h"
 #include "cluster/codec/stats.h"
+#include "cluster/health.h"
 #include "cluster/planner/plan.h"
 #include "node/bus/survival.h"
 
@@ -39,13 +40,21 @@ struct status_node {
     struct node_stats stats;
 };
 
+/* The health verdict (cluster/health.h), with its worst problem. */
+struct status_verdict {
+    enum health_state state;
+    bool is_ok;
+    bool is_forming; /* there is no cluster yet, and no operator is needed for one */
+    status_text summary, remedy;
+    time_ms since_wall_ms, until_wall_ms; /* 0: none */
+};
+
 struct status_cluster {
     const char *mode; /* static */
     bool hides_cluster;
-    bool is_ok, serves, needs_operator, lacks_quorum;
-    status_text name, why_not;
+    status_text name;
+    struct status_verdict verdict;
     uint64_t epoch;
-    unsigned shard_count, slots_assigned, slots_fail;
     struct survival survival;
     bool has_plan; /* a shape is declared */
     enum shape_state plan_state;

@@ -29,6 +29,26 @@ static void print_buffer(struct json *json, const char *name, struct buffer *tex
     buffer_fini(text);
 }
 
+static void print_time(struct json *json, const char *name, time_ms wall_ms)
+{
+    if (wall_ms == 0)
+        json_null(json, name);
+    else
+        json_integer(json, name, wall_ms);
+}
+
+static void print_verdict(struct json *json, const struct status *status)
+{
+    const struct status_verdict *verdict = &status->cluster->verdict;
+    json_open(json, "health", '{');
+    json_text(json, "state", health_state_name(verdict->state));
+    json_text(json, "summary", status_text_at(status, verdict->summary));
+    print_optional(json, "remedy", status_text_at(status, verdict->remedy));
+    print_time(json, "since", verdict->since_wall_ms);
+    print_time(json, "until", verdict->until_wall_ms);
+    json_close(json, '}');
+}
+
 static void print_health(struct json *json, const struct status *status)
 {
     static const char *const levels[] = { [LEVEL_OK] = "ok",
@@ -197,11 +217,12 @@ static void print_cluster(struct json *json, const struct status *status)
     print_optional(json, "name", status_text_at(status, cluster->name));
     json_text(json, "mode", cluster->mode);
     json_text(json, "client_mode", cluster->hides_cluster ? "standalone" : "cluster");
-    json_text(json, "state", cluster->is_ok && cluster->serves ? "ok" : "fail");
+    json_text(json, "state", cluster->verdict.is_ok ? "ok" : "fail");
     json_integer(json, "epoch", (int64_t)cluster->epoch);
     json_integer(json, "voters", cluster->survival.voters);
     json_integer(json, "voters_reachable", cluster->survival.voters_reachable);
     json_integer(json, "survives_losses", cluster->survival.losses);
+    print_verdict(json, status);
     print_plan(json, status);
     print_slots(json, cluster->owners);
     json_close(json, '}');

@@ -13,6 +13,7 @@
 #include "cluster/view.h"
 #include "node/aof/aof.h"
 #include "node/auth/secret.h"
+#include "node/bus/health_watch.h"
 #include "node/bus/heartbeat_links.h"
 #include "node/bus/metadata_file.h"
 #include "node/bus/nodes_conf.h"
@@ -461,6 +462,7 @@ static bool bus_message(struct node *node, connection_number number,
     }
     if (link->names.is_tls) wire_swap_ports(message);
     bus_tell_facts(node); /* the answer shows our offset */
+    health_watch_greet(node, link, message);
     struct cluster_event event = bus_event(node, CLUSTER_RECEIVED);
     event.link = link->bus_link;
     event.message = message;
@@ -491,6 +493,8 @@ static bool bus_catch_up(struct node *node, struct link *link)
         struct cluster_message *message;
         if (wire_decode(bytes_from(buffer_bytes(&early), at), &message, &used) == WIRE_MESSAGE)
             is_there = bus_message(node, number, message);
+        else
+            health_watch_receive(node, link, bytes_of(early.data + at, used));
     }
     buffer_fini(&early);
     return is_there;
@@ -506,8 +510,10 @@ static bool bus_admit(struct node *node, struct link *link, struct bytes bytes,
         link->takes_logins = message->eir.is_present && message->eir.capabilities & EIR_CAN_LOGIN;
     }
     if (!secret_blocks(node, link) && !auth_is_message(bytes)) {
-        if (message == NULL) peer_stats_receive(node, link, bytes);
-        return message == NULL || bus_message(node, link->number, message);
+        if (message != NULL) return bus_message(node, link->number, message);
+        peer_stats_receive(node, link, bytes);
+        health_watch_receive(node, link, bytes);
+        return true;
     }
     if (message != NULL) message_destroy(message);
     bool was_proved = secret_admits(node, link);

@@ -143,16 +143,6 @@ static void set_not_serving(struct permit *permit, const char *why_not)
     }
 }
 
-/* The state is `cluster_state` of CLUSTER INFO. Call this before the permit is updated. */
-static void log_state_change(struct node *node, const struct cluster_status *status)
-{
-    const struct permit *permit = engine_permit(node->engine);
-    bool was_down = permit->is_cluster_down || permit->not_serving != NULL;
-    bool is_down = !status->is_ok || !status->serves;
-    if (is_down != was_down)
-        node_emit(node, EVENT_CLUSTER_STATE_CHANGED, .name = is_down ? BYTES("fail") : BYTES("ok"));
-}
-
 /* Standalone client mode checks no key's slot, so a node must have all of them or serve nothing. */
 static const char *why_no_whole_shard(const struct permit *permit)
 {
@@ -179,7 +169,6 @@ void permit_refresh_cluster(struct node *node)
     struct permit *permit = engine_permit(node->engine);
     struct cluster_status status;
     cluster_status(node->cluster, &status);
-    log_state_change(node, &status);
     permit->is_cluster_down = !status.is_ok;
     /* A shard has got its first slot, or lost its last: other promises count from now on. */
     if (status.size != node->lease.voters && permit_has_lease(permit, node->clock.now_ms))
@@ -290,9 +279,6 @@ void permit_refresh(struct node *node)
     node->permit_is_stale = false;
     engine_permit_changed(node->engine);
 
-    /* A cluster node starts in the state "fail": that is no change, and must not be logged. */
-    if (node->cluster != NULL && !permit->is_cluster && !permit->hides_cluster)
-        permit->is_cluster_down = true;
     permit->hides_cluster = node->cluster != NULL && config_hides_cluster(config);
     permit->is_cluster = node->cluster != NULL && !permit->hides_cluster;
     permit->is_replica = view.state != REPLICA_IDLE;

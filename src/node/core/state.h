@@ -75,6 +75,7 @@ struct node {
     struct downloads *downloads; /* backup/download.c */
     struct failover *failover;
     struct follow *follow;
+    struct health_watch *health; /* bus/health_watch.c */
     struct in_sync *in_sync;
     struct limits *limits;
     struct load *load;

@@ -3,6 +3,8 @@
 #include "tools/cluster/check.h"
 
 #include "base/memory.h"
+#include "os/clock.h"
+#include "os/terminal.h"
 #include "tools/cluster/atomic_move.h"
 #include "tools/cluster/json.h"
 
@@ -167,6 +169,118 @@ bool check_orphaned_keys(struct view *view, struct findings *findings)
                   "--cluster-search-multiple-owners' moves them to the owners.\n",
                   view->servers[0]->address);
     return false;
+}
+
+/* ---- whether it serves ---- */
+
+/* A node that has just joined, or a planned failover, makes a node refuse for a moment. */
+#define REFUSAL_WATCH_MS 2000
+#define REFUSAL_PAUSE_US 100000
+
+/* What one node says. */
+struct opinion {
+    struct server *server;
+    struct resp_value *health; /* owned; NULL: it has no CLUSTER HEALTH, or this user may not ask */
+    bool refuses;
+};
+
+static struct resp_value *ask_cluster(struct server *server, const char *subcommand)
+{
+    struct bytes argv[] = { BYTES("CLUSTER"), bytes_text(subcommand) };
+    return server_try(server, COUNT_OF(argv), argv);
+}
+
+/* For Valkey and earlier releases, where only an owner knows whether it refuses its slots. */
+static bool refuses_by_info(struct server *server)
+{
+    if (server->self.is_replica || server->self.slots.count == 0) return false;
+    struct resp_value *info = ask_cluster(server, "INFO");
+    struct bytes text = info != NULL ? info->text : BYTES_EMPTY;
+    bool refuses = false;
+    for (struct bytes line; bytes_next_part(&text, '\n', &line);)
+        refuses |= bytes_starts_with(line, BYTES("cluster_state:fail")) ||
+                   bytes_starts_with(line, BYTES("eir_serves:0"));
+    resp_value_destroy(info);
+    return refuses;
+}
+
+static struct opinion ask_opinion(struct server *server)
+{
+    struct resp_value *health = ask_cluster(server, "HEALTH");
+    const struct resp_value *problems = health != NULL ? resp_value_find(health, "problems") : NULL;
+    if (problems == NULL) {
+        resp_value_destroy(health);
+        return (struct opinion){ server, NULL, refuses_by_info(server) };
+    }
+    bool refuses = problems->count > 0 && field_integer(problems->items, "refuses") != 0;
+    return (struct opinion){ server, health, refuses };
+}
+
+/* The first that tells of a refusal, and else any; one with reasons is preferred. The owners
+ * decide: another node may be cut off or still loading while all slots are served. */
+static struct opinion find_worst_opinion(struct view *view)
+{
+    bool has_owner = false;
+    for (size_t i = 0; i < view->count; ++i) has_owner |= view->servers[i]->self.slots.count > 0;
+    struct opinion worst = { 0 };
+    for (size_t i = 0; i < view->count && !(worst.refuses && worst.health != NULL); ++i) {
+        if (has_owner && view->servers[i]->self.slots.count == 0) continue;
+        struct opinion opinion = ask_opinion(view->servers[i]);
+        bool is_worse = opinion.refuses != worst.refuses ? opinion.refuses : worst.health == NULL;
+        resp_value_destroy(is_worse ? worst.health : opinion.health);
+        if (is_worse) worst = opinion;
+    }
+    return worst;
+}
+
+static void report_problem(struct view *view, const struct resp_value *problem, struct json *json)
+{
+    static const char *const texts[] = { "kind", "slots", "node", "reason", "remedy" };
+    bool refuses = field_integer(problem, "refuses") != 0;
+    const char *slots = field_text(problem, "slots"), *reason = field_text(problem, "reason");
+    const char *remedy = field_text(problem, "remedy");
+    if (refuses && slots[0] != '\0')
+        console_print(view->console, CONSOLE_BAD, "[ERR] Slots %s are not served. %s. %s.\n", slots,
+                      reason, remedy);
+    else
+        console_print(view->console, CONSOLE_WARNING, "[WARNING] %s. %s.\n", reason, remedy);
+    json_open(json, NULL, '{');
+    for (size_t i = 0; i < COUNT_OF(texts); ++i)
+        json_text(json, texts[i], field_text(problem, texts[i]));
+    json_boolean(json, "refuses", refuses);
+    json_integer(json, "since", field_integer(problem, "since"));
+    if (field_integer(problem, "until") != 0)
+        json_integer(json, "until", field_integer(problem, "until"));
+    else
+        json_null(json, "until");
+    json_close(json, '}');
+}
+
+bool check_service(struct view *view, struct json *json)
+{
+    struct slot_set covered;
+    view_covered(view, &covered);
+    /* With uncovered slots the check fails anyway. */
+    time_ms until_ms = clock_now_ms() + (covered.count == SLOT_COUNT ? REFUSAL_WATCH_MS : 0);
+    struct opinion worst = find_worst_opinion(view);
+    while (worst.refuses && clock_now_ms() < until_ms) {
+        terminal_pause(REFUSAL_PAUSE_US);
+        resp_value_destroy(worst.health);
+        worst = find_worst_opinion(view);
+    }
+    if (worst.health != NULL) {
+        const struct resp_value *problems = resp_value_find(worst.health, "problems");
+        json_text(json, "health", field_text(worst.health, "state"));
+        json_open(json, "problems", '[');
+        for (size_t i = 0; i < problems->count; ++i)
+            report_problem(view, &problems->items[i], json);
+        json_close(json, ']');
+    } else if (worst.refuses) {
+        console_print(view->console, CONSOLE_BAD, "[ERR] Node %s does not serve its slots.\n",
+                      worst.server->address);
+    }
+    resp_value_destroy(worst.health);
+    return !worst.refuses;
 }
 
 bool cluster_is_healthy(struct view *view, bool lists_nodes, struct findings *findings)

@@ -24,6 +24,9 @@ bool check_owners(struct view *view, struct findings *findings);
 /* The part of check_owners that concerns keys. Prints nothing if there is no problem. */
 bool check_orphaned_keys(struct view *view, struct findings *findings);
 
+/* Prints the problems in the nodes' health verdict. False while slots are refused. */
+bool check_service(struct view *view, struct json *json);
+
 /* Runs check_start and the checks of agreement, open slots and coverage. */
 bool cluster_is_healthy(struct view *view, bool lists_nodes, struct findings *findings);
 

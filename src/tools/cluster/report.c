@@ -115,10 +115,16 @@ int subcommand_check(struct cluster_run *run)
     report_survival(view, &json); /* not at the end: scripts read the verdict from the last line */
     shape_report(view->servers[0], &json);
     if (!check_copies(view, &json)) is_good = false;
+    bool serves = check_service(view, &json);
     is_good = cluster_is_healthy(view, true, &findings) && is_good;
     if (!(run->options->searches_owners ? check_owners : check_orphaned_keys)(view, &findings))
         is_good = false;
     if (!check_replicas(view, &json)) is_good = false;
+    if (is_good && !serves) {
+        console_print(view->console, CONSOLE_BAD, "[ERR] Not all %d slots are served.\n",
+                      SLOT_COUNT);
+        is_good = false;
+    }
     json_boolean(&json, "ok", is_good);
     findings_write(&findings, &json);
     finish(view, &json);

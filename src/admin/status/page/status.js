@@ -186,13 +186,27 @@ function modelOf(status) {
 
 // ---- health and totals ----
 
+// The verdict calls nodes by their addresses.
+function summaryOf(status, model) {
+  return withNames(status.health.summary, model).replace(/\S+:\d+/g, address =>
+    status.nodes.find(node => node.address === address)?.name ?? address);
+}
+
+function remedyOf(status) {
+  const verdict = status.cluster?.health;
+  if (!verdict?.remedy || verdict.summary !== status.health.summary) return "";
+  const bound = verdict.until ? `, until ${clock(verdict.until)} at the latest` : "";
+  return `Since ${clock(verdict.since)}${bound}. ${verdict.remedy}.`;
+}
+
 function showHealth(model) {
   const { failure, status } = view;
   const level = failure ? "unknown" : status.health.level;
-  const summary = failure ? failure.summary : withNames(status.health.summary, model);
+  const summary = failure ? failure.summary : summaryOf(status, model);
   const age = status ? ` What is shown below is from ${clock(status.time)}.` : "";
   byId("health").dataset.level = level;
   patch(byId("summary"), summary);
+  patch(byId("remedy"), failure ? "" : remedyOf(status));
   patch(byId("survival"),
         failure ? failure.detail + age : withNames(status.health.survival, model));
   byId("content").classList.toggle("stale", failure !== null);

@@ -1,0 +1,64 @@
+/* The encoding of a health report, a light message. It holds durations, because the clocks of two
+ * nodes need not agree.
+ *
+ *   header | RCmb | length 4 | version 2 | 0 0 | c574 | 0 0 |
+ *   body   | kind 1 | has id 1 | awaited id 40 | age in ms 6 | ms left 6 | n 4 | text | */
+#include "cluster/codec/health_report.h"
+
+#include "cluster/codec/cursor.h"
+
+#define HEADER_SIZE   16
+#define HEADER_TAIL   0x00010000c5740000 /* from the version on */
+#define DURATION_SIZE 6
+#define UNBOUNDED_MS  (((time_ms)1 << 8 * DURATION_SIZE) - 1)
+
+static void put_duration(struct buffer *into, time_ms duration_ms)
+{
+    put_number(into, (uint64_t)MIN(MAX(duration_ms, 0), UNBOUNDED_MS), DURATION_SIZE);
+}
+
+/* The text ends up in a line of INFO, and on terminals. */
+static bool is_printable(char byte)
+{
+    return byte >= ' ' && byte <= '~';
+}
+
+void health_report_write(const struct health_report *report, time_ms now_ms, struct buffer *into)
+{
+    ensure(report->kind < PROBLEM_REPORTED_COUNT);
+    struct buffer body = { 0 };
+    put_number(&body, report->kind, 1);
+    put_optional_id(&body, &report->awaited);
+    put_duration(&body, now_ms - report->since_ms);
+    put_duration(&body, report->until_ms - now_ms);
+    put_number(&body, strlen(report->text), 4);
+    for (const char *at = report->text; *at != 0; at++)
+        buffer_append_byte(&body, (char)(is_printable(*at) ? *at : '?'));
+    buffer_append_text(into, "RCmb");
+    put_number(into, HEADER_SIZE + body.size, 4);
+    put_number(into, HEADER_TAIL, 8);
+    buffer_append(into, buffer_bytes(&body));
+    buffer_fini(&body);
+}
+
+enum err health_report_read(struct bytes message, time_ms now_ms, struct health_report *report)
+{
+    if (!bytes_starts_with(message, BYTES("RCmb"))) return ERR_MALFORMED;
+    struct cursor cursor = { .left = bytes_from(message, 4) };
+    if (take_number(&cursor, 4) != message.size) return ERR_MALFORMED;
+    if (take_number(&cursor, 8) != HEADER_TAIL) return ERR_MALFORMED;
+    uint64_t kind = take_number(&cursor, 1);
+    if (kind >= PROBLEM_REPORTED_COUNT) return ERR_MALFORMED;
+    *report = (struct health_report){ .kind = (enum problem_kind)kind };
+    take_optional_id(&cursor, &report->awaited);
+    report->since_ms = now_ms - (time_ms)take_number(&cursor, DURATION_SIZE);
+    time_ms left_ms = (time_ms)take_number(&cursor, DURATION_SIZE);
+    report->until_ms = left_ms == UNBOUNDED_MS ? TIME_NEVER : now_ms + left_ms;
+    size_t size = take_count(&cursor, HEALTH_TEXT_MAX - 1, 1);
+    const char *text = take(&cursor, size);
+    for (size_t i = 0; text != NULL && i < size; i++) {
+        if (!is_printable(text[i])) return ERR_MALFORMED;
+        report->text[i] = text[i];
+    }
+    return cursor_end(&cursor);
+}

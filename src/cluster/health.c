@@ -1,0 +1,388 @@
+/* The health verdict: from what this node sees and the others report, to a state and its problems.
+ *
+ * Judging makes no text, because it runs several times a second, also among a thousand nodes. */
+#include "cluster/health.h"
+
+#include "base/ensure.h"
+#include "base/memory.h"
+#include <stdlib.h>
+
+#define RECOVER "run eir-cli --cluster recover HOST:PORT"
+
+static const char start_node[] = "Start that node. If it is gone for good, " RECOVER;
+static const char start_voters[] =
+    "Start the missing nodes, or repair the network. If they are gone for good, " RECOVER;
+static const char ends_by_itself[] = "Wait: this ends by itself";
+static const char acknowledge[] =
+    "Restore the data if you need them, then run CLUSTER ACKNOWLEDGE-LOSS";
+static const char may_end[] = "If this lasts, " RECOVER;
+
+/* How much a report explains. Of those from one shard, the highest is shown. */
+enum weight { WEIGHT_WARNING, WEIGHT_SYMPTOM, WEIGHT_CAUSE };
+
+static const struct {
+    const char *name;
+    enum weight weight;
+    const char *reason; /* %n is the node, %a the awaited one, %t the text, %s the lost slots */
+    const char *remedy;
+    const char *bounded_remedy; /* if the wait has a bound; NULL: the same */
+} rows[PROBLEM_KIND_COUNT] = {
+    /* clang-format off */
+    [PROBLEM_NOT_SERVING] = { "not-serving", WEIGHT_SYMPTOM, "Node %n says: %t", may_end },
+    [PROBLEM_LOADING] = { "loading", WEIGHT_CAUSE, "Node %n is loading its data", ends_by_itself },
+    [PROBLEM_CUT_OFF] = { "cut-off", WEIGHT_SYMPTOM,
+        "Node %n does not reach a majority of the voters", start_voters },
+    [PROBLEM_NO_LEASE] = { "no-lease", WEIGHT_SYMPTOM,
+        "Primary %n has no lease: too few voters have renewed it", start_voters },
+    [PROBLEM_SEES_DOWN] = { "sees-cluster-down", WEIGHT_SYMPTOM,
+        "Node %n has just started or rejoined, or takes another primary for failed", may_end },
+    [PROBLEM_AWAITS_LOADING] = { "awaits-loading", WEIGHT_CAUSE,
+        "The shard of %n waits until node %a has loaded its data", ends_by_itself },
+    [PROBLEM_AWAITS_NODE] = { "awaits-node", WEIGHT_CAUSE,
+        "The shard of %n waits for node %a, which may have newer data", start_node,
+        "Start that node, or wait: the shard will go on without its data" },
+    [PROBLEM_DATA_LOST] = { "data-lost", WEIGHT_CAUSE,
+        "No node in the shard of %n is known to have its data",
+        "Restart its nodes with their files. To go on without those, " RECOVER, ends_by_itself },
+    [PROBLEM_NO_FAILOVER] = { "no-failover", WEIGHT_CAUSE,
+        "Node %a has the best data in the shard of %n, and may not take over",
+        "To go on, " RECOVER, ends_by_itself },
+    [PROBLEM_PROMOTES] = { "promotes", WEIGHT_CAUSE, "Node %a is taking over from %n",
+        ends_by_itself },
+    [PROBLEM_NOT_REPLACED] = { "not-replaced", WEIGHT_SYMPTOM,
+        "Primary %n is down, and is not replaced: %t", start_node, ends_by_itself },
+    [PROBLEM_REFUSES_WRITES] = { "refuses-writes", WEIGHT_WARNING, "Node %n refuses writes: %t",
+        "Remove the cause on that node" },
+    [PROBLEM_CANNOT_SAVE] = { "cannot-save", WEIGHT_WARNING, "Node %n cannot write its files",
+        "Check that node's disk and directory; its log has the error" },
+    [PROBLEM_NO_CLUSTER] = { "no-cluster", WEIGHT_CAUSE, "%t",
+        "Form a cluster, or let this node join one" },
+    [PROBLEM_NO_QUORUM] = { "no-quorum", WEIGHT_CAUSE,
+        "No quorum: a majority of the voters is not reachable", start_voters },
+    [PROBLEM_UNASSIGNED] = { "unassigned", WEIGHT_CAUSE, "Some slots have no owner",
+        "Assign them to a primary" },
+    [PROBLEM_PRIMARY_DOWN] = { "primary-down", WEIGHT_SYMPTOM,
+        "Primary %n is down, and no replica has taken over", start_node },
+    [PROBLEM_PRIMARY_UNHEARD] = { "primary-unheard", WEIGHT_SYMPTOM,
+        "Primary %n has not answered yet", start_node },
+    [PROBLEM_NODE_DOWN] = { "node-down", WEIGHT_WARNING, "Node %n is down",
+        "Start that node, or replace it" },
+    [PROBLEM_NODE_SUSPECTED] = { "node-suspected", WEIGHT_WARNING, "Node %n does not answer",
+        "Check that node and the network" },
+    [PROBLEM_LOSS] = { "loss", WEIGHT_WARNING, "The shard of slots %s has lost data", acknowledge },
+    [PROBLEM_GIVEN_UP] = { "given-up", WEIGHT_WARNING,
+        "The shard of slots %s has given up any data that only node %a had", acknowledge },
+    /* clang-format on */
+};
+
+const char *health_state_name(enum health_state state)
+{
+    static const char *const names[] = { [HEALTH_SERVING] = "serving",
+                                         [HEALTH_AT_RISK] = "at-risk",
+                                         [HEALTH_PARTLY_DOWN] = "partly-down",
+                                         [HEALTH_DOWN] = "down" };
+    return names[state];
+}
+
+const char *problem_kind_name(enum problem_kind kind)
+{
+    return rows[kind].name;
+}
+
+bool problem_kind_refuses(enum problem_kind kind)
+{
+    return rows[kind].weight > WEIGHT_WARNING;
+}
+
+/* ---- problems ---- */
+
+static void add(struct health *health, struct health_problem problem)
+{
+    size_t size = (health->problem_count + 1) * sizeof(problem);
+    health->problems = memory_realloc(health->problems, size);
+    health->problems[health->problem_count++] = problem;
+}
+
+static struct health_problem problem_of(enum problem_kind kind, ptrdiff_t slots, time_ms since_ms)
+{
+    return (struct health_problem){ .kind = kind,
+                                    .refuses = problem_kind_refuses(kind),
+                                    .slots = slots,
+                                    .text = "",
+                                    .since_ms = since_ms,
+                                    .until_ms = TIME_NEVER };
+}
+
+static struct health_problem problem_seen(const struct health_facts *facts, size_t index,
+                                          enum problem_kind kind)
+{
+    const struct health_node *node = &facts->nodes[index];
+    struct health_problem problem =
+        problem_of(kind, node->slot_count > 0 ? (ptrdiff_t)index : SLOTS_NONE, node->contact_ms);
+    problem.node = node->name;
+    return problem;
+}
+
+static struct health_problem problem_reported(const struct health_facts *facts, size_t index,
+                                              const struct health_report *report)
+{
+    struct health_problem problem = problem_seen(facts, index, report->kind);
+    problem.text = report->text;
+    problem.since_ms = report->since_ms;
+    problem.until_ms = report->until_ms;
+    if (node_id_is_none(&report->awaited)) return problem;
+    problem.awaited.id = report->awaited.hex;
+    for (size_t i = 0; i < facts->node_count; i++)
+        if (memcmp(facts->nodes[i].name.id, report->awaited.hex, NODE_ID_SIZE) == 0)
+            problem.awaited = facts->nodes[i].name;
+    return problem;
+}
+
+static enum problem_kind kind_reported(const struct health_node *node)
+{
+    return node->report != NULL ? node->report->kind : PROBLEM_NONE;
+}
+
+/* ---- one shard ---- */
+
+bool problem_kind_is_of_shard(enum problem_kind kind)
+{
+    return kind >= PROBLEM_AWAITS_LOADING && kind <= PROBLEM_NOT_REPLACED;
+}
+
+/* Ties go by id, since each node lists the others in another order. */
+static bool explains_more(const struct health_node *node, const struct health_node *other)
+{
+    const struct health_report *ours = node->report, *theirs = other->report;
+    if (rows[ours->kind].weight != rows[theirs->kind].weight)
+        return rows[ours->kind].weight > rows[theirs->kind].weight;
+    if (other->slot_count > 0) return false;
+    if ((ours->until_ms == TIME_NEVER) != (theirs->until_ms == TIME_NEVER))
+        return ours->until_ms != TIME_NEVER;
+    return memcmp(node->name.id, other->name.id, NODE_ID_SIZE) < 0;
+}
+
+/* PROBLEM_NONE if this primary serves. One that is heard speaks for itself: a replica that misses
+ * it may only be cut off. */
+static struct health_problem judge_shard(const struct health_facts *facts, size_t index,
+                                         bool is_all_down)
+{
+    const struct health_node *primary = &facts->nodes[index];
+    enum problem_kind told = kind_reported(primary);
+    /* Every primary says these when the whole cluster is down, and they would bury the cause. */
+    bool is_consequence =
+        told == PROBLEM_SEES_DOWN
+            ? is_all_down
+            : facts->lacks_quorum && (told == PROBLEM_CUT_OFF || told == PROBLEM_NO_LEASE);
+    const struct health_node *best = problem_kind_refuses(told) && !is_consequence ? primary : NULL;
+    if (best == NULL && primary->contact == CONTACT_HEARD)
+        return problem_seen(facts, index, PROBLEM_NONE);
+    bool is_down = primary->contact >= CONTACT_CRASHED;
+    time_ms since_ms = best != NULL ? best->report->since_ms : primary->contact_ms;
+    for (size_t i = 0; i < facts->node_count; i++) {
+        const struct health_node *node = &facts->nodes[i];
+        if (node->primary != (ptrdiff_t)index || !problem_kind_is_of_shard(kind_reported(node)))
+            continue;
+        if (node->report->kind == PROBLEM_NOT_REPLACED && !is_down) continue;
+        if (best == NULL || explains_more(node, best)) best = node;
+    }
+    if (best != NULL) {
+        struct health_problem problem = problem_reported(facts, index, best->report);
+        problem.since_ms = MIN(problem.since_ms, since_ms);
+        return problem;
+    }
+    if (is_down) return problem_seen(facts, index, PROBLEM_PRIMARY_DOWN);
+    bool is_awaited = primary->contact == CONTACT_UNHEARD && !facts->has_been_ok;
+    return problem_seen(facts, index, is_awaited ? PROBLEM_PRIMARY_UNHEARD : PROBLEM_NONE);
+}
+
+/* ---- the whole ---- */
+
+static bool has_lasted(const struct health_facts *facts, time_ms since_ms)
+{
+    return facts->now_ms - since_ms > facts->timeout_ms;
+}
+
+static void judge_shards(const struct health_facts *facts, bool is_all_down, struct health *health)
+{
+    bool has_lost_quorum = facts->lacks_quorum && has_lasted(facts, facts->quorum_ms);
+    for (size_t i = 0; i < facts->node_count; i++) {
+        const struct health_node *node = &facts->nodes[i];
+        if (node->slot_count == 0) continue;
+        struct health_problem problem = judge_shard(facts, i, is_all_down);
+        if (problem.refuses) {
+            add(health, problem);
+            health->slots_refused += node->slot_count;
+        }
+        bool has_failed = node->contact == CONTACT_FAILED ||
+                          (problem.refuses && has_lasted(facts, problem.since_ms));
+        if (!has_failed && node->contact == CONTACT_SUSPECTED)
+            health->slots_pfail += node->slot_count;
+        else if (has_failed || has_lost_quorum)
+            health->slots_fail += node->slot_count;
+    }
+}
+
+static void judge_slots(const struct health_facts *facts, struct health *health)
+{
+    bool has_failed_owner = false;
+    for (size_t i = 0; i < facts->node_count; i++) {
+        const struct health_node *node = &facts->nodes[i];
+        health->slots_assigned += node->slot_count;
+        has_failed_owner |= node->slot_count > 0 && node->contact == CONTACT_FAILED;
+    }
+    ensure(health->slots_assigned <= SLOT_COUNT);
+    unsigned unassigned = health->slots_refused = SLOT_COUNT - health->slots_assigned;
+    if (facts->lacks_quorum)
+        add(health, problem_of(PROBLEM_NO_QUORUM, SLOTS_ALL, facts->quorum_ms));
+    if (unassigned == SLOT_COUNT) {
+        const struct health_node *me = facts->nodes;
+        struct health_problem problem =
+            problem_of(PROBLEM_NO_CLUSTER, SLOTS_ALL, facts->assigned_ms);
+        problem.text =
+            kind_reported(me) == PROBLEM_NOT_SERVING ? me->report->text : "No node has slots yet";
+        add(health, problem);
+    } else if (unassigned > 0) {
+        add(health, problem_of(PROBLEM_UNASSIGNED, SLOTS_UNASSIGNED, facts->assigned_ms));
+    }
+    bool is_all_down = facts->lacks_quorum ||
+                       (facts->requires_full_coverage && (unassigned > 0 || has_failed_owner));
+    judge_shards(facts, is_all_down, health);
+    if (is_all_down) health->slots_refused = SLOT_COUNT;
+}
+
+static void judge_risks(const struct health_facts *facts, struct health *health)
+{
+    for (size_t i = 0; i < facts->loss_count; i++) {
+        const struct health_loss *loss = &facts->losses[i];
+        enum problem_kind kind = loss->given_up.id != NULL ? PROBLEM_GIVEN_UP : PROBLEM_LOSS;
+        struct health_problem problem = problem_of(kind, SLOTS_NONE, loss->since_ms);
+        problem.lost = loss->slots;
+        problem.awaited = loss->given_up;
+        add(health, problem);
+        health->loss_count++;
+    }
+    for (size_t i = 0; i < facts->node_count; i++) {
+        const struct health_node *node = &facts->nodes[i];
+        enum problem_kind told = kind_reported(node);
+        if (node->contact >= CONTACT_CRASHED && node->slot_count == 0)
+            add(health, problem_seen(facts, i, PROBLEM_NODE_DOWN));
+        else if (node->contact == CONTACT_SILENT || node->contact == CONTACT_SUSPECTED)
+            add(health, problem_seen(facts, i, PROBLEM_NODE_SUSPECTED));
+        else if (told != PROBLEM_NONE && !problem_kind_refuses(told))
+            add(health, problem_reported(facts, i, node->report));
+    }
+}
+
+/* A short refusal does not end "ok", or every planned failover would. But "ok" does not begin
+ * during one: whoever waits for it is about to write. */
+static bool is_ok(const struct health_facts *facts, const struct health *health)
+{
+    if (facts->is_refusing) return false;
+    if (facts->lacks_quorum && (!facts->was_ok || has_lasted(facts, facts->quorum_ms)))
+        return false;
+    unsigned missing = facts->was_ok ? health->slots_fail : health->slots_refused;
+    return facts->requires_full_coverage ? missing == 0 : missing < SLOT_COUNT;
+}
+
+static int compare_problems(const void *one, const void *other)
+{
+    const struct health_problem *a = one, *b = other;
+    if (a->refuses != b->refuses) return b->refuses - a->refuses;
+    /* What concerns no single node is first. */
+    if ((a->node.id == NULL) != (b->node.id == NULL)) return a->node.id == NULL ? -1 : 1;
+    if (rows[a->kind].weight != rows[b->kind].weight)
+        return (int)rows[b->kind].weight - (int)rows[a->kind].weight;
+    if (a->kind != b->kind) return (int)a->kind - (int)b->kind;
+    if (a->node.id == NULL) return (a->since_ms < b->since_ms) - (a->since_ms > b->since_ms);
+    return memcmp(a->node.id, b->node.id, NODE_ID_SIZE);
+}
+
+void health_judge(const struct health_facts *facts, struct health *health)
+{
+    ensure(facts->node_count > 0);
+    *health = (struct health){ 0 };
+    judge_slots(facts, health);
+    /* A node without slots may refuse although the cluster serves. To its clients all is down. */
+    bool refuses_alone = facts->is_refusing && health->slots_refused == 0 &&
+                         problem_kind_refuses(kind_reported(facts->nodes));
+    if (refuses_alone) add(health, problem_reported(facts, 0, facts->nodes->report));
+    judge_risks(facts, health);
+    if (health->problem_count > 1)
+        qsort(health->problems, health->problem_count, sizeof(*health->problems), compare_problems);
+    health->is_ok = is_ok(facts, health);
+    health->state = refuses_alone || health->slots_refused == SLOT_COUNT ? HEALTH_DOWN
+                    : health->slots_refused > 0                          ? HEALTH_PARTLY_DOWN
+                    : health->problem_count > 0                          ? HEALTH_AT_RISK
+                                                                         : HEALTH_SERVING;
+    ensure(health->state == HEALTH_SERVING || health->problem_count > 0);
+}
+
+void health_fini(struct health *health)
+{
+    memory_free(health->problems);
+}
+
+/* ---- sentences ---- */
+
+static void print_node(const struct event_node *node, struct buffer *into)
+{
+    if (node->host == NULL || node->host[0] == 0)
+        buffer_printf(into, "%.40s", node->id != NULL ? node->id : "(unknown)");
+    else
+        buffer_printf(into, strchr(node->host, ':') != NULL ? "[%s]:%u" : "%s:%u", node->host,
+                      node->port);
+}
+
+void health_print_slots(const struct slot_set *slots, unsigned range_count_max, struct buffer *into)
+{
+    unsigned slot = 0, first, last;
+    for (unsigned count = 0; slot_set_next_range(slots, &slot, &first, &last); count++) {
+        if (count == range_count_max) {
+            buffer_append_text(into, ",...");
+            return;
+        }
+        buffer_printf(into, "%s%u", count > 0 ? "," : "", first);
+        if (last > first) buffer_printf(into, "-%u", last);
+    }
+}
+
+void problem_print_reason(const struct health_problem *problem, struct buffer *into)
+{
+    for (const char *at = rows[problem->kind].reason; *at != 0; at++) {
+        if (*at != '%')
+            buffer_append_byte(into, *at);
+        else if (*++at == 't')
+            buffer_append_text(into, problem->text);
+        else if (*at == 's')
+            health_print_slots(problem->lost, EVENT_RANGES_MAX, into);
+        else
+            print_node(*at == 'n' ? &problem->node : &problem->awaited, into);
+    }
+    if (into->size > 0 && into->data[into->size - 1] == '.') into->size--; /* of a quoted error */
+}
+
+const char *problem_remedy(const struct health_problem *problem)
+{
+    const char *bounded = rows[problem->kind].bounded_remedy;
+    return problem->until_ms != TIME_NEVER && bounded != NULL ? bounded
+                                                              : rows[problem->kind].remedy;
+}
+
+void health_print_summary(const struct health *health, struct buffer *into)
+{
+    if (health->problem_count == 0) {
+        buffer_append_text(into, "All slots are served");
+        return;
+    }
+    if (health->state == HEALTH_PARTLY_DOWN)
+        buffer_printf(into, "%u %s not served. ", health->slots_refused,
+                      health->slots_refused == 1 ? "slot is" : "slots are");
+    else if (health->slots_refused > 0 && health->slots_assigned > 0)
+        buffer_append_text(into, "The cluster is down. ");
+    problem_print_reason(health->problems, into);
+    size_t like_count = 0;
+    for (size_t i = 1; i < health->problem_count; i++)
+        like_count += health->problems[i].kind == health->problems->kind;
+    if (like_count > 0) buffer_printf(into, " (and %zu more)", like_count);
+}

@@ -1,0 +1,97 @@
+/* Does the cluster serve? One pure function answers that for CLUSTER HEALTH, CLUSTER INFO, the
+ * metrics, the status page and the log. The answer is a report: no rule of the cluster reads it. */
+#ifndef EIR_CLUSTER_HEALTH_H
+#define EIR_CLUSTER_HEALTH_H
+
+#include "base/event.h"
+#include "cluster/codec/health_report.h"
+
+enum health_contact {
+    CONTACT_HEARD,
+    CONTACT_UNHEARD,   /* it has not answered since this node started */
+    CONTACT_SILENT,    /* for the heartbeat timeout. It may well serve others */
+    CONTACT_SUSPECTED, /* the same, and PFAIL */
+    CONTACT_CRASHED,   /* its links have closed, and its host refuses connections */
+    CONTACT_FAILED,    /* FAIL */
+};
+
+struct health_node {
+    struct event_node name;
+    ptrdiff_t primary; /* the index of a replica's; else -1 */
+    unsigned slot_count;
+    enum health_contact contact;
+    time_ms contact_ms;                 /* since when it is not heard */
+    const struct health_report *report; /* NULL: it has told of no trouble */
+};
+
+/* A loss of data that nobody has acknowledged. */
+struct health_loss {
+    const struct slot_set *slots;
+    struct event_node given_up; /* only it had the data; its id is NULL if no node has them */
+    time_ms since_ms;
+};
+
+/* Times are monotonic. */
+struct health_facts {
+    time_ms now_ms;
+    time_ms timeout_ms;        /* the heartbeat timeout */
+    struct health_node *nodes; /* the first is this node */
+    size_t node_count;
+    struct health_loss *losses;
+    size_t loss_count;
+    bool requires_full_coverage;
+    bool is_refusing; /* this node answers CLUSTERDOWN for any key */
+    bool lacks_quorum;
+    time_ms quorum_ms;   /* when it last had one, or started */
+    time_ms assigned_ms; /* when all slots last had an owner, or it started */
+    bool was_ok;         /* by the last verdict */
+    bool has_been_ok;    /* by any verdict of this run */
+};
+
+enum health_state { HEALTH_SERVING, HEALTH_AT_RISK, HEALTH_PARTLY_DOWN, HEALTH_DOWN };
+
+/* In place of the index of an owner. */
+enum { SLOTS_UNASSIGNED = -1, SLOTS_NONE = -2, SLOTS_ALL = -3 };
+
+struct health_problem {
+    enum problem_kind kind;
+    bool refuses;
+    ptrdiff_t slots;             /* those of the node with this index, or SLOTS_* */
+    struct event_node node;      /* that has the problem; its id may be NULL */
+    struct event_node awaited;   /* likewise */
+    const struct slot_set *lost; /* of a loss, in place of `slots` */
+    const char *text;
+    time_ms since_ms, until_ms; /* TIME_NEVER: no bound */
+};
+
+/* It borrows the names and texts that the facts point to, but not the facts' arrays. */
+struct health {
+    enum health_state state;
+    bool is_ok;             /* cluster_state */
+    unsigned slots_refused; /* now */
+    /* Of CLUSTER INFO. Refused slots count as failed after the heartbeat timeout. */
+    unsigned slots_assigned, slots_pfail, slots_fail;
+    unsigned loss_count;
+    struct health_problem *problems; /* owned; those that refuse come first */
+    size_t problem_count;
+};
+
+void health_judge(const struct health_facts *facts, struct health *health);
+void health_fini(struct health *health);
+
+const char *health_state_name(enum health_state state);
+const char *problem_kind_name(enum problem_kind kind);
+/* Whether a primary with this problem refuses its slots. */
+bool problem_kind_refuses(enum problem_kind kind);
+/* Whether a replica that reports it speaks of its shard, and not of itself. */
+bool problem_kind_is_of_shard(enum problem_kind kind);
+
+/* As "0-99,200". */
+void health_print_slots(const struct slot_set *slots, unsigned range_count_max,
+                        struct buffer *into);
+/* Sentences without the last full stop. They hold no time, so all nodes say the same. */
+void problem_print_reason(const struct health_problem *problem, struct buffer *into);
+const char *problem_remedy(const struct health_problem *problem);
+void health_print_summary(const struct health *health, struct buffer *into);
+
+#endif

@@ -1,0 +1,16 @@
+/* The cluster core's part of the facts of the health verdict. */
+#ifndef EIR_CLUSTER_HEALTH_VIEW_H
+#define EIR_CLUSTER_HEALTH_VIEW_H
+
+#include "cluster/health.h"
+
+struct cluster;
+
+/* Leaves the reports, the present time and what earlier verdicts tell to the caller. Names are
+ * borrowed until the next step. */
+void health_facts_init(struct health_facts *facts, const struct cluster *cluster);
+void health_facts_fini(struct health_facts *facts);
+/* Why this node refuses requests, or its shard waits. `since_ms` is left to the caller. */
+void cluster_health_report(const struct cluster *cluster, struct health_report *report);
+
+#endif

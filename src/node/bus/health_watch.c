@@ -1,0 +1,265 @@
+/* Telling the other nodes of this node's trouble, keeping what they tell, and logging the verdict.
+ *
+ * A report travels like a PONG, on the link that its receiver has opened, and holds until the next
+ * one or the end of that link. So nothing is repeated and nothing expires. On a new link it goes
+ * before the first PONG: a node that has answered and reported nothing has no trouble, and a
+ * healthy cluster sends no reports at all. */
+#include "node/bus/health_watch.h"
+
+#include "base/memory.h"
+#include "cluster/codec/eir_messages.h"
+#include "cluster/health_view.h"
+#include "cluster/view.h"
+#include "node/auth/secret.h"
+#include "node/core/events.h"
+#include "node/core/state.h"
+#include <stdio.h>
+
+/* A bound that moves by less is not told again. */
+#define BOUND_SLACK_MS 500
+
+struct heard_report {
+    connection_number connection;
+    struct health_report report;
+};
+
+struct health_watch {
+    struct health_report own, told;
+    struct heard_report *heard; /* owned; at most one for each outbound link */
+    size_t heard_count;
+    unsigned admission; /* admission_of at the last review */
+    /* As in struct health_facts. */
+    time_ms timeout_ms, quorum_ms, assigned_ms;
+    bool was_ok, has_been_ok;
+    bool has_logged_ok;
+    struct buffer logged; /* the outage that the log has last told of; empty: it is over */
+};
+
+/* ---- this node's report ---- */
+
+static void find_own_report(const struct node *node, struct health_report *report)
+{
+    *report = (struct health_report){ .kind = PROBLEM_LOADING, .until_ms = TIME_NEVER };
+    if (node_is_loading(node)) return;
+    cluster_health_report(node->cluster, report);
+    if (report->kind != PROBLEM_NONE) return;
+    const struct permit *permit = engine_permit(node->engine);
+    bool has_slots = cluster_peer_slot_count(node->cluster, 0) > 0;
+    const char *text = has_slots ? engine_why_no_writes(node->engine) : NULL;
+    if (has_slots && permit->lacks_slots != NULL) {
+        report->kind = PROBLEM_NOT_SERVING;
+        text = permit->lacks_slots;
+    } else if (node->lease.is_refusing && !permit_has_lease(permit, node->clock.now_ms)) {
+        report->kind = PROBLEM_NO_LEASE;
+        text = NULL;
+    } else if (text != NULL) {
+        report->kind = PROBLEM_REFUSES_WRITES;
+    } else if (permit->misconf != NULL) {
+        report->kind = PROBLEM_CANNOT_SAVE;
+    }
+    if (text != NULL) (void)snprintf(report->text, sizeof(report->text), "%s", text);
+}
+
+static void update_own_report(const struct node *node, struct health_watch *watch)
+{
+    enum problem_kind before = watch->own.kind;
+    time_ms since_ms = watch->own.since_ms;
+    find_own_report(node, &watch->own);
+    bool goes_on = before == watch->own.kind ||
+                   (problem_kind_refuses(before) && problem_kind_refuses(watch->own.kind));
+    watch->own.since_ms = goes_on ? since_ms : node->clock.now_ms;
+}
+
+static void send_report(struct node *node, struct link *link, const struct health_report *report)
+{
+    struct buffer message = { 0 };
+    health_report_write(report, node->clock.now_ms, &message);
+    if (secret_blocks(node, link))
+        secret_queue(node, link, buffer_bytes(&message));
+    else
+        output_append(&link->output, buffer_bytes(&message));
+    buffer_fini(&message);
+    node_link_wants_send(node, link);
+}
+
+static bool is_worth_telling(const struct node *node, const struct health_watch *watch)
+{
+    enum problem_kind kind = watch->own.kind;
+    bool has_lasted = node->clock.now_ms - watch->own.since_ms > watch->timeout_ms;
+    /* A node at its memory limit refuses one write and takes the next. */
+    if (!problem_kind_refuses(kind)) return has_lasted;
+    if (kind == PROBLEM_NOT_REPLACED) return has_lasted; /* a failover must not wait for this */
+    if (cluster_peer_slot_count(node->cluster, 0) == 0) return problem_kind_is_of_shard(kind);
+    /* During each failover all primaries see the cluster down, and each would tell all nodes. */
+    return kind != PROBLEM_SEES_DOWN || has_lasted || !watch->has_been_ok;
+}
+
+static bool is_same_report(const struct health_report *a, const struct health_report *b)
+{
+    return a->kind == b->kind && node_id_equal(&a->awaited, &b->awaited) &&
+           strcmp(a->text, b->text) == 0 &&
+           MAX(a->until_ms, b->until_ms) - MIN(a->until_ms, b->until_ms) < BOUND_SLACK_MS;
+}
+
+static void tell_changes(struct node *node, struct health_watch *watch)
+{
+    static const struct health_report none = { .until_ms = TIME_NEVER };
+    const struct health_report *report = is_worth_telling(node, watch) ? &watch->own : &none;
+    if (is_same_report(report, &watch->told)) return;
+    watch->told = *report;
+    for (uint32_t place = 0; place < node->links.count; place++) {
+        struct link *link = node->links.items[place];
+        if (node_link_is_open_bus(link) && link->takes_health) send_report(node, link, report);
+    }
+}
+
+static bool is_outbound(const struct link *link)
+{
+    return (link->bus_link & 1) != 0;
+}
+
+void health_watch_greet(struct node *node, struct link *link, const struct cluster_message *message)
+{
+    if (link->takes_health || is_outbound(link) || message->type > MESSAGE_MEET) return;
+    if (!message->eir.is_present || !(message->eir.capabilities & EIR_CAN_RECOVERY)) return;
+    if (node_id_is_none(&message->sender) || cluster_peer_find(node->cluster, &message->sender) < 0)
+        return;
+    struct health_watch *watch = node->health;
+    update_own_report(node, watch);
+    tell_changes(node, watch);
+    link->takes_health = true;
+    if (watch->told.kind != PROBLEM_NONE) send_report(node, link, &watch->told);
+}
+
+/* ---- the others' reports ---- */
+
+void health_watch_receive(struct node *node, const struct link *link, struct bytes message)
+{
+    struct health_watch *watch = node->health;
+    struct heard_report heard = { .connection = link->number };
+    if (!is_outbound(link) || health_report_read(message, node->clock.now_ms, &heard.report))
+        return;
+    size_t at = 0;
+    while (at < watch->heard_count && watch->heard[at].connection != link->number) at++;
+    if (at == watch->heard_count)
+        watch->heard = memory_realloc(watch->heard, ++watch->heard_count * sizeof(heard));
+    watch->heard[at] = heard;
+}
+
+/* Also drops the reports that have ended. */
+static void add_reports(const struct node *node, struct health_watch *watch,
+                        struct health_facts *facts)
+{
+    facts->nodes[0].report = &watch->own;
+    for (size_t at = 0; at < watch->heard_count;) {
+        struct heard_report *heard = &watch->heard[at];
+        const struct link *link = node_link_find(node, heard->connection);
+        struct node_id id;
+        if (heard->report.kind == PROBLEM_NONE || link == NULL ||
+            !cluster_link_peer(node->cluster, link->bus_link, &id)) {
+            *heard = watch->heard[--watch->heard_count];
+            continue;
+        }
+        ptrdiff_t index = cluster_peer_find(node->cluster, &id);
+        if (index > 0) facts->nodes[index].report = &heard->report;
+        at++;
+    }
+}
+
+/* ---- the verdict ---- */
+
+void health_watch_judge(struct node *node, struct health *health)
+{
+    struct health_watch *watch = node->health;
+    struct health_facts facts;
+    health_facts_init(&facts, node->cluster);
+    update_own_report(node, watch);
+    add_reports(node, watch, &facts);
+    facts.now_ms = node->clock.now_ms;
+    facts.quorum_ms = MAX(watch->quorum_ms, node->started.now_ms);
+    facts.assigned_ms = MAX(watch->assigned_ms, node->started.now_ms);
+    facts.was_ok = watch->was_ok;
+    facts.has_been_ok = watch->has_been_ok;
+    health_judge(&facts, health);
+    watch->timeout_ms = facts.timeout_ms;
+    if (!facts.lacks_quorum) watch->quorum_ms = facts.now_ms;
+    if (health->slots_assigned == SLOT_COUNT) watch->assigned_ms = facts.now_ms;
+    watch->was_ok = health->is_ok;
+    watch->has_been_ok |= health->is_ok;
+    health_facts_fini(&facts);
+}
+
+time_ms health_watch_wall_ms(const struct node *node, time_ms at_ms)
+{
+    ensure(at_ms != TIME_NEVER);
+    return node->clock.wall_ms + (at_ms - node->clock.now_ms);
+}
+
+/* What ends within the heartbeat timeout has events of its own, and so has a formation. */
+static void log_outage(struct node *node, struct health_watch *watch, const struct health *health)
+{
+    if (health->slots_refused == 0 && watch->logged.size > 0) {
+        node_emit(node, EVENT_OUTAGE_ENDED);
+        buffer_fini(&watch->logged);
+    }
+    if (health->slots_fail == 0) return;
+    if (node->clock.now_ms - health->problems->since_ms <= watch->timeout_ms) return;
+    struct buffer text = { 0 };
+    health_print_summary(health, &text);
+    buffer_printf(&text, ". %s", problem_remedy(health->problems));
+    buffer_append_byte(&text, 0);
+    if (!bytes_equal(buffer_bytes(&text), buffer_bytes(&watch->logged)))
+        node_emit(node, EVENT_OUTAGE, .cause = text.data);
+    buffer_fini(&watch->logged);
+    watch->logged = text;
+}
+
+/* ---- the service ---- */
+
+static void review(struct node *node)
+{
+    if (node->cluster == NULL) return;
+    struct health_watch *watch = node->health;
+    struct health health;
+    health_watch_judge(node, &health);
+    tell_changes(node, watch);
+    if (health.is_ok != watch->has_logged_ok)
+        node_emit(node, EVENT_CLUSTER_STATE_CHANGED,
+                  .name = health.is_ok ? BYTES("ok") : BYTES("fail"));
+    watch->has_logged_ok = health.is_ok;
+    log_outage(node, watch, &health);
+    health_fini(&health);
+}
+
+/* What is cheap to read in every turn, and changes when this node begins or ends to refuse. */
+static unsigned admission_of(const struct node *node)
+{
+    const struct permit *permit = engine_permit(node->engine);
+    return (unsigned)(permit->is_cluster_down | (permit->not_serving != NULL) << 1 |
+                      permit->is_replica << 2 | node->lease.is_refusing << 3 |
+                      node->has_begun << 4);
+}
+
+static void review_changes(struct node *node)
+{
+    if (node->cluster == NULL) return;
+    struct health_watch *watch = node->health;
+    unsigned admission = admission_of(node);
+    if (admission == watch->admission && watch->was_ok == watch->has_logged_ok) return;
+    watch->admission = admission;
+    review(node);
+}
+
+static void health_watch_destroy(struct node *node)
+{
+    memory_free(node->health->heard);
+    buffer_fini(&node->health->logged);
+}
+
+const struct service health_watch_service = {
+    .name = "health_watch",
+    SERVICE_FIELD(health),
+    .destroy = health_watch_destroy,
+    .turn[PHASE_CRON] = review,
+    .turn[PHASE_AFTER_CLIENTS] = review_changes,
+};

@@ -1,0 +1,25 @@
+/* The health service: it exchanges reports with the other nodes, and gives and logs the verdict. */
+#ifndef EIR_NODE_BUS_HEALTH_WATCH_H
+#define EIR_NODE_BUS_HEALTH_WATCH_H
+
+#include "cluster/health.h"
+
+struct cluster_message;
+struct link;
+struct node;
+
+/* The verdict of this moment, for a node with a cluster. It is valid until the next call or the
+ * next input, and the caller calls health_fini. */
+void health_watch_judge(struct node *node, struct health *health);
+/* A time of the verdict in Unix ms. */
+time_ms health_watch_wall_ms(const struct node *node, time_ms at_ms);
+
+/* Before the cluster core gets this message. */
+void health_watch_greet(struct node *node, struct link *link,
+                        const struct cluster_message *message);
+/* A bus message of a type that the cluster core does not know. */
+void health_watch_receive(struct node *node, const struct link *link, struct bytes message);
+
+extern const struct service health_watch_service;
+
+#endif

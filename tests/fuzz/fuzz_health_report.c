@@ -1,0 +1,49 @@
+/* Fuzzes health reports: any bytes are refused or understood, what is understood is written again
+ * as the same bytes, and the verdict can be given and printed with it. */
+#include "cluster/codec/cursor.h"
+#include "cluster/health.h"
+
+#define NOW_MS 1000
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void judge(const struct health_report *report)
+{
+    struct health_node node = { .name.id = "0123456789012345678901234567890123456789",
+                                .primary = -1,
+                                .slot_count = SLOT_COUNT,
+                                .report = report };
+    struct health health;
+    health_judge(&(struct health_facts){ .now_ms = NOW_MS, .nodes = &node, .node_count = 1 },
+                 &health);
+    struct buffer summary = { 0 };
+    health_print_summary(&health, &summary);
+    ensure(event_text_is_plain(buffer_bytes(&summary)));
+    buffer_fini(&summary);
+    health_fini(&health);
+}
+
+static void check(struct bytes message)
+{
+    struct health_report report;
+    if (health_report_read(message, NOW_MS, &report)) return;
+    struct buffer again = { 0 };
+    health_report_write(&report, NOW_MS, &again);
+    ensure(bytes_equal(buffer_bytes(&again), message));
+    buffer_fini(&again);
+    judge(&report);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    check(bytes_of(data, size));
+    /* The input as a body too, or few mutations would get past the header's length. */
+    struct buffer message = { 0 };
+    buffer_append_text(&message, "RCmb");
+    put_number(&message, 16 + size, 4);
+    put_number(&message, 0x00010000c5740000, 8);
+    buffer_append(&message, bytes_of(data, size));
+    check(buffer_bytes(&message));
+    buffer_fini(&message);
+    return 0;
+}

@@ -1,0 +1,160 @@
+"""While slots are refused no node and no tool says "ok", and all give one reason and one remedy."""
+import json
+import subprocess
+
+import eirtest
+from eirtest import SLOT_COUNT, wait_until
+from pages import ask, give_pages, status
+from voters import VotersCase, id_of, info, is_primary, kill_all, stopped
+
+RECOVER = "eir-cli --cluster recover HOST:PORT"
+KEYS = eirtest.keys_of_slots([0, 8000, 16000])
+
+
+def as_map(reply):
+    return {name.decode(): value.decode() if isinstance(value, bytes) else value
+            for name, value in zip(reply[::2], reply[1::2])}
+
+
+def health(node):
+    return as_map(node.call("CLUSTER", "HEALTH"))
+
+
+def worst(node):
+    problems = health(node)["problems"]
+    return as_map(problems[0]) if problems else {"kind": None}
+
+
+def check(node, *options):
+    return subprocess.run([eirtest.eir_cli(), *options, "--cluster", "check",
+                           "127.0.0.1:%d" % node.port], capture_output=True, text=True, timeout=60)
+
+
+class Health(VotersCase):
+    def start(self, shards=3, size=2, **options):
+        cluster = self.new_cluster(shards, size, **options)
+        give_pages(cluster.nodes)
+        self.settle(cluster.start())
+        for primary in cluster.primaries():
+            eirtest.wait_replicated(primary, size - 1)
+        return cluster
+
+    def wait_all(self, nodes, kind, state):
+        for node in nodes:
+            wait_until(lambda node=node: worst(node)["kind"] == kind and
+                       info(node)["cluster_state"] == state, 30, "%s says %s" % (node.name, kind))
+
+    def test_every_node_tells_of_a_shard_that_waits(self):
+        cluster = self.start(cluster_accept_loss="no", cluster_secret="a secret of the cluster")
+        primary, other = cluster.primary_of(0), cluster.primary_of(8000)
+        replica, = cluster.replicas_of(primary)
+        awaited, count = id_of(replica), int(info(primary)["eir_slots_owned"])
+        replica.kill()
+        self.wait_all(cluster.running(), "node-down", "ok")
+        self.assertEqual((health(other)["state"], check(other).returncode), ("at-risk", 0))
+        primary.kill()
+        primary.start()
+        self.wait_all(cluster.running(), "awaits-node", "fail")
+        problem, summary = worst(primary), health(primary)["summary"]
+        self.assertEqual((problem["node"], problem["slots"], problem["until"]),
+                         (awaited, "0-%d" % (count - 1), None))
+        self.assertIn(RECOVER, problem["remedy"])
+        self.assertEqual(as_map(health(primary)["copy"])["wait"], "awaits-node")
+        for node in cluster.running():
+            wait_until(lambda node=node: "%s. %s" % (summary, problem["remedy"]) in node.log())
+            self.assertEqual({**worst(node), "since": 0}, {**problem, "since": 0})
+            self.assertEqual(int(info(node)["cluster_slots_ok"]), SLOT_COUNT - count)
+            self.assertEqual(status(node)["health"]["summary"], summary)
+        self.assertIn("\neir_slots_refused %d\n" % count, ask(other.pages, "/metrics")[1])
+        checked = check(other)
+        self.assertEqual(checked.returncode, 1)
+        self.assertIn("%(reason)s. %(remedy)s" % problem, checked.stdout)
+        self.assertIn("[ERR]", checked.stdout.splitlines()[-1])
+        # All that is only a report.
+        self.assertEqual(other.call("SET", KEYS[8000], "v"), "OK")
+        wait_until(lambda: ask(other.pages, "/ready")[0] == 200)
+
+    def test_nobody_says_ok_without_a_quorum(self):
+        cluster = self.start(1, 3, node_timeout_ms=120000)
+        primary = cluster.primary_of(0)
+        replicas = cluster.replicas_of(primary)
+        with stopped(*replicas):
+            for node in replicas:
+                node.kill()
+        self.wait_all([primary], "no-quorum", "fail")
+        checked = check(primary, "--json")
+        found = json.loads(checked.stdout)
+        self.assertEqual((checked.returncode, found["ok"], found["health"]), (1, False, "down"))
+        self.assertIn(RECOVER, found["problems"][0]["remedy"])
+        seeds = ["127.0.0.1:%d" % primary.port]
+        new = self.start_server(**{**cluster.options, "cluster_seeds": seeds})
+        self.wait_all([new], "no-quorum", "fail")
+        self.assertNotIn("Cluster state changed: ok", new.log())
+        for node in replicas:
+            node.start()
+        self.wait_all([*cluster.nodes, new], None, "ok")
+        wait_until(lambda: "All slots are served again" in primary.log())
+
+    def test_a_loss_is_shown_everywhere_until_it_is_acknowledged(self):
+        cluster = self.start()
+        primary, other = cluster.primary_of(0), cluster.primary_of(8000)
+        shard = [primary, *cluster.replicas_of(primary)]
+        with stopped(*shard):
+            for node in shard:
+                node.kill()
+        for node in shard:
+            node.start()
+        self.wait_all(cluster.nodes, "loss", "ok")
+        for node in cluster.nodes:
+            self.assertRegex(status(node)["health"]["summary"], r"slots 0-\d+ has lost data")
+            self.assertEqual(info(node)["eir_data_losses"], "1")
+        self.assertEqual(check(other).returncode, 0)
+        self.assertEqual(other.call("CLUSTER", "ACKNOWLEDGE-LOSS"), "OK")
+        self.wait_all(cluster.nodes, None, "ok")
+
+    def test_after_a_full_restart_the_first_ok_means_that_all_shards_take_writes(self):
+        cluster = self.start(appendonly="yes")
+        kill_all(cluster)
+        for node in cluster.nodes:
+            node.start()
+        wait_until(lambda: any(info(node)["cluster_state"] == "ok" for node in cluster.nodes), 30)
+        written = 0
+        for node in filter(is_primary, cluster.nodes):
+            with node.client() as client:
+                written += sum(client.ask("SET", key, "v") == "OK" for key in KEYS.values())
+        self.assertEqual(written, len(KEYS))
+
+    def test_every_node_says_why_a_crashed_primary_is_not_replaced(self):
+        cluster = self.start(1, 3, node_timeout_ms=120000)
+        primary = cluster.primary_of(0)
+        for node in cluster.nodes:
+            node.call("CONFIG", "SET", "cluster-replica-no-failover", "yes")
+        primary.kill()
+        self.wait_all(cluster.running(), "not-replaced", "fail")
+        for node in cluster.running():
+            self.assertIn("no replica that could take over", worst(node)["reason"])
+
+    def expect_check_without_the_command(self, program):
+        cluster = self.start_cluster(replicas=0, form="commands", programs=[program],
+                                     node_timeout_ms=1000, enable_debug_command="yes")
+        first, deaf, _ = cluster.nodes
+        self.assertEqual(check(first).returncode, 0)
+        deaf.call("DEBUG", "DROP-CLUSTER-PACKET-FILTER", -2)
+        wait_until(lambda: info(deaf)["cluster_state"] == "fail", 20)
+        checked = check(first)
+        self.assertEqual(checked.returncode, 1)
+        self.assertIn("does not serve its slots", checked.stdout)
+
+    @eirtest.long
+    @eirtest.needs_peer
+    def test_the_check_finds_a_valkey_node_that_refuses(self):
+        self.expect_check_without_the_command(eirtest.peer("valkey-server"))
+
+    @eirtest.long
+    @eirtest.needs_released
+    def test_the_check_finds_a_node_of_an_earlier_release_that_refuses(self):
+        self.expect_check_without_the_command(eirtest.released_server(3))
+
+
+if __name__ == "__main__":
+    eirtest.main()

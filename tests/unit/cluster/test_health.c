@@ -1,0 +1,215 @@
+/* The health verdict, as a table of situations; and the message that carries a report. */
+#include "cluster/health.h"
+#include "lib/suite.h"
+
+#define NOW_MS     100000
+#define TIMEOUT_MS 2000
+
+/* Two primaries with half of the slots each, and the replicas of B. A node's port is its number. */
+enum { A, B, B1, B2, NODE_COUNT };
+
+enum condition {
+    BRIEF = 1,   /* all trouble began within the timeout */
+    PARTIAL = 2, /* cluster-require-full-coverage no */
+    REFUSING = 4,
+    NO_QUORUM = 8,
+    STARTING = 16,
+    GAP = 32,
+    EMPTY = 64,
+    LOSS = 128,
+};
+
+static const struct situation {
+    const char *verdict; /* state, cluster_state, refused/fail/pfail slots, and the problems */
+    unsigned conditions;
+    enum health_contact contacts[NODE_COUNT];
+    enum problem_kind reports[NODE_COUNT];
+} situations[] = {
+    /* clang-format off */
+    { "serving ok 0/0/0" },
+
+    /* Risks. */
+    { "at-risk ok 0/0/0 node-down", 0, { [B1] = CONTACT_FAILED } },
+    { "at-risk ok 0/0/0 node-suspected", 0, { [B] = CONTACT_SILENT } },
+    { "at-risk ok 0/0/8192 node-suspected", 0, { [B] = CONTACT_SUSPECTED } },
+    { "at-risk ok 0/0/0 cannot-save", .reports[B1] = PROBLEM_CANNOT_SAVE },
+    { "at-risk ok 0/0/0 refuses-writes", .reports[B] = PROBLEM_REFUSES_WRITES },
+    { "at-risk ok 0/0/0 loss node-down", LOSS, { [B1] = CONTACT_CRASHED } },
+
+    /* A primary refuses. */
+    { "partly-down fail 8192/8192/0 awaits-node", .reports[B] = PROBLEM_AWAITS_NODE },
+    { "partly-down ok 8192/0/0 awaits-node", BRIEF, .reports[B] = PROBLEM_AWAITS_NODE },
+    { "partly-down ok 8192/8192/0 awaits-node", PARTIAL, .reports[B] = PROBLEM_AWAITS_NODE },
+    { "partly-down fail 8192/8192/0 no-lease", .reports[A] = PROBLEM_NO_LEASE },
+    { "partly-down fail 8192/0/0 data-lost", BRIEF | REFUSING, .reports[A] = PROBLEM_DATA_LOST },
+    { "partly-down fail 8192/8192/0 loading loss", LOSS, .reports[B] = PROBLEM_LOADING },
+    { "down fail 16384/16384/0 loading no-lease", PARTIAL,
+      .reports = { PROBLEM_NO_LEASE, PROBLEM_LOADING } },
+
+    /* A primary is away. */
+    { "partly-down ok 8192/0/0 primary-down", BRIEF, { [B] = CONTACT_CRASHED } },
+    { "partly-down fail 8192/8192/0 primary-down", 0, { [B] = CONTACT_CRASHED } },
+    { "partly-down ok 8192/8192/0 primary-down", BRIEF | PARTIAL, { [B] = CONTACT_FAILED } },
+    { "down fail 16384/8192/0 primary-down", REFUSING, { [B] = CONTACT_FAILED },
+      { [A] = PROBLEM_SEES_DOWN } },
+
+    /* A replica explains that, but does not contradict a primary that may serve. */
+    { "partly-down fail 8192/8192/0 not-replaced", 0, { [B] = CONTACT_CRASHED },
+      { [B1] = PROBLEM_NOT_REPLACED } },
+    { "partly-down fail 8192/8192/0 awaits-node", 0, { [B] = CONTACT_CRASHED },
+      { [B1] = PROBLEM_NOT_REPLACED, [B2] = PROBLEM_AWAITS_NODE } },
+    { "partly-down fail 8192/8192/0 data-lost",
+      .reports = { [B] = PROBLEM_NOT_SERVING, [B1] = PROBLEM_DATA_LOST } },
+    { "partly-down fail 8192/8192/0 loading",
+      .reports = { [B] = PROBLEM_LOADING, [B1] = PROBLEM_AWAITS_LOADING } },
+    { "serving ok 0/0/0", .reports[B1] = PROBLEM_AWAITS_NODE },
+    { "at-risk ok 0/0/8192 node-suspected", 0, { [B] = CONTACT_SUSPECTED },
+      { [B1] = PROBLEM_NOT_REPLACED } },
+
+    /* After a start, "ok" waits for every shard. */
+    { "partly-down fail 8192/0/0 primary-unheard", STARTING | BRIEF, { [B] = CONTACT_UNHEARD } },
+    { "partly-down fail 8192/0/0 not-serving", STARTING | BRIEF,
+      .reports[B] = PROBLEM_NOT_SERVING },
+    { "serving ok 0/0/0", STARTING, { [B1] = CONTACT_UNHEARD } },
+    { "serving ok 0/0/0", 0, { [B] = CONTACT_UNHEARD } },
+
+    /* No quorum. */
+    { "down fail 16384/16384/0 no-quorum", NO_QUORUM | PARTIAL,
+      .reports = { PROBLEM_NO_LEASE, PROBLEM_CUT_OFF } },
+    { "down fail 16384/8192/8192 no-quorum node-suspected", NO_QUORUM,
+      { [B] = CONTACT_SUSPECTED } },
+    { "down ok 16384/0/0 no-quorum", NO_QUORUM | BRIEF },
+    { "down fail 16384/0/0 no-quorum", NO_QUORUM | BRIEF | STARTING },
+
+    /* Slots without an owner. */
+    { "down fail 16384/0/0 unassigned", GAP | REFUSING, .reports[A] = PROBLEM_SEES_DOWN },
+    { "partly-down ok 1/0/0 unassigned", GAP | PARTIAL },
+    { "down fail 16384/0/0 no-cluster", EMPTY | REFUSING | STARTING },
+    /* clang-format on */
+};
+
+static struct node_id ids[NODE_COUNT];
+static struct health_report reports[NODE_COUNT];
+static struct health_node nodes[NODE_COUNT];
+static struct slot_set lost = { { 7 } };
+static struct health_loss loss = { .slots = &lost };
+
+/* As the node `viewer` has them, which lists itself first. */
+static struct health_facts facts_of(const struct situation *situation, int viewer)
+{
+    unsigned has = situation->conditions;
+    time_ms since_ms = NOW_MS - TIMEOUT_MS - !(has & BRIEF);
+    for (int i = 0; i < NODE_COUNT; i++) memset(ids[i].hex, 'a' + i, NODE_ID_SIZE);
+    for (int i = 0; i < NODE_COUNT; i++) {
+        reports[i] =
+            (struct health_report){ situation->reports[i], ids[B2], since_ms, TIME_NEVER, "why" };
+        nodes[i ^ viewer] = (struct health_node){
+            .name = { ids[i].hex, "host", (uint16_t)i },
+            .primary = i > B ? B ^ viewer : -1,
+            .slot_count = i > B || (has & EMPTY) ? 0 : SLOT_COUNT / 2 - (i == A && (has & GAP)),
+            .contact = situation->contacts[i],
+            .contact_ms = since_ms,
+            .report = &reports[i],
+        };
+    }
+    return (struct health_facts){ .now_ms = NOW_MS,
+                                  .timeout_ms = TIMEOUT_MS,
+                                  .nodes = nodes,
+                                  .node_count = NODE_COUNT,
+                                  .losses = &loss,
+                                  .loss_count = (has & LOSS) != 0,
+                                  .requires_full_coverage = !(has & PARTIAL),
+                                  .is_refusing = has & REFUSING,
+                                  .lacks_quorum = has & NO_QUORUM,
+                                  .quorum_ms = since_ms,
+                                  .assigned_ms = since_ms,
+                                  .was_ok = !(has & STARTING),
+                                  .has_been_ok = !(has & STARTING) };
+}
+
+static void expect_text(struct buffer *text, const char *expected)
+{
+    buffer_append_byte(text, 0);
+    ck_assert_str_eq(text->data, expected);
+    buffer_fini(text);
+}
+
+static void expect_verdict(const struct situation *situation, int viewer)
+{
+    struct health_facts facts = facts_of(situation, viewer);
+    struct health health;
+    health_judge(&facts, &health);
+    struct buffer text = { 0 };
+    buffer_printf(&text, "%s %s %u/%u/%u", health_state_name(health.state),
+                  health.is_ok ? "ok" : "fail", health.slots_refused, health.slots_fail,
+                  health.slots_pfail);
+    for (size_t i = 0; i < health.problem_count; i++)
+        buffer_printf(&text, " %s", problem_kind_name(health.problems[i].kind));
+    expect_text(&text, situation->verdict);
+    health_fini(&health);
+}
+
+START_TEST(each_situation_has_one_verdict_on_every_node)
+{
+    for (int viewer = 0; viewer < NODE_COUNT; viewer++) expect_verdict(&situations[_i], viewer);
+}
+END_TEST
+
+START_TEST(a_node_without_slots_that_refuses_is_down_only_to_its_own_clients)
+{
+    expect_verdict(&(struct situation){ "down fail 0/0/0 not-serving", REFUSING,
+                                        .reports[B1] = PROBLEM_NOT_SERVING },
+                   B1);
+    expect_verdict(&(struct situation){ "serving ok 0/0/0", .reports[B1] = PROBLEM_NOT_SERVING },
+                   A);
+}
+END_TEST
+
+START_TEST(only_a_wait_without_a_bound_asks_for_the_operator)
+{
+    struct health_facts facts =
+        facts_of(&(struct situation){ .reports[B] = PROBLEM_AWAITS_NODE }, A);
+    bool is_bounded = _i;
+    if (is_bounded) reports[B].until_ms = NOW_MS + 1;
+    struct health health;
+    health_judge(&facts, &health);
+    struct buffer text = { 0 };
+    health_print_summary(&health, &text);
+    expect_text(&text, "8192 slots are not served. The shard of host:1 waits for node host:3, "
+                       "which may have newer data");
+    ck_assert_int_eq(health.problems->until_ms, reports[B].until_ms);
+    const char *remedy = problem_remedy(health.problems);
+    ck_assert((strstr(remedy, "eir-cli --cluster recover HOST:PORT") == NULL) == is_bounded);
+    health_fini(&health);
+}
+END_TEST
+
+START_TEST(a_report_arrives_on_another_clock_and_as_one_line)
+{
+    struct health_report sent = { PROBLEM_NOT_SERVING, .since_ms = 900, .until_ms = 1500,
+                                  .text = "a\nb" };
+    struct health_report read;
+    struct buffer message = { 0 };
+    health_report_write(&sent, 1000, &message);
+    ck_assert_int_eq(health_report_read(buffer_bytes(&message), 7000, &read), ERR_NONE);
+    ck_assert_int_eq(read.since_ms, 6900);
+    ck_assert_int_eq(read.until_ms, 7500);
+    ck_assert_str_eq(read.text, "a?b");
+    message.data[message.size - 1] = '\n';
+    for (size_t size = 0; size <= message.size; size++)
+        ck_assert_int_eq(health_report_read(bytes_of(message.data, size), 7000, &read),
+                         ERR_MALFORMED);
+    buffer_fini(&message);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tests = tcase_create("health");
+    tcase_add_loop_test(tests, each_situation_has_one_verdict_on_every_node, 0,
+                        COUNT_OF(situations));
+    tcase_add_test(tests, a_node_without_slots_that_refuses_is_down_only_to_its_own_clients);
+    tcase_add_loop_test(tests, only_a_wait_without_a_bound_asks_for_the_operator, 0, 2);
+    tcase_add_test(tests, a_report_arrives_on_another_clock_and_as_one_line);
+    return suite_run("health", tests);
+}
