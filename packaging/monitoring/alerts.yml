@@ -60,12 +60,14 @@ groups:
           summary: "No node of {{ $labels.job }} reaches a majority of the voters"
           runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#there-is-no-quorum
 
-      # A primary refuses requests, or all members see one as failed; and no other has taken over.
+      # A primary refuses requests, or all members say that slots are refused (before 0.4: failed);
+      # and no other has taken over.
       - alert: EirSlotsNotServed
         expr: |
           group by (cluster, namespace, job) (
             (eir_slots_owned > 0 and (redis_cluster_state == 0 or eir_serves == 0))
             or (eir_slots_owned > 0 and redis_cluster_slots_assigned < 16384)
+            or min by (cluster, namespace, job) (eir_slots_refused and eir_voters > 0) > 0
             or min by (cluster, namespace, job) (redis_cluster_slots_fail and eir_voters > 0) > 0
           )
           unless sum by (cluster, namespace, job) (
@@ -96,6 +98,13 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} refuses writes with {{ $labels.err }}"
           runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#clients-get-errors
+
+      - alert: EirDataLost
+        expr: max by (cluster, namespace, job) (eir_data_losses) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A shard of {{ $labels.job }} serves without some of its data"
+          runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#a-shard-has-lost-data
 
       - alert: EirFrequentFailovers
         expr: sum by (cluster, namespace, job) (increase(eir_failovers_total{reason="silence"}[1h])) > 2.5
@@ -233,6 +242,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} cannot save its snapshot"
+          runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#the-aof-or-a-snapshot-cannot-be-written
+
+      - alert: EirClusterFilesFailing
+        expr: eir_cluster_save_status == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.instance }} cannot save nodes.conf or its metadata file"
           runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#the-aof-or-a-snapshot-cannot-be-written
 
       # For daily backups. A cluster that has never had one is taken to need none.

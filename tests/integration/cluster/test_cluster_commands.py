@@ -74,7 +74,7 @@ class Failovers(eirtest.TestCase):
                                eirtest.cluster_nodes(self.cluster.primary_of(8000).client())), 20)
         self.primary.kill()
         other = self.cluster.primary_of(8000)
-        wait_until(lambda: other.client().cluster_info()["cluster_state"] == "fail", 20)
+        wait_until(lambda: other.client().cluster_info()["cluster_nodes_fail"] == "1", 20)
         self.assertFalse(is_primary(self.replica))
         self.replica.call("CONFIG", "SET", "cluster-replica-no-failover", "no")
         wait_until(lambda: is_primary(self.replica), 30, "now it may")

@@ -133,7 +133,7 @@ class Down(eirtest.TestCase):
         victim = cluster.primary_of(slot)
         victim.kill()
         for node in cluster.running():
-            wait_until(lambda: int(node.client().cluster_info()["cluster_slots_fail"]) > 0, 20,
+            wait_until(lambda: int(node.client().cluster_info()["cluster_nodes_fail"]) > 0, 20,
                        "%s knows" % node.name)
         return victim
 

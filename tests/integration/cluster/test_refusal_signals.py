@@ -47,10 +47,10 @@ class RefusalSignals(PagesCase):
         try:
             with primary.client() as client:
                 wait_until(lambda: isinstance(client.ask("SET", KEY, "v"), eirtest.ReplyError))
-            self.assertEqual(field(primary, "cluster_state"), "ok")
+            wait_until(lambda: field(primary, "cluster_state") == "fail")
             self.assertEqual(field(primary, "eir_serves"), "0")
             self.assertGreater(lapses(primary), before)
-            self.assertEqual(firing_alerts(primary.pages), {"eir_serves"})
+            self.assertEqual(firing_alerts(primary.pages), {"eir_serves", "redis_cluster_state"})
             why = field(primary, "eir_not_serving_because")
             self.assertIn("has no lease", why)
             self.assertEqual(ask(primary.pages, "/ready"), (200, "ready\n%s\n" % why))
@@ -62,7 +62,7 @@ class RefusalSignals(PagesCase):
                 node.signal(signal.SIGCONT)
         wait_until(lambda: SERVES in primary.log())
         self.assertEqual(primary.call("SET", KEY, "v"), "OK")
-        self.assertEqual(firing_alerts(primary.pages), set())
+        wait_until(lambda: firing_alerts(primary.pages) == set())
         self.assertEqual(primary.log().count(REFUSES), 1)
         self.assertGreaterEqual(lapses(primary), during)
 

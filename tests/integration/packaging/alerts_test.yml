@@ -126,6 +126,24 @@ tests:
           - {labels: '{alertname="EirNodeNotServing", job="replaced", instance="old"}', value: 1}
           - {labels: '{alertname="EirNodeNotServing", job="forming", instance="1"}', value: 1}
 
+  - name: the health verdict tells of refused slots, a loss and a failing save
+    input_series:
+      - {series: 'eir_slots_refused{job="waits", instance="1"}', values: 5461x5}
+      - {series: 'eir_voters{job="waits", instance="1"}', values: 3x5}
+      - {series: 'eir_slots_refused{job="forming", instance="1"}', values: 16384x5}
+      - {series: 'eir_voters{job="forming", instance="1"}', values: 0x5}
+      - {series: 'eir_data_losses{job="lost", instance="1"}', values: 0 1x5}
+      - {series: 'eir_data_losses{job="acknowledged", instance="1"}', values: 1 0x5}
+      - {series: 'eir_cluster_save_status{job="a", instance="full"}', values: 0x5}
+      - {series: 'eir_cluster_save_status{job="a", instance="mended"}', values: 0 1x5}
+    promql_expr_test:
+      - eval_time: 2m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="EirSlotsNotServed", job="waits"}', value: 1}
+          - {labels: '{alertname="EirDataLost", job="lost"}', value: 1}
+          - {labels: '{alertname="EirClusterFilesFailing", job="a", instance="full"}', value: 1}
+
   - name: writes are refused for minutes
     input_series:
       - {series: 'redis_instance_info{job="a", instance="1", eir_version="1"}', values: 1x10}

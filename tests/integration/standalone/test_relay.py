@@ -321,7 +321,7 @@ class Failovers(RelayCase):
         self.start()
         for node in self.primary, self.other:
             node.signal(signal.SIGSTOP)
-        wait_until(lambda: "cluster_state:fail" in self.replica.call("CLUSTER", "INFO").decode())
+        wait_until(lambda: b"cluster_nodes_pfail:2" in self.replica.call("CLUSTER", "INFO"))
         client = door(self.replica)
         client.send("SET", "abandoned", 1)
         wait_until(lambda: field(self.replica, "eir_relay_waiting_clients") == 1)

@@ -238,7 +238,7 @@ class Truth(TestCase):
             filler = self.enterContext(socket.socket())
             filler.setblocking(False)
             filler.connect_ex(("127.0.0.1", gone.port))
-        wait_until(lambda: self.nodes[0].client().cluster_info()["cluster_slots_fail"] != "0")
+        wait_until(lambda: self.nodes[0].client().cluster_info()["cluster_nodes_fail"] != "0")
         self.assertIn(place(gone), eir("check", self.first, status=1))
         folder = self.enterContext(tempfile.TemporaryDirectory())
         for words in (["call", self.first, "PING"], ["set-timeout", self.first, 1000],
