@@ -34,7 +34,7 @@
 #define SETTLED_MS        1000 /* a late comer looks round for so long before it takes a place */
 #define SPARE_LOOK_MS     1000
 #define ANSWERS_MS        100 /* a spare that has asked a question looks again sooner */
-/* An owner that finds a stranger at a member's address tries its seeds within three seconds. */
+/* A member that finds a stranger at another's address tries its seeds within three seconds. */
 #define OWNER_AWAITED_MS 5000
 
 static struct plan_shape shape_of_options(const struct cluster_options *options)
@@ -581,7 +581,10 @@ void formation_on_ping(struct cluster *cluster, const struct peer *sender,
     struct formation *formation = &cluster->formation;
     ensure(message->type != MESSAGE_PONG);
     if (!formation_is_open(cluster) || formation->owner_awaited_until_ms != 0) return;
-    if (sender != NULL || slot_set_is_empty(slot_map_set(message->slots))) return;
+    /* A spare or a witness shows no slots, and may be the last member that knows the cluster. */
+    bool is_member =
+        message->eir.cluster_id != 0 || !slot_set_is_empty(slot_map_set(message->slots));
+    if (sender != NULL || !is_member) return;
     /* It may take this node for the one that lost its files here. It may also be a neighbour whose
      * member once had this address; so it is not joined, and is waited for only once. */
     formation->owner_awaited_until_ms = cluster->now_ms + OWNER_AWAITED_MS;

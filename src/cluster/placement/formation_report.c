@@ -242,7 +242,7 @@ static void print_open(const struct cluster *cluster, struct report *report)
     print_awaited(cluster, report);
     if (agreement->phase < FORMATION_LOCKED) print_peers(cluster, report);
     if (cluster->now_ms < formation->owner_awaited_until_ms)
-        buffer_append_text(&report->text, "; a node that owns slots has connected to this "
+        buffer_append_text(&report->text, "; a member of a cluster has connected to this "
                                           "address");
     print_seeds(cluster, report);
     if (found >= wanted && agreement->phase < FORMATION_LOCKED && seeds_hold_named_node(cluster))

@@ -296,6 +296,21 @@ START_TEST(named_nodes_form_no_second_cluster_while_a_seed_is_down)
 }
 END_TEST
 
+/* The spare is no seed. It looks for the seeds only now and then, so the moment varies. */
+START_TEST(empty_seeds_form_no_second_cluster_beside_a_member_without_slots)
+{
+    struct sim *sim = world_with_a_node_to_start(2, 0, _i);
+    sim_restart(sim, 2, RESTART_WIPED);
+    expect_within(sim, view_of(sim, 2).voter_count == 3, 10000);
+    sim_run(sim, 5000 + 500L * _i);
+    for (unsigned who = 0; who < 2; who++) sim_crash(sim, who);
+    for (unsigned who = 0; who < 2; who++) sim_restart(sim, who, RESTART_WIPED);
+    expect_within(sim, view_of(sim, 0).is_member && view_of(sim, 1).is_member, 20000);
+    ck_assert_uint_eq(view_of(sim, 0).group_number, view_of(sim, 2).group_number);
+    sim_destroy(sim);
+}
+END_TEST
+
 START_TEST(a_fresh_node_with_another_shape_joins_as_a_spare)
 {
     struct sim *sim = world_with_a_node_to_start(1, 2, _i);
@@ -336,6 +351,8 @@ int main(void)
     tcase_add_loop_test(tcase, a_second_process_with_the_name_of_a_running_member_is_refused, 1, 3);
     tcase_add_loop_test(
         tcase, a_succeeded_primary_that_returns_before_it_is_replaced_serves_its_data_again, 1, 3);
+    tcase_add_loop_test(tcase, empty_seeds_form_no_second_cluster_beside_a_member_without_slots, 0,
+                        4);
     tcase_add_test(tcase, a_refused_namesake_does_not_succeed_a_member_that_pauses);
     tcase_add_loop_test(
         tcase, a_succeeded_primary_takes_its_name_back_from_a_successor_that_was_stopped, 1, 4);
