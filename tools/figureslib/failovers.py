@@ -8,7 +8,7 @@ import signal
 import statistics
 import sys
 import time
-from typing import Any, Any, Callable, ContextManager, Iterator, Optional
+from typing import Any, Callable, ContextManager, Iterator, Optional
 
 import eirtest
 import outages
