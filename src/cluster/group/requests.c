@@ -4,6 +4,7 @@
  * does not lead passes it on, so a node that cannot reach the leader is still heard. Each voter
  * keeps it for a second, so a leader that is elected meanwhile has it for its first proposal. */
 #include "cluster/group/internal.h"
+#include "cluster/liveness/rules.h"
 
 #define PAUSE_MAX_MS 400
 #define KEPT_MS      1000
@@ -83,6 +84,8 @@ static void review_kept(struct cluster *cluster)
             request_drop_kept(cluster, i);
         } else if (!kept->is_passed_on && !group_peer_is_silent(cluster, leader)) {
             kept->is_passed_on = true;
+            if (kept->request.type == REQUEST_PROMOTE)
+                failure_pass_on(cluster, leader, peers_find(cluster, &kept->origin));
             group_send(cluster, leader,
                        &(struct group_message){
                            .type = GROUP_REQUEST, .request = kept->request, .node = kept->origin });

@@ -167,6 +167,16 @@ void failure_tell_replica(struct cluster *cluster, struct peer *replica, uint16_
         send_to_peer(cluster, replica, fail_message(cluster, primary));
 }
 
+void failure_pass_on(struct cluster *cluster, struct peer *leader, const struct peer *candidate)
+{
+    const struct peer *primary = candidate != NULL ? candidate->primary : NULL;
+    if (primary == NULL || leader == cluster->me || !peer_is_failed(primary)) return;
+    /* The same limits as for the candidate's own FAIL (election.c). */
+    bool is_old = cluster->now_ms - primary->failed_ms > cluster->options.node_timeout_ms / 2;
+    if (!is_old && !failure_is_answered(primary))
+        send_to_peer(cluster, leader, fail_message(cluster, primary));
+}
+
 void failure_tell(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer != cluster->me);

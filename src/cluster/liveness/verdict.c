@@ -118,8 +118,8 @@ struct failover_verdict failover_review(struct cluster *cluster, const struct pe
     PEERS_EACH(cluster, peer)
     {
         if (peer->primary != primary || !peer_is_connected(peer)) continue;
-        if (peer->ping_sent_ms == 0 && cluster->now_ms - peer->answered_ms >= fresh_ms)
-            peer_ping_soon(cluster, peer);
+        time_ms age_ms = cluster->now_ms - MIN(peer->answered_ms, peer->offset_heard_ms);
+        if (peer->ping_sent_ms == 0 && age_ms >= fresh_ms) peer_ping_soon(cluster, peer);
     }
     return result;
 }

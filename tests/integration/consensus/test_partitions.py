@@ -38,6 +38,26 @@ class Partitions(voters.VotersCase):
         voters.wait_follows(old, new)
         self.expect_healed(cluster)
 
+    def test_a_crash_behind_stalled_links_loses_no_write_of_the_aof(self):
+        cluster = self.form_wired(1, 3, appendonly="yes", node_timeout_ms=600000)
+        primary = cluster.primary_of(0)
+        replicas = cluster.replicas_of(primary)
+        outages.wait_heartbeats(cluster)
+        with outages.dropped(*("tcp sport %d ip daddr %s" % (primary.port, outages.address_of(node))
+                               for node in replicas)):
+            primary.call("SET", "late", "kept")
+            primary.kill()
+            wait_until(lambda: "gets cluster-node-timeout to return" in replicas[0].log())
+            self.assertRegex(replicas[0].log(), "replication link close|that answer are behind")
+            primary.start()
+            self.assertIs(voters.wait_writer(cluster.nodes), primary)
+        self.assertEqual(primary.call("GET", "late"), b"kept")
+
+        eirtest.wait_replicated(primary, 2)
+        outages.wait_heartbeats(cluster)
+        primary.kill()  # with healthy links nobody waits for the node timeout
+        self.assertEqual(voters.wait_writer(replicas).call("GET", "late"), b"kept")
+
     def test_a_replaced_primary_keeps_no_other_one_writing(self):
         """In classic mode `first` lives on the grants of `second`, which has been replaced without
         hearing of it, and of `third`, which does not hear the successor of `first`."""
