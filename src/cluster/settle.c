@@ -221,7 +221,7 @@ static void save_if_wanted(struct cluster *cluster, bool is_order)
         cluster_deadline_set(cluster, DEADLINE_SAVE, last_ms + SAVE_APART_MS);
         return;
     }
-    cluster_save_now(cluster, is_order ? SAVE_AND_WAIT : SAVE_IN_BACKGROUND);
+    cluster_save_now(cluster, is_order ? SAVE_BEFORE_REPLY : SAVE_IN_BACKGROUND);
 }
 
 void step_end(struct cluster *cluster, bool is_order)

@@ -226,8 +226,8 @@ static enum err file_truncate_op(struct file *file, uint64_t size)
 {
     struct handle *handle = (struct handle *)file;
     struct memory_disk *disk = handle_disk(handle);
-    if (disk == NULL || !handle->is_writable) return ERR_IO;
-    enum err err = operation(disk, MEMORY_DISK_TRUNCATE);
+    if (disk == NULL || !(handle->is_writable || handle->is_lock)) return ERR_IO;
+    enum err err = handle->is_lock ? ERR_NONE : operation(disk, MEMORY_DISK_TRUNCATE);
     if (err) return err;
     if (handle->allocated > 0) {
         handle->allocated = MIN(handle->allocated, size);

@@ -61,9 +61,19 @@ static enum err take_lock(struct aof_load *load, const struct node *node, char *
     return err;
 }
 
+static void ignore_name(void *context, const char *name)
+{
+}
+
 static enum err check_unlisted(const struct aof_load *load, const struct node *node, char *why)
 {
     struct aof_location location = aof_location_of(node);
+    enum err err = disk_list(location.disk, location.directory, ignore_name, NULL);
+    if (err) {
+        snprintf(why, AOF_REASON_SIZE, "Can't read the append-only dir %.100s: %s",
+                 location.directory, err_text(err));
+        return err;
+    }
     struct aof_path unlisted = aof_directory_find_unlisted(&location, &load->manifest);
     if (unlisted.text[0] == 0) return ERR_NONE;
     if (load->manifest.count == 0) {
@@ -201,6 +211,10 @@ bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
         return false;
     }
     load->age = find_age(load, node, created_s, &lineage);
+    /* A file that cannot be read has no age. Loading it fails, and says what to do. */
+    bool is_unreadable =
+        err == ERR_PERMISSION || err == ERR_IO || err == ERR_STALE || err == ERR_LINK_LOOP;
+    if (is_unreadable) load->age = AOF_AGE_UNKNOWN;
     if (load->age == AOF_IS_NEWER) return false;
     bool is_valkeys = !load->replay.summary.lineage.is_known;
     bool may_descend = is_valkeys && was_saved_later(&load->replay, created_s);

@@ -259,6 +259,8 @@ static void bus_perform(struct node *node, struct cluster_effects *effects)
         node->conf_writing->needs_marker |= effect->leaves_marker;
         if (effect->type == CLUSTER_SAVE && effect->may_wait)
             nodes_conf_save_later(node);
+        else if (effect->type == CLUSTER_SAVE && effect->may_fail)
+            nodes_conf_flush(node);
         else if (effect->type == CLUSTER_SAVE)
             is_saved = nodes_conf_save(node);
         else if (is_saved || !effect->needs_save || is_awaited(effect))
@@ -749,9 +751,10 @@ static enum err bus_create(struct node *node, char *why)
     if (!err) err = bus_take_secret(node, is_new, why);
     if (err) return err;
 
-    metadata_file_read(node, &text);
-    cluster_load_metadata(node->cluster, buffer_bytes(&text));
+    err = metadata_file_read(node, &text, why);
+    if (!err) cluster_load_metadata(node->cluster, buffer_bytes(&text));
     buffer_fini(&text);
+    if (err) return err;
     node->bus->has_password = options.has_password;
     bus_learn_id(node);
     node_emit(node, EVENT_STARTED, .node = { .id = node->node_id },

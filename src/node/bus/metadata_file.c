@@ -3,8 +3,8 @@
  * A failover waits for this file three times. So it has a worker queue of its own, where no save of
  * nodes.conf, of a snapshot or of the AOF can be ahead of it.
  *
- * A failure is never fatal, whatever `cluster-config-save-behavior` says: the core shows nothing
- * that is not saved, so a node with a broken disk only stops voting. */
+ * A failed save is never fatal, whatever `cluster-config-save-behavior` says: the core shows
+ * nothing that is not saved, so a node with a broken disk only stops voting. */
 #include "node/bus/metadata_file.h"
 
 #include "base/log.h"
@@ -12,6 +12,7 @@
 #include "cluster/consensus/store.h"
 #include "node/core/events.h"
 #include "node/core/state.h"
+#include <stdio.h>
 
 struct metadata_file {
     enum err last_err; /* of the last save */
@@ -34,7 +35,7 @@ static char *name_create(const struct node *node, const char *suffix)
     return name.data;
 }
 
-void metadata_file_read(struct node *node, struct buffer *into)
+enum err metadata_file_read(struct node *node, struct buffer *into, char why[256])
 {
     char *name = name_create(node, ".tmp");
     if (!disk_remove(node->options.disk, name))
@@ -43,11 +44,18 @@ void metadata_file_read(struct node *node, struct buffer *into)
 
     name = name_create(node, "");
     enum err err = disk_read_whole(node->options.disk, name, CONSENSUS_STORE_SIZE_MAX, into);
-    if (err && err != ERR_NOT_FOUND)
-        log_warning("Can't read %s: %s. It counts as lost, and the node gets the metadata from "
-                    "its peers. Check the disk and the file's permissions",
-                    name, err_text(err));
+    if (err == ERR_NOT_FOUND || err == ERR_TOO_LARGE) err = ERR_NONE; /* lost, or damaged */
+    if (err)
+        snprintf(why, 256, "Can't read %.100s: %s. Check the disk, and the file's owner and mode",
+                 name, err_text(err));
     memory_free(name);
+    return err;
+}
+
+enum err metadata_file_error(const struct node *node)
+{
+    const struct metadata_file *file = service_state(node, &metadata_file_service);
+    return file->last_err;
 }
 
 static void job_run(struct node_job *job)

@@ -6,7 +6,11 @@
  * that is done the file takes the place of nodes.conf here, in the loop's thread. All renames
  * happen in one thread, and a text that is older than what stands there is dropped: so a save that
  * packets depend on is never undone by one that was asked for earlier. One text is on its way at a
- * time; of those that wait for it only the newest is ever written. */
+ * time; of those that wait for it only the newest is ever written.
+ *
+ * A failure of such a save is retried, and the node serves on. The record of its data in nodes.conf
+ * is then out of date, so a marker tells the next start not to take an old snapshot for complete.
+ * The marker is the job's file, and stays until a save succeeds. */
 #include "node/bus/nodes_conf.h"
 
 #include "base/log.h"
@@ -45,7 +49,46 @@ static void exit_unless_best_effort(struct node *node)
     node_add_effect(node, NODE_EXIT)->count = 1;
 }
 
-bool nodes_conf_save(struct node *node)
+/* A full disk may refuse even an empty file. The lock file then gets a size, which takes no room.
+ * Nothing is synced: a marker has to outlast the process only. */
+static bool leave_marker(struct node *node)
+{
+    node->conf_writing->has_marker = true;
+    char *name = name_of_later(node);
+    struct file *file;
+    enum err err = disk_open(node->options.disk, name, DISK_APPEND, &file);
+    file_close(file);
+    memory_free(name);
+    return !err || !file_truncate(node->bus->conf_lock, 1);
+}
+
+static bool is_lock_marked(const struct node *node)
+{
+    uint64_t size;
+    return file_size(node->bus->conf_lock, &size) || size > 0;
+}
+
+static enum err remove_later(struct node *node)
+{
+    char *name = name_of_later(node);
+    enum err err = disk_remove(node->options.disk, name);
+    memory_free(name);
+    return err;
+}
+
+/* After each save. A marker that cannot be removed only makes the next start more careful. */
+static void review_marker(struct node *node)
+{
+    struct conf_writing *writing = node->conf_writing;
+    if (writing->last_err) (void)leave_marker(node);
+    if (writing->last_err || writing->needs_marker || writing->is_running) return;
+    if (!writing->has_marker) return;
+    writing->has_marker = false;
+    (void)remove_later(node);
+    if (is_lock_marked(node)) (void)!file_truncate(node->bus->conf_lock, 0);
+}
+
+static bool save_and_wait(struct node *node)
 {
     struct conf_writing *writing = node->conf_writing;
     writing->is_stale = writing->is_running;
@@ -58,11 +101,26 @@ bool nodes_conf_save(struct node *node)
     buffer_fini(&text);
     node_mark(node, "save of nodes.conf");
     log_outcome(node, err);
-    if (!err) return true;
+    review_marker(node);
+    return !err;
+}
 
+bool nodes_conf_save(struct node *node)
+{
+    if (save_and_wait(node)) return true;
     cluster_save_failed(node->cluster);
     exit_unless_best_effort(node);
     return false;
+}
+
+void nodes_conf_flush(struct node *node)
+{
+    if (!save_and_wait(node)) cluster_save_again(node->cluster);
+}
+
+enum err nodes_conf_error(const struct node *node)
+{
+    return node->conf_writing->last_err;
 }
 
 struct conf_job {
@@ -90,41 +148,33 @@ static void conf_job_destroy(struct node_job *job)
 static void conf_job_done(struct node *node, struct node_job *job)
 {
     enum err err = CONTAINER_OF(job, struct conf_job, job)->err;
-    bool is_done = err == ERR_NONE;
     struct conf_writing *writing = node->conf_writing;
     ensure(writing->is_running);
     bool is_stale = writing->is_stale;
     writing->is_running = writing->is_stale = false;
 
     char *name = name_of_later(node);
-    if (is_stale)
-        err = is_done ? disk_remove(node->options.disk, name) : ERR_NONE;
-    else if (is_done)
+    if (!is_stale && !err)
         err = disk_rename_unsynced(node->options.disk, name, node->config->cluster_config_file);
     memory_free(name);
     if (!is_stale) log_outcome(node, err);
-    if (err && !is_stale) {
+    writing->has_marker |= is_stale;
+    review_marker(node);
+    if (err && !is_stale)
         cluster_save_again(node->cluster);
-        exit_unless_best_effort(node);
-    } else if (writing->wants_more) {
+    else if (writing->wants_more)
         nodes_conf_save_later(node);
-    }
-}
-
-/* The file that the job will write exists before this turn's replies leave. Nothing is synced: it
- * has to outlast the process only. If it cannot be made, the job fails too and says so. */
-static void leave_marker(struct node *node)
-{
-    char *name = name_of_later(node);
-    struct file *file;
-    if (!disk_open(node->options.disk, name, DISK_APPEND, &file)) file_close(file);
-    memory_free(name);
 }
 
 void nodes_conf_save_later(struct node *node)
 {
     struct conf_writing *writing = node->conf_writing;
-    if (writing->needs_marker) leave_marker(node);
+    /* The marker exists before this turn's replies leave. Without one the save cannot wait. */
+    if (writing->needs_marker && !leave_marker(node)) {
+        nodes_conf_flush(node);
+        if (writing->last_err) exit_unless_best_effort(node);
+        return;
+    }
     writing->needs_marker &= writing->is_running;
     writing->wants_more = writing->is_running;
     if (writing->is_running) return;
@@ -143,19 +193,20 @@ void nodes_conf_finish(struct node *node, bool are_files_synced)
 {
     if (node->cluster == NULL) return;
     const struct conf_writing *writing = node->conf_writing;
-    bool is_behind = writing->wants_more || (writing->is_running && !writing->is_stale);
+    bool is_behind =
+        writing->wants_more || writing->has_marker || (writing->is_running && !writing->is_stale);
     if (are_files_synced && cluster_note_clean_stop(node->cluster)) is_behind = true;
-    if (is_behind && !nodes_conf_save(node))
+    if (is_behind && !save_and_wait(node))
         log_warning("The latest changes to %s were not saved", node->config->cluster_config_file);
 }
 
+/* This start may end before it has saved its doubt, so the next one must find a marker too. The
+ * file is made anew, since it may be another user's. */
 bool nodes_conf_tidy(struct node *node)
 {
-    char *name = name_of_later(node);
-    enum err err = disk_remove(node->options.disk, name);
-    if (!err) log_verbose("Removed %s, left by an earlier run", name);
-    memory_free(name);
-    return !err;
+    if (remove_later(node) == ERR_NOT_FOUND && !is_lock_marked(node)) return false;
+    (void)leave_marker(node);
+    return true;
 }
 
 void nodes_conf_note_port(struct node *node, struct bytes text)

@@ -14,16 +14,22 @@ struct conf_writing {
     bool is_stale;     /* a newer version is on disk: this one is discarded */
     bool wants_more;   /* the state has changed again since the job began */
     bool needs_marker; /* the next start must learn if that change was never saved */
+    bool has_marker;   /* one may be on the disk */
     enum err last_err; /* of the last save */
 };
 
-/* Saves and syncs before it returns. On failure it tells the core and returns false. */
+/* Saves and syncs before it returns. On failure it tells the core, returns false, and ends the
+ * process if `cluster-config-save-behavior` says so. */
 bool nodes_conf_save(struct node *node);
+/* The same for changes that no other node relies on: a failure is only retried. */
+void nodes_conf_flush(struct node *node);
 /* Saves in the background. A failure is reported to the core when the job returns. */
 void nodes_conf_save_later(struct node *node);
+/* Why the last save failed, or ERR_NONE. */
+enum err nodes_conf_error(const struct node *node);
 /* At shutdown: saves pending changes, and records that the node stopped cleanly. */
 void nodes_conf_finish(struct node *node, bool are_files_synced);
-/* At startup: removes the remains of an interrupted save, and returns whether there were any. */
+/* At startup: whether the last save was interrupted or has failed. Only its marker is kept. */
 bool nodes_conf_tidy(struct node *node);
 /* At startup: takes the bus port from the file's text, for node_saved_bus_port. */
 void nodes_conf_note_port(struct node *node, struct bytes text);

@@ -8,6 +8,7 @@ static struct memory_disk *disk;
 static struct shell shell;
 static struct buffer outcomes; /* for each answered save: what a power cut would leave, or "!" */
 static unsigned warning_count;
+static char why[256];
 
 static void count_warnings(void *context, enum log_level level, const char *text)
 {
@@ -87,22 +88,20 @@ START_TEST(a_start_reads_the_file_and_removes_an_interrupted_save)
 {
     memory_disk_put(disk, NAME, BYTES("whole"));
     memory_disk_put(disk, NAME ".tmp", BYTES("half"));
-    metadata_file_read(shell.node, &outcomes);
+    ck_assert_int_eq(metadata_file_read(shell.node, &outcomes, why), ERR_NONE);
     ck_assert(bytes_equal(buffer_bytes(&outcomes), BYTES("whole")));
     ck_assert(!memory_disk_exists(disk, NAME ".tmp"));
 }
 END_TEST
 
-START_TEST(a_file_that_cannot_be_read_is_empty_and_logged_but_a_missing_one_is_not_logged)
+START_TEST(a_file_that_cannot_be_read_is_an_error_but_a_missing_one_is_not)
 {
-    warning_count = 0; /* under sanitizers all tests run in one process */
-    metadata_file_read(shell.node, &outcomes);
-    ck_assert_uint_eq(warning_count, 0);
+    ck_assert_int_eq(metadata_file_read(shell.node, &outcomes, why), ERR_NONE);
     memory_disk_put(disk, NAME, BYTES("whole"));
     memory_disk_fail(disk, MEMORY_DISK_READ, 2, ERR_IO);
-    metadata_file_read(shell.node, &outcomes);
+    ck_assert_int_eq(metadata_file_read(shell.node, &outcomes, why), ERR_IO);
     ck_assert_uint_eq(outcomes.size, 0);
-    ck_assert_uint_eq(warning_count, 1);
+    ck_assert_ptr_nonnull(strstr(why, NAME));
 }
 END_TEST
 
@@ -113,7 +112,6 @@ int main(void)
     tcase_add_test(tests, saves_are_answered_in_order_and_only_when_they_are_durable);
     tcase_add_test(tests, failures_keep_the_old_file_and_are_logged_once);
     tcase_add_test(tests, a_start_reads_the_file_and_removes_an_interrupted_save);
-    tcase_add_test(tests,
-                   a_file_that_cannot_be_read_is_empty_and_logged_but_a_missing_one_is_not_logged);
+    tcase_add_test(tests, a_file_that_cannot_be_read_is_an_error_but_a_missing_one_is_not);
     return suite_run("metadata file", tests);
 }

@@ -177,6 +177,35 @@ START_TEST(a_failure_is_made_good)
 }
 END_TEST
 
+static void restart(void)
+{
+    drop_effects();
+    node_destroy(node);
+    start();
+}
+
+/* A sync fails; or no file can be created; or a save that waits fails beside one that does not. */
+START_TEST(a_failure_ends_nothing_and_every_start_learns_of_it_until_a_save_succeeds)
+{
+    nodes_conf_save_later(node);
+    if (_i == 1) memory_disk_fail_always(memory_disk, MEMORY_DISK_OPEN, ERR_NO_SPACE);
+    if (_i == 2) {
+        memory_disk_fail(memory_disk, MEMORY_DISK_SYNC, 1, ERR_IO);
+        nodes_conf_flush(node);
+    }
+    ck_assert(write_file(_i != 0));
+    ck_assert_int_ne(nodes_conf_error(node), ERR_NONE);
+    for (size_t i = 0; i < effects.count; i++) ck_assert_int_ne(effects.items[i].type, NODE_EXIT);
+    memory_disk_fail_always(memory_disk, MEMORY_DISK_OPEN, ERR_NONE);
+    restart();
+    restart();
+    ck_assert(nodes_conf_tidy(node));
+    ck_assert(nodes_conf_save(node));
+    restart();
+    ck_assert(!nodes_conf_tidy(node));
+}
+END_TEST
+
 START_TEST(the_end_waits_for_no_writer)
 {
     nodes_conf_finish(node, true);
@@ -202,6 +231,7 @@ START_TEST(a_crash_leaves_one_text_or_the_other)
     memory_disk_crash(memory_disk, &prng);
     ck_assert(has_epoch("nodes.conf", 0) || has_epoch("nodes.conf", 7));
     start();
+    ck_assert(nodes_conf_save(node));
     ck_assert(!memory_disk_exists(memory_disk, "nodes.conf.later"));
 }
 END_TEST
@@ -215,6 +245,8 @@ int main(void)
     tcase_add_test(tcase, a_save_that_was_asked_for_earlier_undoes_no_later_one);
     tcase_add_test(tcase, what_changes_behind_a_save_is_written_too);
     tcase_add_test(tcase, a_failure_is_made_good);
+    tcase_add_loop_test(
+        tcase, a_failure_ends_nothing_and_every_start_learns_of_it_until_a_save_succeeds, 0, 3);
     tcase_add_test(tcase, the_end_waits_for_no_writer);
     tcase_add_loop_test(tcase, a_crash_leaves_one_text_or_the_other, 0, 30);
     return suite_run("node/nodes_conf", tcase);
