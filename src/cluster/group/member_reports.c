@@ -187,6 +187,7 @@ static struct member_state own_state(const struct cluster *cluster)
     if (peer_is_primary(cluster->me) && cluster->me->slot_count == 0 && cluster->facts.has_keys)
         state.flags |= REPORT_HAS_KEYS;
     if (has_open_slot(cluster)) state.flags |= REPORT_HAS_OPEN_SLOT;
+    if (cluster->facts.saves_imports) state.flags |= REPORT_SAVES_IMPORTS;
     if (options->rebalances) state.flags |= REPORT_REBALANCES;
     if (cluster->facts.maxmemory_bytes != cluster->group->planning->measured_maxmemory_bytes)
         state.flags |= REPORT_HAS_NEW_LIMIT;
@@ -353,6 +354,8 @@ static enum planner_health health_of(const struct cluster *cluster, const struct
                        : peer_is_suspect(peer) ? peer->ping_sent_ms
                                                : 0;
     bool is_silent = group_peer_is_silent(cluster, peer);
+    /* Another node answers at its address: there is no restart to wait for. */
+    if (is_silent && peer_is_replica(peer) && (peer->flags & NODE_NOADDR)) return HEALTH_LOST;
     time_ms lost_ms = MIN(LOST_MS, 4 * cluster->options.node_timeout_ms);
     if (is_silent && since_ms != 0 && cluster->now_ms - since_ms >= lost_ms) return HEALTH_LOST;
     bool is_down =
@@ -391,6 +394,7 @@ static struct planner_member describe(const struct cluster *cluster, size_t inde
                         cluster->group->planning->told_ms != 0;
     member.is_synced = (row->state.flags & REPORT_IS_SYNCED) != 0;
     member.has_open_slot = (row->state.flags & REPORT_HAS_OPEN_SLOT) != 0;
+    member.saves_imports = (row->state.flags & REPORT_SAVES_IMPORTS) != 0;
     member.has_keys = (row->state.flags & REPORT_HAS_KEYS) != 0;
     member.is_busy = (row->state.flags & REPORT_IS_BUSY) != 0 ||
                      (row->step_revision == revision && cluster->now_ms < row->step_until_ms);

@@ -17,6 +17,7 @@ enum report_flag {
     REPORT_REBALANCES = 1 << 3,    /* cluster-rebalance */
     REPORT_HAS_OPEN_SLOT = 1 << 4, /* CLUSTER SETSLOT; it is busy too */
     REPORT_HAS_NEW_LIMIT = 1 << 5, /* maxmemory has changed since it last sent a load */
+    REPORT_SAVES_IMPORTS = 1 << 6, /* imported slots are not in its snapshot yet */
 };
 
 struct member_state {

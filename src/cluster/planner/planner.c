@@ -102,6 +102,15 @@ static bool do_spares_outvote(const struct census *census)
     return lead > 0;
 }
 
+static bool is_any_saving(const struct census *census)
+{
+    for (size_t i = 0; i < census->member_count; i++) {
+        const struct census_member *member = &census->members[i];
+        if (member_is_up(member) && member->facts->saves_imports) return true;
+    }
+    return false;
+}
+
 static bool is_reached(const struct census *census)
 {
     SHARDS_EACH(census, shard)
@@ -132,6 +141,7 @@ static void conclude(struct census *census)
     if (!has_steps) review_open_slots(census);
     census->is_changing |= plan->is_declared && plan->shards > 0 && plan->degraded_shards == 0 &&
                            do_spares_outvote(census);
+    census->is_changing |= plan->is_declared && is_any_saving(census);
     /* A mark ends only when no node is busy. */
     census->is_changing |= census->has_marks && census->is_any_busy && plan->reason[0] == 0;
     if (plan->is_declared && !has_steps && !census->is_changing && plan->reason[0] == 0 &&

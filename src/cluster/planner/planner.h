@@ -23,6 +23,7 @@ struct planner_member {
     bool is_synced;     /* a replica that has its primary's data, and follows its stream */
     bool is_busy;       /* slots move to or from it, it fails over, or it has not said otherwise */
     bool has_open_slot; /* it is busy until an operator closes that */
+    bool saves_imports; /* that delays no step, only the state "ok" */
     bool has_keys;
     bool refuses_failover; /* cluster-replica-no-failover */
     bool has_load;         /* `load` is current, and for a primary so are the sizes of its slots */

@@ -9,6 +9,7 @@
 #include "node/core/events.h"
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
+#include "node/snapshot/snapshots.h"
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -250,6 +251,7 @@ void slot_job_end(struct node *node, struct slot_job *job)
         job_destroy(job);
         return;
     }
+    if (!job->is_export && job->end == END_SUCCESS) snapshots_slots_imported(node);
     jobs->ended_count++;
     jobs->ends[job->is_export][job->end]++;
     emit(node, job, kind_of_end(job));

@@ -22,6 +22,7 @@
 #include "node/migrate/replica.h"
 #include "node/migrate/undecided.h"
 #include "node/repl/follow.h"
+#include "node/snapshot/snapshots.h"
 #include "persist/snapshot.h"
 #include "repl/primary.h"
 
@@ -108,6 +109,7 @@ static void drop_orphans(struct node *node)
     const struct permit *permit = engine_permit(node->engine);
     if (permit->is_replica || node->permit_is_stale || permit->not_serving != NULL) return;
     if (engine_is_paused(node->engine) || node->conf_writing->is_running) return;
+    if (nodes_conf_error(node)) return; /* a restart would claim the slots without their keys */
     if (migrations->orphans_generation == permit->generation) return;
     migrations->has_orphans = false;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
@@ -183,6 +185,19 @@ static void migrations_take_records(struct node *node)
     if (slot_jobs_run(&node->migrations->jobs)) slot_changes_forward(node);
 }
 
+/* An import key by key has no job: it has ended when its slot is no longer open. */
+static void migrations_slots_changed(struct node *node, struct permit *permit)
+{
+    const uint8_t *end = permit->verdicts + SLOT_COUNT;
+    unsigned count = 0;
+    for (const uint8_t *at = permit->verdicts;
+         (at = memchr(at, SLOT_ARRIVING, (size_t)(end - at))) != NULL; at++)
+        count++;
+    if (count < node->migrations->arriving_count) snapshots_slots_imported(node);
+    node->migrations->arriving_count = count;
+    undecided_slots_apply(node, permit);
+}
+
 /* Ignores imports that a failover or a restart has ended: their keys are about to be dropped. */
 static bool has_live_imports(const struct node *node)
 {
@@ -245,7 +260,7 @@ const struct service migrate_service = {
     .deadline = migrations_deadline,
     .connections = &target_connections,
     .take_records = migrations_take_records,
-    .slots_changed = undecided_slots_apply,
+    .slots_changed = migrations_slots_changed,
     .slot_lost = slot_replica_note_orphans,
     .add_facts = migrations_add_facts,
     .take_effect = planned_export_take_effect,

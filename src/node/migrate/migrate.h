@@ -23,6 +23,7 @@ struct migrations {
     bool has_undecided;
     struct slot_set orphans; /* of replica.c */
     bool has_orphans;
+    unsigned arriving_count;     /* slots that are imported key by key */
     bool is_started;             /* it was a primary that serves, when last looked at */
     uint32_t orphans_generation; /* the permit in which the remaining ones had no owner */
     struct request request;      /* scratch space for parsing one request */

@@ -22,6 +22,8 @@
 #include <stdio.h>
 
 #define SAVE_RETRY_MS 5000
+/* Slots come in many small moves. Those that follow each other so closely share a save. */
+#define IMPORT_PAUSE_MS 1000
 
 static const char *file_name(const struct node *node)
 {
@@ -115,7 +117,7 @@ static void snapshots_configure(struct node *node, enum config_stage stage, uint
     if (stage == CONFIG_STAGE_APPLY) update_misconf(node);
 }
 
-static void saved(struct node *node, bool is_done, uint64_t dirty)
+static void saved(struct node *node, bool is_done, uint64_t dirty, uint64_t imports)
 {
     struct snapshots *snapshots = node->snapshots;
     snapshots->last_failed = !is_done;
@@ -123,6 +125,7 @@ static void saved(struct node *node, bool is_done, uint64_t dirty)
         snapshots->last_save_wall_ms = node->clock.wall_ms;
         snapshots->saves++;
         node->snapshots->dirty_saved = dirty;
+        snapshots->imports_saved = imports;
     }
     update_misconf(node);
 }
@@ -132,7 +135,7 @@ bool snapshots_save(struct node *node)
     bool is_done = snapshots_save_as(node, file_name(node)) == ERR_NONE;
     if (!is_done) return false; /* its caller hears of that, and writers are not stopped */
     log_notice("DB saved on disk");
-    saved(node, true, keyspace_dirty(node->keyspace));
+    saved(node, true, keyspace_dirty(node->keyspace), node->snapshots->imports);
     return true;
 }
 
@@ -211,7 +214,7 @@ static void save_ended(struct node *node, struct snapshot_job *snapshot, enum er
         log_notice("DB saved on disk");
         log_notice("Background saving terminated with success");
     }
-    if (!is_cancelled) saved(node, !err, snapshots->dirty_at_start);
+    if (!is_cancelled) saved(node, !err, snapshots->dirty_at_start, snapshots->imports_at_start);
     snapshots->file = NULL;
     snapshots->last_duration_ms = node->clock.now_ms - snapshot->started_ms;
     snapshots->last_memory = snapshot->memory_peak;
@@ -235,6 +238,7 @@ static void save_begin(struct node *node, bool may_pack)
     snapshots->wants_save = snapshots->is_cancelled = false;
     snapshots->last_try_ms = node->clock.now_ms;
     snapshots->dirty_at_start = keyspace_dirty(node->keyspace);
+    snapshots->imports_at_start = snapshots->imports;
     log_notice("Background saving started by pid %ld", node->options.process_id);
 }
 
@@ -268,6 +272,20 @@ void snapshots_data_replaced(struct node *node, uint64_t key_count)
     if (!node->config->appendonly) snapshots_renew(node);
 }
 
+void snapshots_slots_imported(struct node *node)
+{
+    node->snapshots->imports++;
+    node->snapshots->imported_ms = node->clock.now_ms;
+}
+
+/* The source drops moved keys when it loads its snapshot, so until this node saves, a power loss
+ * takes keys that were saved long ago. */
+static bool has_unsaved_imports(const struct node *node)
+{
+    return node->snapshots->imports_saved < node->snapshots->imports &&
+           node->config->save.count > 0 && !node->config->appendonly;
+}
+
 void snapshots_save_for_replicas(struct node *node, bool may_pack, snapshots_saved then)
 {
     save_begin(node, may_pack);
@@ -297,6 +315,11 @@ static bool save_point_reached(const struct node *node)
     time_ms age_ms = node->clock.wall_ms - snapshots->last_save_wall_ms;
     if (snapshots->last_failed && node->clock.now_ms - snapshots->last_try_ms < SAVE_RETRY_MS)
         return false;
+    if (has_unsaved_imports(node) &&
+        node->clock.now_ms - snapshots->imported_ms >= IMPORT_PAUSE_MS) {
+        log_notice("Slots were imported. Saving...");
+        return true;
+    }
     for (size_t i = 0; i < config->save.count; i++) {
         const struct config_save_point *point = &config->save.items[i];
         if (changes < (uint64_t)point->changes || age_ms <= point->seconds * 1000) continue;
@@ -417,6 +440,7 @@ enum err snapshots_base_now(struct node *node, const char *path, bool is_rdb)
 static void snapshots_add_facts(const struct node *node, struct cluster_facts *facts,
                                 const struct cluster_facts *told)
 {
+    facts->saves_imports = has_unsaved_imports(node) && !node->snapshots->last_failed;
     uint64_t in_snapshot = MAX(node->snapshots->dirty_at_start, node->snapshots->dirty_saved);
     uint64_t dirty = keyspace_dirty(node->keyspace), switched = node->snapshots->aof_switched_at;
     if (!node->config->appendonly && dirty > in_snapshot) facts->unsaved_since = in_snapshot + 1;

@@ -38,6 +38,9 @@ struct snapshots {
     uint64_t aof_switched_at; /* the first change after CONFIG SET appendonly; 0: there was none */
     uint64_t dirty_saved;     /* keyspace_dirty when the last snapshot was taken */
     uint64_t saves;
+    /* Imports of slots: all so far, those in the running save, and those in the file. */
+    uint64_t imports, imports_at_start, imports_saved;
+    time_ms imported_ms; /* of the last one */
     size_t last_memory, last_base_memory; /* peak unwritten bytes of the last save and base */
     struct key_delay loading_delay;
     struct key_delay saving_delay;
@@ -58,6 +61,8 @@ enum snapshot_start snapshots_save_in_background(struct node *node, bool may_wai
 void snapshots_renew(struct node *node);
 /* A full sync has brought so many keys, which no file of this node has. */
 void snapshots_data_replaced(struct node *node, uint64_t key_count);
+/* This shard has gained slots. With save points and no AOF, that counts as reaching one. */
+void snapshots_slots_imported(struct node *node);
 /* Starts at once; no other file may be in progress. */
 void snapshots_save_for_replicas(struct node *node, bool may_pack, snapshots_saved then);
 bool snapshots_is_saving(const struct node *node);
