@@ -208,7 +208,7 @@ void gossip_answer(struct cluster *cluster, struct link *link, struct peer *send
 {
     ensure(link->state == LINK_READY);
     if (lineage_is_mute(cluster)) return;
-    if (sender != NULL) losses_send(cluster, link, sender);
+    losses_on_ping(cluster, link, sender, message);
     bool is_brief = message->eir.is_present && (message->eir.flags & EIR_BRIEF);
     struct cluster_message *pong =
         packet(cluster, MESSAGE_PONG, sender, link, is_brief ? GOSSIP_BRIEF : GOSSIP_FULL);

@@ -21,17 +21,17 @@ bool losses_is_shown(const struct cluster *cluster, const struct loss_record *re
     return !record->is_acknowledged && cluster->wall_ms - record->wall_ms < SHOWN_MS;
 }
 
-/* This node's bit for `returned`; 0 if the record does not name it. */
-static uint16_t my_bit(const struct cluster *cluster, const struct loss_record *record)
+/* The node's bit for `returned`; 0 if the record does not name it. */
+static uint16_t bit_of(const struct loss_record *record, const struct node_id *node)
 {
     for (uint32_t i = 0; i < record->given_up_count; i++)
-        if (node_id_equal(&record->given_up[i], &cluster->me->id)) return (uint16_t)(1u << i);
+        if (node_id_equal(&record->given_up[i], node)) return (uint16_t)(1u << i);
     return 0;
 }
 
-static bool awaits_me(const struct cluster *cluster, const struct loss_record *record)
+static bool awaits(const struct loss_record *record, const struct node_id *node)
 {
-    return (my_bit(cluster, record) & ~record->returned) != 0;
+    return (bit_of(record, node) & ~record->returned) != 0;
 }
 
 /* --- the set of records --- */
@@ -84,7 +84,7 @@ static enum merge merge(struct cluster *cluster, const struct loss_record *recor
     memmove(&records->items[at + 1], &records->items[at], (records->count - at) * sizeof(*record));
     records->items[at] = *record;
     records->count++;
-    cluster->losses.is_given_up |= awaits_me(cluster, record);
+    cluster->losses.is_given_up |= awaits(record, &cluster->me->id);
     return records->count > LOSS_RECORDS_MAX && evict(cluster) == at ? MERGE_NOTHING : MERGE_RECORD;
 }
 
@@ -122,13 +122,23 @@ static void send_message(struct cluster *cluster, struct link *link, uint32_t ve
     send_on_link(cluster, link, message);
 }
 
-void losses_send(struct cluster *cluster, struct link *link, const struct peer *peer)
+static void send_records(struct cluster *cluster, struct link *link, uint32_t capabilities)
 {
     const struct losses *losses = &cluster->losses;
     if (losses->records.count == 0 || link->losses_version == losses->version) return;
-    if (IS_CLASSIC(cluster) || !peer->is_eir || !(peer->eir_capabilities & EIR_CAN_RECOVERY))
-        return;
+    if (IS_CLASSIC(cluster) || !(capabilities & EIR_CAN_RECOVERY)) return;
     send_message(cluster, link, losses->version, &losses->records);
+}
+
+/* A node that was removed while it was away is unknown here, and may sync all the same. */
+void losses_on_ping(struct cluster *cluster, struct link *link, const struct peer *sender,
+                    const struct cluster_message *ping)
+{
+    const struct loss_records *records = &cluster->losses.records;
+    bool is_concerned = sender != NULL;
+    for (uint32_t i = 0; i < records->count && !is_concerned; i++)
+        is_concerned = awaits(&records->items[i], &ping->sender);
+    if (is_concerned && ping->eir.is_present) send_records(cluster, link, ping->eir.capabilities);
 }
 
 static void note_change(struct cluster *cluster)
@@ -144,7 +154,7 @@ static void broadcast(struct cluster *cluster)
     PEERS_EACH(cluster, peer)
     {
         struct link *link = peer->inbound != NULL ? peer->inbound : peer->outbound;
-        if (link != NULL) losses_send(cluster, link, peer);
+        if (link != NULL && peer->is_eir) send_records(cluster, link, peer->eir_capabilities);
     }
 }
 
@@ -219,7 +229,7 @@ static bool has_data_to_save(const struct cluster *cluster)
     const struct loss_records *records = &cluster->losses.records;
     for (uint32_t i = 0; i < records->count; i++) {
         const struct loss_record *record = &records->items[i];
-        if (awaits_me(cluster, record) && may_have_more(&cluster->facts, record)) return true;
+        if (awaits(record, &cluster->me->id) && may_have_more(&cluster->facts, record)) return true;
     }
     return false;
 }
@@ -238,7 +248,7 @@ void losses_review(struct cluster *cluster)
     losses->set_aside_awaited = 0;
     losses->is_given_up = false;
     for (uint32_t i = 0; i < losses->records.count; i++)
-        losses->records.items[i].returned |= my_bit(cluster, &losses->records.items[i]);
+        losses->records.items[i].returned |= bit_of(&losses->records.items[i], &cluster->me->id);
     note_change(cluster);
 }
 

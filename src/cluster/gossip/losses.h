@@ -26,8 +26,9 @@ void losses_acknowledge(struct cluster *cluster);
 /* Nobody has acknowledged it, and it is less than a day old. */
 bool losses_is_shown(const struct cluster *cluster, const struct loss_record *record);
 
-/* Sends the records on a link of `peer`, unless it has confirmed them there. */
-void losses_send(struct cluster *cluster, struct link *link, const struct peer *peer);
+/* Before the PONG: sends the records, unless they are confirmed there. `sender` may be NULL. */
+void losses_on_ping(struct cluster *cluster, struct link *link, const struct peer *sender,
+                    const struct cluster_message *ping);
 void losses_on_eir(struct cluster *cluster, struct link *link,
                    const struct cluster_message *message);
 /* Before every step ends: has the data set aside, if a record names this node. */

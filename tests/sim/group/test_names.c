@@ -243,6 +243,31 @@ START_TEST(a_dead_member_is_removed_and_sets_its_data_aside_when_it_joins_again)
 }
 END_TEST
 
+/* Odd runs give up the primary, even ones the replica. From 2 on that node is only cut off. */
+START_TEST(a_node_that_was_given_up_sets_its_data_aside_before_it_syncs)
+{
+    struct sim *sim = named_world(3, 1, _i + 1);
+    ck_assert(sim_share_option(sim, 0, SHARED_ACCEPT_LOSS, "yes"));
+    sim_run(sim, 2000);
+    unsigned primary = sim_owner_of(sim, 0), replica = replica_of(sim, 0);
+    unsigned absent = _i % 2 ? primary : replica, other = _i % 2 ? replica : primary;
+    sim_isolate(sim, absent);
+    if (_i < 2) sim_crash(sim, absent);
+    sim_crash(sim, other);
+    sim_restart(sim, other, RESTART_EMPTY);
+    expect_within(sim, sim_may_write(sim, other) && sim_is_primary(sim, other), 80000);
+    sim_heal(sim);
+    if (_i < 2) sim_restart(sim, absent, RESTART_WITH_DATA);
+    const struct sim_data *data = &sim_node(sim, absent)->data;
+    uint64_t offset = data->offset;
+    expect_within(sim, data->set_aside_count == 1, 20000);
+    ck_assert_uint_eq(data->offset, offset);
+    expect_within(sim, replicates(sim, absent, 0), 20000);
+    ck_assert_uint_eq(data->set_aside_count, 1);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
 START_TEST(the_dead_nodes_of_a_shard_without_a_primary_stay)
 {
     struct sim *sim = named_world(3, 1, _i);
@@ -359,6 +384,7 @@ int main(void)
     tcase_add_loop_test(tcase, a_member_gets_its_name_at_a_restart, 1, 2);
     tcase_add_loop_test(tcase, a_dead_member_is_removed_and_sets_its_data_aside_when_it_joins_again,
                         1, 3);
+    tcase_add_loop_test(tcase, a_node_that_was_given_up_sets_its_data_aside_before_it_syncs, 0, 4);
     tcase_add_loop_test(tcase, the_dead_nodes_of_a_shard_without_a_primary_stay, 1, 2);
     tcase_add_loop_test(tcase, a_cluster_that_was_built_by_hand_keeps_its_dead_members, 1, 2);
     tcase_add_loop_test(tcase, named_nodes_form_no_second_cluster_while_a_seed_is_down, 0, 2);
