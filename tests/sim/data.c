@@ -133,6 +133,8 @@ void data_facts(const struct sim *sim, const struct sim_node *node, struct clust
 {
     const struct sim_data *data = &node->data;
     memset(facts, 0, sizeof(*facts)); /* compared as bytes */
+    facts->is_loading = sim->now_us < node->loaded_us;
+    if (facts->is_loading) return;
     facts->offset = data->offset;
     facts->epoch = data->epoch;
     bool is_at_fork = data->replid2.hex[0] != 0 && data->offset == data->offset2;
@@ -150,6 +152,7 @@ void data_facts(const struct sim *sim, const struct sim_node *node, struct clust
     facts->is_stopping = data->is_stopping;
     memcpy(facts->replication_id, data->replid.hex, sizeof(facts->replication_id));
     exports_add_facts(node, facts);
+    files_add_facts(sim, node, facts);
     if (data->follows_ip != NOBODY) return;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct sim_node *other = &sim->nodes[i];
@@ -245,6 +248,22 @@ static void data_lose_stream(struct sim_node *node)
     node->facts_due = true;
 }
 
+/* The host of a dead process still sends what that has written to its socket. Only an AOF tells
+ * afterwards what that was. */
+static void data_end_stream(const struct sim *sim, struct sim_node *node)
+{
+    struct sim_data *data = &node->data;
+    const struct sim_node *source = &sim->nodes[data->follows];
+    if (source->options.has_aof && source->process == data->source_process &&
+        replid_equal(&data->replid, &source->data.replid) && !data->is_drained &&
+        source->data.offset >= data->received && net_reaches(sim, source->index, node->index)) {
+        data->offset = data->received = source->data.offset;
+        data->keys = data->received_keys = source->data.keys;
+        data->has_keys = source->data.has_keys;
+    }
+    data_lose_stream(node);
+}
+
 static void data_flow(struct sim *sim, struct sim_node *node, struct sim_node *source)
 {
     struct sim_data *data = &node->data;
@@ -289,7 +308,7 @@ static void data_tick_replica(struct sim *sim, struct sim_node *node)
     if (source == NULL && data->stream == STREAM_FLOWING && data->follows != NOBODY) {
         /* A dead process ends the stream; a dead machine says nothing. */
         if (sim->nodes[data->follows].is_powered)
-            data_lose_stream(node);
+            data_end_stream(sim, node);
         else
             is_silent = true;
     }
@@ -354,12 +373,16 @@ void data_tick(struct sim *sim, struct sim_node *node)
         node->shape.is_load_wanted = false;
         node_input(sim, node, (struct sim_input){ .type = CLUSTER_LOAD_MEASURED });
     }
-    if (node->state == NODE_RUNNING && node->effect_next == node->effects.count) {
+    if (node->facts.is_loading) {
+        sim_disturb(sim, node);
+        node_tell_facts(sim, node);
+    } else if (node->state == NODE_RUNNING && node->effect_next == node->effects.count) {
         bool is_replica = data->follows_ip != NOBODY;
         if (is_replica)
             data_tick_replica(sim, node);
         else
             data_tick_primary(sim, node);
+        files_tick(sim, node);
         barriers_tick(sim, node);
         /* What its replicas acknowledge is among a primary's facts. */
         node->facts_due |= !is_replica && !sim->options.keeps_no_disk;

@@ -3,6 +3,7 @@
 #include "sim/history.h"
 
 #include "sim/group/faults.h"
+#include "sim/outage_history.h"
 #include "sim/shape/faults.h"
 #include "sim/world.h"
 
@@ -521,6 +522,10 @@ void history_draw(struct history *history, uint64_t seed, const struct sim_optio
     struct prng prng;
     prng_init(&prng, seed);
     *history = (struct history){ .seed = seed, .options = *given };
+    if (given->has_outage) {
+        outage_history_draw(history);
+        return;
+    }
     if (given->has_consensus || (!given->never_consensus && seed % 2 == 1)) {
         if (given->reshapes) shape_history_draw_options(&history->options, seed);
         group_history_draw(history, seed);
@@ -691,9 +696,8 @@ static void judge(const struct history *history, struct sim *sim)
         sim_fail(sim, "convergence", "agreement did not last: %s", sim->complaint);
 }
 
-void history_run(const struct history *history, struct verdict *verdict)
+static void play_faults(const struct history *history, struct sim *sim)
 {
-    struct sim *sim = sim_create(&history->options);
     struct run run = { .history = history };
     bool has_consensus = history->options.has_consensus;
     if (!has_consensus && history->options.by_formation && history->seed % 2 == 0)
@@ -713,7 +717,19 @@ void history_run(const struct history *history, struct verdict *verdict)
     }
     if (sim->violation == NULL && has_consensus && !sim->group.was_rolled_back)
         group_history_judge(history, sim);
+    sim->story_context = NULL;
+}
+
+void history_run(const struct history *history, struct verdict *verdict)
+{
+    struct sim *sim = sim_create(&history->options);
+    struct outage_counts outage = { 0 };
+    if (history->options.has_outage)
+        outage = outage_history_play(history, sim);
+    else
+        play_faults(history, sim);
     *verdict = (struct verdict){ .is_kept = sim->violation == NULL,
+                                 .outage = outage,
                                  .invariant = sim->invariant,
                                  .digest = sim->digest,
                                  .events = sim->event_count,
@@ -757,6 +773,12 @@ void history_print(const struct history *history)
            options->classic, options->spares, (long long)options->node_timeout_ms,
            options->by_formation ? ", by formation" : "", options->drifts ? ", drifting" : "");
     printf("  silence timeout %lld ms\n", (long long)options->silence_timeout_ms);
+    static const char *const files[] = { "current files", "no files", "snapshots", "AOF" };
+    static const char *const policies[] = { "auto", "yes", "no" };
+    if (options->has_outage)
+        printf("  an outage: %s%s, accept-loss %s%s\n", files[options->files],
+               options->always_sync ? " always" : "", policies[options->accept_loss],
+               options->has_names ? ", names" : "");
     if (options->reshapes)
         printf("  %u spare members, %u zones, %u nodes on a host%s\n", options->spare_members,
                options->zones, MAX(options->nodes_per_host, 1u),

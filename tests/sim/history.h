@@ -2,6 +2,7 @@
 #ifndef EIR_TESTS_SIM_HISTORY_H
 #define EIR_TESTS_SIM_HISTORY_H
 
+#include "sim/outage/outage.h"
 #include "sim/sim.h"
 
 #define HISTORY_FAULTS_MAX 96
@@ -121,6 +122,7 @@ struct verdict {
     uint64_t planned_steps, planned_slots; /* the latter have moved */
     unsigned replaced_by_evidence; /* dead primaries whose replacement was timed */
     unsigned replaced_by_silence;
+    struct outage_counts outage;
 };
 
 void history_run(const struct history *history, struct verdict *verdict);

@@ -11,6 +11,7 @@
  *   --shape          with consensus, spares and zones, and orders that change the shape
  *   --names          by formation; nodes have names, and often return without their disks
  *   --sync           with consensus and cluster-sync-copies, as three in sixteen of its seeds are
+ *   --outage         nodes return late, empty or never, and the cluster must heal by itself
  *   --only NAME      faults of this kind alone
  *   --plant NAME     plants a bug. Succeeds only if a history violates the invariant that the table
  *                    below names for it, and passes without the bug
@@ -60,6 +61,14 @@ static const struct {
     [PLANT_PINS_IGNORED] = { "pins-ignored", "pinned-slots-stay" },
     [PLANT_PAUSE_IGNORED] = { "pause-ignored", "rests-while-paused" },
     [PLANT_SYNC_NOT_AWAITED] = { "sync-not-awaited", "keeps-a-replica" },
+    /* With --outage. */
+    [PLANT_RECOVERY_IGNORES_GONE] = { "recovery-ignores-gone", "heals-in-time" },
+    [PLANT_EMPTY_SHARD_WAITS] = { "empty-shard-waits", "heals-in-time" },
+    [PLANT_COMPLETE_COPY_WAITS] = { "complete-copy-waits", "heals-in-time" },
+    [PLANT_CURRENT_REPLICA_WAITS] = { "current-replica-waits", "heals-in-time" },
+    [PLANT_POWER_LOSS_WAITS] = { "power-loss-waits", "heals-in-time" },
+    [PLANT_OLD_SNAPSHOT_WAITS] = { "old-snapshot-waits", "heals-in-time" },
+    [PLANT_RESTARTED_REPLICA_WINS] = { "restarted-replica-wins", "waits-for-data" },
     /* With --sync. group/test_sync.c has the others. */
     [PLANT_OUTSIDER_ELECTED] = { "outsider-elected", "only-members-promoted" },
     [PLANT_MEMBER_BY_NODE_ID] = { "member-by-node-id", "in-sync-has-writes" },
@@ -152,6 +161,8 @@ static bool parse(struct arguments *arguments, int argc, char **argv)
             arguments->given.reshapes = arguments->given.has_consensus = true;
         else if (strcmp(argv[i], "--sync") == 0)
             arguments->given.draws_copies = arguments->given.has_consensus = true;
+        else if (strcmp(argv[i], "--outage") == 0)
+            arguments->given.has_outage = true;
         else if (strcmp(argv[i], "--by-conf") == 0)
             arguments->given.never_by_formation = true;
         else if (i + 1 == argc || !set_option(arguments, argv[i], argv[i + 1]))
@@ -206,6 +217,7 @@ int main(int argc, char **argv)
     uint64_t failures = 0, events = 0, ran = 0, by_evidence = 0, by_silence = 0, digest = 0;
     uint64_t commits = 0, steps = 0, slots = 0, shapes = 0, barriers = 0, recoveries = 0;
     time_ms virtual_ms = 0;
+    struct outage_counts outages = { 0 };
     for (uint64_t i = 0; i < arguments.histories; i++) {
         struct history history;
         struct verdict verdict;
@@ -224,6 +236,7 @@ int main(int argc, char **argv)
         by_evidence += verdict.replaced_by_evidence;
         by_silence += verdict.replaced_by_silence;
         digest = digest * 31 + verdict.digest;
+        outage_counts_add(&outages, &verdict.outage);
         ran++;
         if (verdict.is_kept) continue;
         failures++;
@@ -243,6 +256,7 @@ int main(int argc, char **argv)
     printf("digest %016llx, %llu commits, %llu barriers, %llu recoveries\n",
            (unsigned long long)digest, (unsigned long long)commits, (unsigned long long)barriers,
            (unsigned long long)recoveries);
+    outage_counts_print(&outages);
     printf("planner: %llu steps, %llu slots moved, %llu histories held to their shape\n",
            (unsigned long long)steps, (unsigned long long)slots, (unsigned long long)shapes);
     printf("%llu histories, %llu failed, %lld virtual seconds, %llu events in %.1f s\n",

@@ -1,9 +1,14 @@
+# The check of liveness, for both simulators.
+sim_outage = files('outage/check.c', 'outage/oracle.c', 'outage/outage.c', 'outage/recover.c',
+  'outage/truth.c')
+
 # The simulated world. `sim` runs histories of any number; the tests tell stories.
-sim_world = static_library('sim_world',
+sim_world = static_library('sim_world', sim_outage,
   files(
     'check.c',
     'check_failover.c',
     'data.c',
+    'files.c',
     'group/barriers.c',
     'group/check_copies.c',
     'group/check_rest.c',
@@ -17,6 +22,7 @@ sim_world = static_library('sim_world',
     'history.c',
     'net.c',
     'node.c',
+    'outage_history.c',
     'queue.c',
     'shape/check.c',
     'shape/check_rest.c',

@@ -192,6 +192,7 @@ struct sim_node {
     struct sim_data data;
     struct sync_node sync;
     struct sim_data synced_data; /* what a crash leaves, unless every write is synced */
+    time_us loaded_us;           /* until then it loads its files */
     struct cluster_facts facts; /* as last told */
     bool facts_told;
     struct number_map links; /* struct sim_link by the core's number */

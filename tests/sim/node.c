@@ -120,7 +120,7 @@ void node_die(struct sim *sim, struct sim_node *node, bool is_silent)
     check_died(sim, node, is_silent);
     disk_process_died(sim, node);
     exports_process_died(node);
-    barriers_process_died(sim, node);
+    files_process_died(sim, node, is_silent);
     node->state = NODE_DOWN;
     node->is_powered = !is_silent;
     node->down_us = sim->now_us;
@@ -202,7 +202,7 @@ void node_thaw(struct sim *sim, struct sim_node *node)
 
 /* --- effects --- */
 
-static bool node_save(struct sim *sim, struct sim_node *node)
+static bool node_save(struct sim *sim, struct sim_node *node, bool may_fail)
 {
     if (node->disk_stall_ms > 0 && !node->has_stalled) {
         node->has_stalled = true;
@@ -212,7 +212,10 @@ static bool node_save(struct sim *sim, struct sim_node *node)
     }
     node->has_stalled = false;
     if (node->disk_fails) {
-        node->drops_unsaved = node->save_failed = true;
+        if (may_fail)
+            cluster_save_again(node->core);
+        else
+            node->drops_unsaved = node->save_failed = true;
         sim_disturb(sim, node);
         return true;
     }
@@ -315,7 +318,7 @@ static void node_do(struct sim *sim, struct sim_node *node, struct cluster_effec
         return;
     }
     switch (effect->type) {
-    case CLUSTER_SAVE: node_save(sim, node); break;
+    case CLUSTER_SAVE: node_save(sim, node, effect->may_fail); break;
     case CLUSTER_SEND: node_send(sim, node, effect); break;
     case CLUSTER_CONNECT: net_connect(sim, node, effect->link, &effect->address); break;
     case CLUSTER_CLOSE: net_close(sim, node, effect->link); break;
@@ -399,7 +402,8 @@ static void node_look_for_change(struct sim *sim, struct sim_node *node)
         if (type == CLUSTER_CHANGED || type == CLUSTER_RESUME_WRITES)
             node->group.may_have_begun = sim->options.has_consensus;
     }
-    if (sim->options.has_consensus) check_group_step(sim, node);
+    if (!sim->options.has_consensus) return;
+    check_group_step(sim, node);
 }
 
 static void node_step(struct sim *sim, struct sim_node *node, struct cluster_event *event)

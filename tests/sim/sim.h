@@ -19,6 +19,15 @@ typedef unsigned sim_who;
 #define PRIMARY(i)    ((sim_who)(i))
 #define REPLICA(i, r) (SIM_REPLICA | (sim_who)(i) << 8 | (sim_who)(r))
 
+enum sim_files {
+    /* A snapshot that has every write when the process ends. With cluster-sync-copies it lacks the
+     * last second, unless the node syncs every write. */
+    SIM_FILES_CURRENT,
+    SIM_FILES_NONE,
+    SIM_FILES_SNAPSHOTS, /* every few seconds, and at a clean stop */
+    SIM_FILES_AOF,       /* a power loss takes the last second, unless the node syncs every write */
+};
+
 struct sim_options {
     unsigned primaries;
     unsigned replicas; /* of each primary */
@@ -29,6 +38,9 @@ struct sim_options {
     bool never_consensus; /* histories: whatever the seed would draw */
     bool loses_voters;    /* histories: most voters are lost, beside what the seed would draw */
     bool reshapes;        /* histories: with consensus, and orders that change the shape */
+    bool has_outage;      /* histories: an outage (outage/outage.h) instead of the other faults */
+    enum sim_files files;
+    enum loss_policy accept_loss; /* in consensus mode, sim_share_option must set it too */
     bool rebalances;      /* cluster-rebalance yes */
     bool has_names;       /* every node has a cluster-member-name, and all members are seeds */
     bool serves_partly;   /* cluster-require-full-coverage no */

@@ -115,11 +115,16 @@ static void options_of_node(struct sim *sim, struct sim_node *node)
         .require_full_coverage = !options->serves_partly,
         .is_witness = is_witness(sim, node->index),
         .rebalances = options->rebalances,
+        .accept_loss = options->accept_loss,
+        .boot_id = options->files == SIM_FILES_CURRENT ? 0 : 2,
+        .keeps_files = options->files != SIM_FILES_NONE,
+        .has_aof = options->files == SIM_FILES_AOF,
         .syncs_every_write = options->always_sync >> node->index % 64 & 1,
         .is_classic = node->is_classic,
         .plant = options->plant,
         .consensus = setting_of(options),
     };
+    node->options.has_aof |= node->options.syncs_every_write;
     if (options->has_names)
         snprintf(node->options.member_name, sizeof(node->options.member_name), "pod-%u",
                  node->index);
@@ -331,7 +336,7 @@ static void sim_dispatch(struct sim *sim, struct sim_event *event)
         break;
     case EVENT_EXIT:
         if (event->number != node->process) break;
-        barriers_process_exits(sim, node);
+        files_process_exits(sim, node);
         node_die(sim, node, false);
         break;
     case EVENT_STORY:

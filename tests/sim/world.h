@@ -5,6 +5,7 @@
  *   check_failover.c      how long slots may be without an owner
  *   world.c               create, the event loop
  *   node.c data.c         one process: steps, effects, disk; its data and its writers
+ *   files.c               what a restart leaves of its data
  *   net.c                 links
  *   group/                what consensus mode adds to all these
  *   shape/                what the planner adds
@@ -58,6 +59,14 @@ void data_drop_keys(struct sim_node *node, const struct slot_set *slots);
 bool data_has_keys(const struct sim_node *node, const struct slot_set *slots);
 void data_flush(struct sim *sim, struct sim_node *node);
 void data_facts(const struct sim *sim, const struct sim_node *node, struct cluster_facts *facts);
+
+/* files.c */
+void files_tick(struct sim *sim, struct sim_node *node);
+void files_add_facts(const struct sim *sim, const struct sim_node *node,
+                     struct cluster_facts *facts);
+void files_process_exits(struct sim *sim, struct sim_node *node); /* by itself */
+/* While it still has its core. */
+void files_process_died(struct sim *sim, struct sim_node *node, bool has_lost_power);
 
 /* net.c */
 uint32_t net_parse_address(const struct address *address); /* UINT32_MAX: not one of ours */

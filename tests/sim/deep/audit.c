@@ -139,6 +139,8 @@ static void audit_missing(struct deep *deep, unsigned number)
     case WRITE_OLD:
         if (write->holders == 0)
             ledger->counts.lost_in_restarts++;
+        else if ((write->holders & ~write->given_up) == 0)
+            ledger->counts.lost_given_up++;
         else if (write->is_moved)
             report_loss(deep, number, "moved key");
         else if ((write->holders & ~ledger->unawaited[write->key / KEYS_A_GROUP]) == 0)
@@ -176,6 +178,7 @@ static void close_period(struct deep *deep)
     for (unsigned i = 0; i < ledger_write_count(ledger); i++) {
         struct write *write = ledger_write_at(ledger, i);
         write->holders = write->found;
+        write->given_up = 0;
         write->is_moved = false;
         /* Its reply may still wait for the AOF, and a kill may take it until then. */
         bool is_unwritten = write->state == WRITE_SENT && deep->options.has_aof &&

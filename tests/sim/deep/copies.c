@@ -27,12 +27,12 @@ struct copies {
     } sets[GROUP_COUNT];
 };
 
-void copies_create(struct deep *deep)
+void copies_init(struct deep *deep)
 {
     deep->copies = memory_alloc_zero(sizeof(*deep->copies));
 }
 
-void copies_destroy(struct deep *deep)
+void copies_fini(struct deep *deep)
 {
     if (deep->copies == NULL) return;
     buffer_fini(&deep->copies->runs);

@@ -7,8 +7,8 @@
 #include "cluster/consensus/metadata.h"
 #include "internal.h"
 
-void copies_create(struct deep *deep);
-void copies_destroy(struct deep *deep); /* also if there are none */
+void copies_init(struct deep *deep);
+void copies_fini(struct deep *deep); /* also if there are none */
 
 /* Called after each iteration of a node, before its commits are looked at. */
 void copies_observe(struct deep *deep, unsigned who);

@@ -55,6 +55,7 @@ struct deep_options {
     bool snapshot_iterators_miss; /* a planted bug: the snapshots of migrations miss changes */
     bool keeps_id;            /* a planted bug: a restarted primary continues its replication id */
     bool counts_expired_hold; /* a planted bug: a hold that has expired counts for a cut */
+    enum loss_policy accept_loss;
     enum cluster_plant cluster_plant;
     enum deep_trace trace;
 };
@@ -88,6 +89,7 @@ void deep_terminate(struct deep *deep, unsigned who); /* SIGTERM */
 void deep_start(struct deep *deep, unsigned who);
 void deep_start_later(struct deep *deep, unsigned who, time_ms in_ms);
 void deep_stop(struct deep *deep, unsigned who, time_ms duration_ms); /* SIGSTOP, SIGCONT */
+void deep_resume(struct deep *deep, unsigned who);                    /* before that time */
 /* One iteration takes this long. */
 void deep_slow(struct deep *deep, unsigned who, time_ms duration_ms);
 /* From now on their clocks run at so many percent of the true speed; 0: they stand still. */

@@ -7,6 +7,7 @@
 #define EIR_TESTS_DEEP_FAULTS_H
 
 #include "harm.h"
+#include "sim/outage/outage.h"
 
 #define POINT_ANY UINT32_MAX
 
@@ -17,6 +18,7 @@ struct episode {
     /* For a slot move: which harm hits which node at which step. POINT_ANY: chosen at random. */
     unsigned point;
     bool is_past_last_step; /* set by the episode: the move ended before that step */
+    struct outage_counts outage; /* likewise */
 };
 
 /* What a kind requires of its history. */
@@ -48,6 +50,7 @@ struct fault {
 };
 
 extern const struct fault faults[]; /* ends with a row without a name */
+extern const struct fault fault_outage; /* a history of its own */
 
 /* Reports a violation unless the slot is served again within the time that an election may take.
  * In consensus mode, nothing is expected if too many voters are among the nodes that are `away`. */
@@ -91,6 +94,7 @@ void fault_lost_shard(struct deep *deep, struct episode *episode);
 void fault_switch(struct deep *deep, struct episode *episode);
 /* Ends the process, and removes or damages its metadata file. */
 void fault_lose_store(struct deep *deep, unsigned who);
+void fault_lose_data_files(struct deep *deep, unsigned who); /* of a node that is down */
 /* fences.c */
 void fault_stopped_clock(struct deep *deep, struct episode *episode);
 void fault_false_evidence(struct deep *deep, struct episode *episode);

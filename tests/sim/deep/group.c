@@ -78,7 +78,7 @@ void fault_successor_restarts(struct deep *deep, struct episode *episode)
     run_watched(deep, watch_start, episode->group, successor);
 }
 
-static void lose_data_files(struct deep *deep, unsigned who)
+void fault_lose_data_files(struct deep *deep, unsigned who)
 {
     struct memory_disk *disk = deep_disk(deep, who), *old = memory_disk_snapshot(disk);
     deep_wipe_disk(deep, who);
@@ -100,7 +100,7 @@ void fault_heir_restarts(struct deep *deep, struct episode *episode)
     deep_run(deep, 500);
     ledger_protect(deep, NODE_BIT(primary) | NODE_BIT(heir));
     harm_apply(deep, HARM_KILL, primary);
-    lose_data_files(deep, primary);
+    fault_lose_data_files(deep, primary);
     deep_start(deep, primary);
     run_watched(deep, watch_request, episode->group, heir);
     deep_run(deep, 5000); /* cluster-manual-failover-timeout */

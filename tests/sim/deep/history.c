@@ -83,6 +83,10 @@ static const struct fault *draw_fault(struct prng *prng, uint64_t kinds)
 static size_t draw_episodes(struct prng *prng, const struct history_plan *plan, uint64_t kinds,
                             struct episode episodes[EPISODES_MAX])
 {
+    if (plan->has_outage) {
+        episodes[0] = (struct episode){ .fault = &fault_outage };
+        return 1;
+    }
     size_t count = plan->point != POINT_ANY ? 1 : (size_t)prng_between(prng, 2, EPISODES_MAX);
     for (size_t i = 0; i < count; i++) {
         episodes[i] = (struct episode){ .fault = draw_fault(prng, kinds), .point = plan->point };
@@ -104,6 +108,16 @@ static void draw_sync_options(struct prng *prng, const struct history_plan *plan
     if (prng_chance(prng, 1, 3) && !plan->reshapes)
         options->sync_copies = (unsigned)prng_between(prng, 1, options->replicas + 1);
     if (plan->stays_asynchronous) options->sync_copies = 0;
+}
+
+static void draw_outage_options(struct prng *prng, struct deep_options *options)
+{
+    static const enum loss_policy policies[] = { LOSS_AUTO, LOSS_AUTO, LOSS_YES, LOSS_NO };
+    options->accept_loss = policies[prng_below(prng, COUNT_OF(policies))];
+    options->syncs_always = prng_chance(prng, 1, 3) && options->has_aof;
+    options->has_names |= prng_chance(prng, 1, 3) && options->has_consensus;
+    options->has_seeds |= options->has_names;
+    options->shards = MIN(options->shards, 3);
 }
 
 static struct deep_options draw_options(struct prng *prng, const struct history_plan *plan,
@@ -146,6 +160,7 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
         options.silence_timeout_ms = 1000;
     }
     if (plan->has_sync_clients) draw_sync_options(prng, plan, &options);
+    if (plan->has_outage) draw_outage_options(prng, &options);
     return options;
 }
 
@@ -253,6 +268,10 @@ void history_run(const struct history_plan *plan, struct history_result *result)
     if (options.has_sync_clients)
         trace_note(deep, "%u synchronous copies%s", options.sync_copies,
                    options.syncs_always ? ", appendfsync always" : "");
+    if (plan->has_outage)
+        trace_note(deep, "loss policy %u%s%s", options.accept_loss,
+                   options.has_names ? ", names" : "",
+                   options.syncs_always ? ", appendfsync always" : "");
     operator_create_cluster(deep);
     if (operator_heal(deep) && !options.restores) write_first_keys(deep);
     heal_and_audit(deep);
@@ -272,6 +291,7 @@ void history_run(const struct history_plan *plan, struct history_result *result)
                  (int)strcspn(deep_violation(deep), ":"), deep_violation(deep));
         trace_nodes(deep);
     }
+    result->outage = episodes[0].outage;
     result->digest = deep->digest;
     result->counts = deep->ledger->counts;
     if (options.shares) result->shared_changes = sharing_acknowledged(deep);

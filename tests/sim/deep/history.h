@@ -14,6 +14,7 @@ struct history_plan {
     uint64_t kinds;       /* a bit for each row of `faults` that may be chosen */
     unsigned point;       /* unless POINT_ANY, there is one episode, with this point */
     bool reshapes;        /* the faults meet a planner at work */
+    bool has_outage;      /* as its only episode */
     bool takes_backups;   /* a tool takes cuts meanwhile */
     bool reads_when_down; /* from here on: see deep_options */
     bool has_names;
@@ -38,6 +39,7 @@ struct history_result {
     unsigned episodes;
     bool is_past_last_step; /* no later point is left to try */
     struct ledger_counts counts;
+    struct outage_counts outage;
     uint64_t restores, failed_restores;
     uint64_t shared_changes; /* that were acknowledged */
 };

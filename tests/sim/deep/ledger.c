@@ -132,6 +132,12 @@ void ledger_excuse(struct deep *deep, node_set nodes)
     deep->ledger->failed |= nodes;
 }
 
+void ledger_give_up(struct deep *deep, node_set nodes)
+{
+    for (unsigned i = 0; i < ledger_write_count(deep->ledger); i++)
+        ledger_write_at(deep->ledger, i)->given_up |= nodes;
+}
+
 /* Sets `found` of each write to those of these nodes that have it in memory. */
 static void search(struct deep *deep, node_set nodes)
 {

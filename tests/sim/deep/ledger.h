@@ -34,6 +34,7 @@ struct write {
     bool is_shown;        /* by a synchronous reply */
     time_ms sent_ms, acknowledged_ms;
     node_set holders; /* nodes that had it, unless they restarted without it or lost the slot */
+    node_set given_up; /* holders that a bound of the recovery, or an operator, has given up */
     node_set former;  /* its holders before any move */
     node_set found;   /* scratch of a search */
 };
@@ -50,6 +51,7 @@ struct ledger_counts {
     uint64_t cut_attempts, cuts;             /* of backups; the latter were valid, and checked */
     uint64_t lost_unconfirmed;               /* lost with a primary that failed */
     uint64_t lost_in_restarts;               /* every holder restarted without them */
+    uint64_t lost_given_up;
     uint64_t sync_replies;                   /* that were checked */
     uint64_t sync_refused, sync_unconfirmed; /* NOREPLICAS, UNCONFIRMED */
     uint64_t sync_excuses; /* of a group in one episode: the promise did not cover it */
@@ -103,6 +105,8 @@ void ledger_served(struct deep *deep, unsigned group, struct author author, time
 
 /* Allows these nodes to lose writes that they acknowledged but that were not confirmed. */
 void ledger_excuse(struct deep *deep, node_set nodes);
+/* Allows the loss of the writes so far that only these nodes hold, confirmed or not. */
+void ledger_give_up(struct deep *deep, node_set nodes);
 /* What all of these nodes hold now counts as confirmed, though other replicas are away. */
 void ledger_protect(struct deep *deep, node_set nodes);
 /* A commit has moved the group from the primary `source` to the primary `target` of `shard`. */

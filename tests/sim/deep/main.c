@@ -20,6 +20,7 @@ static const char usage[] =
     "  --except KIND,... draw from all others\n"
     "  --mode MODE       classic or consensus (by the seed: two in three have consensus)\n"
     "  --shape           in consensus mode, with orders that change the shape before the faults\n"
+    "  --outage          nodes return late, empty or never, and the cluster must heal by itself\n"
     "  --backup          a tool takes cuts meanwhile; the valid ones must be causally closed\n"
     "  --sweep N         of one kind of move: every Nth combination of step, victim and harm\n"
     "  --point P         one such combination\n"
@@ -60,6 +61,9 @@ static const struct plant {
     { "no-minimum", NULL, "moved key lost", .cluster_plant = PLANT_NO_MINIMUM },
     { "unstarted-source", NULL, "two writers", .cluster_plant = PLANT_UNSTARTED_SOURCE },
     { "restarted-serves", NULL, "moved key lost", .cluster_plant = PLANT_RESTARTED_SERVES },
+    { "old-snapshot-waits", NULL, "heals-in-time", .cluster_plant = PLANT_OLD_SNAPSHOT_WAITS },
+    { "restarted-replica-wins", NULL, "waits-for-data",
+      .cluster_plant = PLANT_RESTARTED_REPLICA_WINS },
     { "asynchronous", NULL, "not linearizable",
       .switch_offset = offsetof(struct history_plan, stays_asynchronous) },
     { "outsider-elected", NULL, "not in sync", .cluster_plant = PLANT_OUTSIDER_ELECTED },
@@ -85,6 +89,7 @@ struct run {
     uint64_t digest; /* of all events of all histories: a refactoring must not change it */
     bool has_found_expected;
     struct ledger_counts counts;
+    struct outage_counts outages;
 };
 
 /* The options that reproduce the current history. They are printed if an assertion fails. */
@@ -228,6 +233,8 @@ static bool parse(int count, char **words, struct run *run)
             run->plan.reads_when_down = true;
         else if (strcmp(words[i], "--shape") == 0)
             run->plan.reshapes = true;
+        else if (strcmp(words[i], "--outage") == 0)
+            run->plan.has_outage = true;
         else if (strcmp(words[i], "--backup") == 0)
             run->plan.takes_backups = true;
         else if (strcmp(words[i], "--names") == 0)
@@ -292,6 +299,8 @@ static void run_history(struct run *run, struct history_result *result)
                          mode_names[run->plan.mode]);
     if (run->plan.has_names)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --names");
+    if (run->plan.has_outage)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --outage");
     if (run->plan.reshapes)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --shape");
     if (run->plan.takes_backups)
@@ -317,6 +326,8 @@ static void run_history(struct run *run, struct history_result *result)
     run->counts.reads += result->counts.reads;
     run->counts.lost_unconfirmed += result->counts.lost_unconfirmed;
     run->counts.lost_in_restarts += result->counts.lost_in_restarts;
+    run->counts.lost_given_up += result->counts.lost_given_up;
+    outage_counts_add(&run->outages, &result->outage);
     run->counts.sync_replies += result->counts.sync_replies;
     run->counts.sync_refused += result->counts.sync_refused;
     run->counts.sync_unconfirmed += result->counts.sync_unconfirmed;
@@ -342,6 +353,7 @@ static void run_sweep(struct run *run)
 
 static void print_totals(const struct run *run)
 {
+    outage_counts_print(&run->outages);
     if (run->plan.restores)
         printf("%llu restores finished, %llu failed or interrupted\n",
                (unsigned long long)run->restores, (unsigned long long)run->failed_restores);
@@ -349,12 +361,14 @@ static void print_totals(const struct run *run)
         printf("%llu changes of shared settings acknowledged\n",
                (unsigned long long)run->shared_changes);
     printf("%llu histories, %llu faults, %llu violations; %llu reads, %llu writes acknowledged, "
-           "%llu confirmed; allowed losses: %llu unconfirmed, %llu whose holders all restarted\n",
+           "%llu confirmed; allowed losses: %llu unconfirmed, %llu whose holders all restarted, "
+           "%llu given up\n",
            (unsigned long long)run->histories, (unsigned long long)run->episodes,
            (unsigned long long)run->failed, (unsigned long long)run->counts.reads,
            (unsigned long long)run->counts.acknowledged, (unsigned long long)run->counts.confirmed,
            (unsigned long long)run->counts.lost_unconfirmed,
-           (unsigned long long)run->counts.lost_in_restarts);
+           (unsigned long long)run->counts.lost_in_restarts,
+           (unsigned long long)run->counts.lost_given_up);
     if (run->plan.has_sync_clients)
         printf("%llu synchronous replies checked, %llu NOREPLICAS, %llu UNCONFIRMED; "
                "%.1f %% of the slots' episodes were outside the promise\n",

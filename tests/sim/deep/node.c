@@ -3,6 +3,7 @@
 
 #include "admin/admin.h"
 #include "base/slabs.h"
+#include "cluster/group_view.h"
 #include "commits.h"
 #include "config/config.h"
 #include "copies.h"
@@ -311,6 +312,9 @@ static struct config *node_shell_config(const struct deep *deep, const struct de
         buffer_printf(&text, "cluster-consensus %s\n", deep->wants_consensus ? "yes" : "no");
     if (options->has_aof)
         buffer_append_text(&text, "appendonly yes\nauto-aof-rewrite-min-size 16kb\n");
+    if (options->accept_loss != LOSS_AUTO)
+        buffer_printf(&text, "cluster-accept-loss %s\n",
+                      options->accept_loss == LOSS_YES ? "yes" : "no");
     if (options->syncs_always) buffer_append_text(&text, "appendfsync always\n");
     if (options->sync_copies > 0 && shell->membership != FOREIGNER)
         buffer_printf(&text, "cluster-sync-copies %u\n", options->sync_copies);
@@ -469,6 +473,11 @@ void deep_stop(struct deep *deep, unsigned who, time_ms duration_ms)
     if (!node_shell_runs(shell)) return;
     shell->stopped_since_ms = deep->now_ms;
     schedule_at_node(deep, shell, duration_ms, DEEP_RESUME);
+}
+
+void deep_resume(struct deep *deep, unsigned who)
+{
+    if (deep->nodes[who].stopped_since_ms != 0) resumed(deep, &deep->nodes[who]);
 }
 
 void deep_slow(struct deep *deep, unsigned who, time_ms duration_ms)

@@ -65,7 +65,7 @@ struct deep *deep_create(const struct deep_options *options)
     if (options->has_sync_clients) {
         sync_clients_create(deep);
         linear_create(deep);
-        copies_create(deep);
+        copies_init(deep);
     }
     if (options->shares) sharing_create(deep);
     if (options->restores) restoring_create(deep);
@@ -83,7 +83,7 @@ void deep_destroy(struct deep *deep)
     clients_destroy(deep);
     sync_clients_destroy(deep);
     linear_destroy(deep);
-    copies_destroy(deep);
+    copies_fini(deep);
     backup_tool_destroy(deep);
     sharing_destroy(deep);
     restoring_destroy(deep);

@@ -2,12 +2,10 @@
  * the primary's orders that change the in-sync set.
  *
  * A primary has one barrier at a time. It stands for a read of all its sample slots, so its reply
- * shows the last write to each. A process that does not sync every write loses its last second when
- * it dies. */
+ * shows the last write to each. */
 #include "sim/world.h"
 
 #define BARRIER_SIZE 10 /* in the stream */
-#define FSYNC_US     (1000 * MS)
 
 bool sim_set_copies(struct sim *sim, sim_who who, unsigned copies)
 {
@@ -35,43 +33,6 @@ bool sim_share_option(struct sim *sim, sim_who who, const char *name, const char
                                               .group_number = view.group_number,
                                               .revision = view.metadata->shared.revision },
                      NULL);
-}
-
-/* --- the disk --- */
-
-static void sync_files(const struct sim *sim, struct sim_node *node)
-{
-    node->synced_data = node->data;
-    node->sync.synced_us = sim->now_us;
-}
-
-void barriers_process_exits(struct sim *sim, struct sim_node *node)
-{
-    if (sim->options.sync_copies == 0 || node->state != NODE_RUNNING) return;
-    if (!node->data.is_stopping || node->disk_fails) return;
-    sync_files(sim, node);
-    node->sync.has_stopped_cleanly = true;
-    if (!cluster_note_clean_stop(node->core)) return;
-    buffer_clear(&node->group.conf_next);
-    buffer_clear(&node->disk);
-    cluster_conf_write(node->core, &node->disk);
-}
-
-void barriers_process_died(struct sim *sim, struct sim_node *node)
-{
-    if (sim->options.sync_copies == 0) return;
-    check_copy_died(node);
-    struct sim_data *data = &node->data;
-    const struct sim_data *synced = &node->synced_data;
-    if (!node->options.syncs_every_write && node->sync.synced_us != 0) {
-        data->replid = synced->replid;
-        data->offset = data->received = synced->offset;
-        data->epoch = synced->epoch;
-        data->keys = data->received_keys = synced->keys;
-        data->has_keys = synced->has_keys;
-        data->has_synced = synced->has_synced;
-    }
-    node->sync = (struct sync_node){ .ack = node->sync.ack, .copy = node->sync.copy };
 }
 
 /* --- acknowledgements --- */
@@ -204,8 +165,6 @@ static void review_set(struct sim *sim, struct sim_node *node, const struct in_s
 void barriers_tick(struct sim *sim, struct sim_node *node)
 {
     if (sim->options.sync_copies == 0) return;
-    if (node->sync.synced_us == 0 || sim->now_us - node->sync.synced_us >= FSYNC_US)
-        sync_files(sim, node);
     struct in_sync_view view;
     cluster_in_sync_view(node->core, &view);
     uint64_t tenure = node->data.follows_ip == NOBODY ? view.tenure : 0;

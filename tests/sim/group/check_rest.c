@@ -34,13 +34,25 @@ static unsigned count_with_data(const struct metadata *metadata)
     return count;
 }
 
+/* Of three voters, an absent one stays unless one of these can replace it. */
+static unsigned count_candidates(const struct sim *sim, const struct metadata *metadata)
+{
+    unsigned count = 0;
+    for (size_t i = 0; i < metadata->member_count; i++) {
+        const struct sim_node *node = group_node_of(sim, &metadata->members[i].identity);
+        count += node != NULL && node->core != NULL && !metadata->members[i].is_draining;
+    }
+    return count;
+}
+
 static bool has_final_value(struct sim *sim, struct sim_node *node, const struct group_view *view)
 {
     if (!view->is_member) return complain(sim, node, "it is no member");
     if (!view->has_quorum) return complain(sim, node, "it has no quorum");
     if (stamp_compare(view->store->accepted->stamp, view->store->committed->stamp) != 0)
         return complain(sim, node, "a proposal is not committed");
-    if (view->voters_reachable != view->voter_count)
+    bool is_at_floor = view->voter_count == 3 && count_candidates(sim, view->metadata) < 3;
+    if (view->voters_reachable != view->voter_count && !is_at_floor)
         return complain(sim, node, "it does not reach all voters");
     if (view->voter_count % 2 == 0) return complain(sim, node, "the number of voters is even");
     for (size_t i = 0; i < view->metadata->shard_count && !sim->members_may_change; i++)

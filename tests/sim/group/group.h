@@ -54,8 +54,6 @@ void check_moved_slots(struct sim *sim, const struct metadata *before,
 void barriers_tick(struct sim *sim, struct sim_node *node);
 void barriers_acknowledge(const struct sim *sim, struct sim_node *replica);
 bool barriers_have_passed(const struct sim *sim, const struct sim_node *node, uint64_t offset);
-void barriers_process_exits(struct sim *sim, struct sim_node *node); /* by itself */
-void barriers_process_died(struct sim *sim, struct sim_node *node);  /* while it has its core */
 
 /* check_copies.c */
 bool copies_has_process(const struct metadata *metadata, const struct sim_node *node);

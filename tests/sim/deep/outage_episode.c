@@ -1,0 +1,125 @@
+/* Outages (sim/outage/outage.h) in the deep simulator. The audit that follows excuses a confirmed
+ * write only if the table of recovery, or the operator, has given up all nodes that held it. */
+#include "faults.h"
+
+#include "commits.h"
+#include "ledger.h"
+#include "look.h"
+#include "node/core/state.h"
+#include "operator.h"
+#include "trace.h"
+
+#define HANG_MS 3600000 /* longer than any outage */
+#define DISK_MS 6000    /* three saves that take two seconds each: job_later, node.c */
+
+static bool run(void *context, time_ms duration_ms)
+{
+    deep_run(context, duration_ms);
+    return deep_violation(context) == NULL;
+}
+
+static struct outage_process look(void *context, unsigned who)
+{
+    const struct deep *deep = context;
+    const struct deep_node *shell = &deep->nodes[who];
+    return (struct outage_process){ shell->node != NULL ? shell->node->cluster : NULL,
+                                    node_shell_clock(deep, shell).now_ms };
+}
+
+static uint64_t count_writes(void *context, unsigned who)
+{
+    struct deep *deep = context;
+    uint64_t size = 0;
+    for (unsigned key = 0; key < KEY_COUNT; key++)
+        size += look_value(deep, who, deep->ledger->keys[key]).size;
+    return size;
+}
+
+static void start(struct deep *deep, unsigned who, enum outage_action action)
+{
+    if (action == OUTAGE_START_EMPTY) fault_lose_data_files(deep, who);
+    if (action == OUTAGE_START_WIPED) {
+        commits_note_lost_store(deep, who);
+        deep_wipe_disk(deep, who);
+    }
+    deep_start(deep, who);
+}
+
+static void act(void *context, unsigned who, enum outage_action action)
+{
+    struct deep *deep = context;
+    switch (action) {
+    case OUTAGE_CRASH: deep_kill(deep, who); break;
+    case OUTAGE_POWER_OFF: deep_power_off(deep, who); break;
+    case OUTAGE_STOP: deep_terminate(deep, who); break;
+    case OUTAGE_HANG: deep_stop(deep, who, HANG_MS); break;
+    case OUTAGE_RESUME: deep_resume(deep, who); break;
+    case OUTAGE_START:
+    case OUTAGE_START_EMPTY:
+    case OUTAGE_START_WIPED: start(deep, who, action); break;
+    case OUTAGE_ABANDON:
+        commits_note_abandonment(deep);
+        operator_ask(deep, who, "CLUSTER ABANDON");
+        break;
+    case OUTAGE_SERVE_EMPTY: operator_ask(deep, who, "CLUSTER SERVE-EMPTY"); break;
+    case OUTAGE_TAKEOVER: operator_ask(deep, who, "CLUSTER FAILOVER TAKEOVER"); break;
+    case OUTAGE_FORCE: operator_ask(deep, who, "CLUSTER FAILOVER FORCE"); break;
+    case OUTAGE_ACTION_COUNT: ensure_unreachable();
+    }
+    if (action <= OUTAGE_HANG) ledger_excuse(deep, NODE_BIT(who));
+}
+
+static void forget(void *context, unsigned who, const struct node_id *id)
+{
+    operator_ask(context, who, "CLUSTER FORGET %.40s", id->hex);
+}
+
+static void give_up(void *context, unsigned who)
+{
+    ledger_give_up(context, NODE_BIT(who));
+}
+
+static void note(void *context, const char *text)
+{
+    trace_note(context, "OUTAGE: %s", text);
+}
+
+static void fail(void *context, const char *invariant, const char *text)
+{
+    deep_violate(context, "%s: %s", invariant, text);
+}
+
+static void play(struct deep *deep, struct episode *episode)
+{
+    const struct deep_options *options = &deep->options;
+    struct outage_world world = {
+        .settings = { .node_count = deep->node_count,
+                      .node_timeout_ms = options->node_timeout_ms,
+                      .silence_timeout_ms = options->silence_timeout_ms,
+                      .disk_ms = DISK_MS,
+                      .accept_loss = options->accept_loss,
+                      .has_consensus = options->has_consensus,
+                      .has_names = options->has_names,
+                      .keeps_files = options->saves || options->has_aof,
+                      .has_aof = options->has_aof,
+                      .syncs_every_write = options->syncs_always },
+        .context = deep,
+        .run = run,
+        .look = look,
+        .count_writes = count_writes,
+        .act = act,
+        .forget = forget,
+        .give_up = give_up,
+        .note = note,
+        .fail = fail,
+    };
+    deep_run(deep, 2500); /* the first records of the data are saved */
+    struct outage_result result = outage_play(&world, options->seed);
+    episode->outage = result.counts;
+    deep->ledger->is_rolling = result.has_only_stops;
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (result.forgotten & NODE_BIT(who)) deep->nodes[who].membership = RETIRED;
+    if (result.is_alone) operator_set_consensus(deep, false);
+}
+
+const struct fault fault_outage = { "outage", play };

@@ -1,0 +1,207 @@
+/* The invariants of an outage, checked at every poll until an operator steps in.
+ *
+ *   heals-in-time       with a quorum, a shard serves within the bound of its row
+ *   waits-for-data      no absent node with more data is given up before that bound
+ *   best-copy-serves    no node that was heard in time has more than the one that serves
+ *   stops-lose-nothing  stopping and starting nodes that keep files loses no write
+ *   three-voters        three members have a sole voter only after a graceful stop, in one shard */
+#include "sim/outage/internal.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#define DRIFT_PERCENT 6    /* clocks run up to 5 % fast or slow */
+#define CONNECT_MS    1500 /* until the others hear a node that has returned */
+
+void outage_fail(struct outage *outage, const char *invariant, const char *format, ...)
+{
+    char text[256];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text, sizeof(text), format, arguments);
+    va_end(arguments);
+    outage->world->fail(outage->world->context, invariant, text);
+    outage->has_failed = true;
+}
+
+bool outage_is_over(struct outage *outage)
+{
+    SHARDS_EACH(outage, shard) if (!shard->is_served) return false;
+    return true;
+}
+
+/* --- not too late --- */
+
+/* What comes on top of a row's wait: links, a leader and a fence, each within about a lease. */
+static time_ms overhead_ms(const struct outage *outage, const struct oracle_shard *facts)
+{
+    const struct outage_settings *settings = outage->settings;
+    time_ms timeout_ms = settings->node_timeout_ms, silence_ms = settings->silence_timeout_ms;
+    time_ms sum_ms = 3 * (silence_ms > 0 ? silence_ms : timeout_ms) + 4000 + settings->disk_ms;
+    if (facts->primary != ORACLE_HEARD) sum_ms += timeout_ms * 3 / 2; /* until it is FAIL */
+    if (!settings->has_consensus) sum_ms += 2 * timeout_ms;           /* votes may split */
+    return sum_ms;
+}
+
+static void check_deadline(struct outage *outage, struct outage_shard *shard, bool has_quorum)
+{
+    struct oracle_shard facts = truth_of_shard(outage, shard, false);
+    struct oracle_answer due = oracle_ask(outage->settings, &facts);
+    if (!has_quorum) due.wait_ms = TIME_NEVER;
+    if (shard->is_served || due.row != shard->due.row || due.wait_ms != shard->due.wait_ms) {
+        char text[96];
+        snprintf(text, sizeof(text), "slot %u is in row %u%s", shard->slot, due.row,
+                 has_quorum ? "" : ", without a quorum");
+        outage->world->note(outage->world->context, text);
+        shard->due = due;
+        shard->due_since_ms = outage->now_ms;
+    }
+    if (due.wait_ms == TIME_NEVER) return;
+    time_ms bound_ms = (due.wait_ms + overhead_ms(outage, &facts)) * (100 + DRIFT_PERCENT) / 100;
+    time_ms since_ms = MAX(shard->due_since_ms, outage->changed_ms);
+    NODES_EACH(outage, node) if (node->is_heard) since_ms = MAX(since_ms, node->doubted_until_ms);
+    if (outage->now_ms - since_ms > bound_ms)
+        outage_fail(outage, "heals-in-time", "row %u: slot %u is not served after %lld ms", due.row,
+                    shard->slot, (long long)bound_ms);
+}
+
+/* --- not too early --- */
+
+/* A promotion cannot be taken back, so a process that was once allowed to serve stays so. */
+static void note_allowed(struct outage *outage, struct outage_shard *shard, bool has_quorum)
+{
+    const struct outage_settings *settings = outage->settings;
+    struct oracle_shard facts = truth_of_shard(outage, shard, true);
+    struct oracle_answer answer = oracle_ask(settings, &facts);
+    /* A failure is timed from the primary's last message, with or without a quorum. */
+    bool is_timed = has_quorum || facts.has_eligible || settings->accept_loss == LOSS_YES;
+    if (is_timed) shard->waited_ms += OUTAGE_POLL_MS;
+    time_ms waited_ms = shard->waited_ms * (100 + DRIFT_PERCENT) / 100 + 5 * OUTAGE_POLL_MS;
+    if (facts.has_eligible) waited_ms += settings->node_timeout_ms / 2; /* between two pings */
+    uint32_t unheard = 0;
+    NODES_EACH(outage, node)
+    unheard |= (uint32_t)(node->shard == shard && !node->is_heard) << node->who;
+    NODES_EACH(outage, node)
+    {
+        if (node->shard != shard || !node->is_heard || waited_ms < answer.wait_ms) continue;
+        if (answer.row == TABLE_SAME_PRIMARY && !node->process.has_streamed) continue;
+        if (answer.row >= TABLE_RECENT) node->process.unheard |= unheard;
+        if (node->process.allowed_ms != 0) continue;
+        node->process.allowed_ms = outage->now_ms;
+        node->process.allowed_row = answer.row;
+    }
+}
+
+static bool was_heard_in_time(const struct outage_node *node, const struct outage_node *winner)
+{
+    bool was_awaited = winner->process.allowed_row == TABLE_ALL_HEARD;
+    time_ms heard_ms = node->heard_ms;
+    if (node->was_struck && !was_awaited)
+        heard_ms = MAX(heard_ms, node->doubted_until_ms) + CONNECT_MS;
+    return node->is_heard && !node->process.is_stopping && heard_ms <= winner->process.allowed_ms;
+}
+
+static void check_winner(struct outage *outage, struct outage_node *winner)
+{
+    const struct outage_shard *shard = winner->shard;
+    if (outage->result.has_only_stops && truth_has_more(&shard->served, &winner->copy))
+        outage_fail(outage, "stops-lose-nothing", "node %u serves slot %u without its last writes",
+                    winner->who, shard->slot);
+    if (shard->has_in_sync_set) return; /* the checks of the synchronous class apply */
+    NODES_EACH(outage, node)
+    {
+        if (node->shard != shard || !truth_has_more(&node->copy, &winner->copy)) continue;
+        if (winner->process.allowed_ms == 0)
+            outage_fail(outage, "waits-for-data",
+                        "row %u: node %u serves after %lld ms, and gives up node %u",
+                        shard->due.row, winner->who, (long long)shard->waited_ms, node->who);
+        else if (node != shard->server && was_heard_in_time(node, winner))
+            outage_fail(outage, "best-copy-serves", "row %u: node %u serves, but node %u has more",
+                        shard->due.row, winner->who, node->who);
+    }
+}
+
+static void note_winner(struct outage *outage, struct outage_node *winner)
+{
+    const struct outage_world *world = outage->world;
+    if (!outage->is_operated) check_winner(outage, winner);
+    NODES_EACH(outage, node)
+    {
+        bool is_given_up = winner->process.unheard >> node->who & 1 ||
+                           (outage->is_operated && node->shard == winner->shard && !node->is_heard);
+        if (is_given_up && world->give_up != NULL) world->give_up(world->context, node->who);
+    }
+}
+
+/* --- each poll --- */
+
+static void check_shard(struct outage *outage, struct outage_shard *shard)
+{
+    struct outage_node *server = NULL;
+    NODES_EACH(outage, node) if (node->shard == shard && node->serves) server = node;
+    if ((server == NULL || server != shard->server) && !outage->is_operated) {
+        bool has_quorum = truth_has_quorum(outage) || truth_allows_rescue(outage);
+        note_allowed(outage, shard, has_quorum);
+        if (server == NULL) check_deadline(outage, shard, has_quorum);
+    }
+    if (server != NULL && shard->tenure > 0) {
+        if (server != shard->server) note_winner(outage, server);
+        if (!shard->is_served && !outage->is_operated)
+            outage->result.counts.healed[shard->due.row]++;
+    }
+    shard->is_served = server != NULL;
+    if (server == NULL) return;
+    truth_note_service(outage, server);
+    shard->waited_ms = 0;
+    NODES_EACH(outage, node)
+    {
+        if (node->shard == shard) node->process.allowed_ms = node->process.unheard = 0;
+    }
+}
+
+/* No outage lasts the ten minutes after which a voter is dropped. A rescue begins with one. */
+static void check_voters(struct outage *outage)
+{
+    if (outage->voters.count != 1 || outage->settings->node_count < 3) return;
+    if (outage->is_operated || outage->actions & 1u << OUTAGE_START_WIPED) return;
+    if (outage->shard_count > 1 || !(outage->actions & 1u << OUTAGE_STOP))
+        outage_fail(outage, "three-voters", "%u members have a sole voter",
+                    outage->settings->node_count);
+}
+
+void outage_step(struct outage *outage)
+{
+    outage->has_failed |= !outage->world->run(outage->world->context, OUTAGE_POLL_MS);
+    outage->now_ms += OUTAGE_POLL_MS;
+    truth_refresh(outage);
+    SHARDS_EACH(outage, shard) check_shard(outage, shard);
+    check_voters(outage);
+}
+
+void outage_act(struct outage *outage, struct outage_node *node, enum outage_action action)
+{
+    static const char *const names[OUTAGE_ACTION_COUNT] = {
+        "crash",       "power off",   "stop",    "hang",        "resume",   "start",
+        "start empty", "start wiped", "ABANDON", "SERVE-EMPTY", "TAKEOVER", "FORCE",
+    };
+    char text[64];
+    snprintf(text, sizeof(text), "node %u: %s", node->who, names[action]);
+    outage->world->note(outage->world->context, text);
+    outage->world->act(outage->world->context, node->who, action);
+    outage->actions |= 1u << action;
+    outage->changed_ms = outage->now_ms;
+    outage->result.has_only_stops &= action == OUTAGE_STOP || action == OUTAGE_START;
+    node->was_struck = true;
+    node->hangs = action == OUTAGE_HANG;
+    node->process.is_stopping |= action == OUTAGE_STOP;
+    node->has_crashed |= action == OUTAGE_CRASH;
+    node->has_lost_power |= action == OUTAGE_POWER_OFF;
+    if (action == OUTAGE_POWER_OFF)
+        node->doubted_until_ms = outage->now_ms + outage->settings->node_timeout_ms * 5 / 4;
+    if (action == OUTAGE_START_EMPTY || action == OUTAGE_START_WIPED) {
+        node->has_lost_files = true;
+        node->copy = (struct outage_copy){ 0 };
+    }
+    if (action == OUTAGE_START_WIPED) node->in_sync_incarnation = 0;
+    truth_refresh(outage);
+}

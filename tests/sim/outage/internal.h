@@ -1,0 +1,109 @@
+/* What the files of an outage share. Its times count from its beginning. */
+#ifndef EIR_TESTS_SIM_OUTAGE_INTERNAL_H
+#define EIR_TESTS_SIM_OUTAGE_INTERNAL_H
+
+#include "base/ensure.h"
+#include "cluster/group_view.h"
+#include "cluster/view.h"
+#include "sim/outage/oracle.h"
+
+#define OUTAGE_POLL_MS 20
+
+#define NODES_EACH(outage, node)                                                                   \
+    for (struct outage_node *node = (outage)->nodes;                                               \
+         node < (outage)->nodes + (outage)->settings->node_count; node++)
+#define SHARDS_EACH(outage, shard)                                                                 \
+    for (struct outage_shard *shard = (outage)->shards;                                            \
+         shard < (outage)->shards + (outage)->shard_count; shard++)
+
+struct outage_copy {
+    bool exists;
+    struct data_epoch epoch;
+    uint64_t offset, writes;
+};
+
+/* A node that is down stays as it was last seen. */
+struct outage_node {
+    unsigned who;
+    struct node_id id;
+    const struct cluster *core; /* borrowed; NULL: down */
+    struct outage_shard *shard; /* borrowed; NULL: it is in none that has slots */
+    struct outage_copy copy;
+    bool hangs, is_heard, serves, was_struck;
+    time_ms heard_ms; /* since when */
+    /* After a power loss, others may take it for a copy of its last process until then. */
+    time_ms doubted_until_ms;
+    uint64_t in_sync_incarnation;
+    /* Since it last served, or had a stream from a primary that did. */
+    bool has_lost_power, has_lost_files, has_crashed;
+    struct {
+        bool has_loaded, has_streamed, is_stopping;
+        time_ms streamed_ms; /* last, from a primary that served */
+        unsigned tenure;     /* of that primary; 0: there was none */
+        time_ms allowed_ms;  /* since when the table may let it serve; 0: it does not */
+        enum outage_row allowed_row;
+        uint32_t unheard; /* a bit for each node of the shard that was so at some time since */
+    } process;
+};
+
+struct outage_shard {
+    unsigned slot;          /* one of its own */
+    struct node_id primary; /* the owner with the highest epoch that any node has seen */
+    uint64_t epoch;
+    bool has_in_sync_set;
+    bool is_served;
+    struct outage_node *server; /* borrowed; the last one. NULL: its process has ended */
+    struct node_id server_id;
+    unsigned tenure;               /* counts the servers */
+    struct outage_copy served;     /* what the last one had in the end */
+    struct outage_copy earlier[2]; /* and some seconds before; the second is the older */
+    time_ms earlier_ms, served_ms;
+    struct oracle_answer due;
+    time_ms due_since_ms;
+    time_ms waited_ms; /* the most that a bound can have run */
+};
+
+struct outage {
+    const struct outage_world *world;       /* borrowed */
+    const struct outage_settings *settings; /* borrowed */
+    struct outage_node nodes[OUTAGE_NODES_MAX];
+    struct outage_shard shards[OUTAGE_NODES_MAX];
+    unsigned shard_count;
+    time_ms now_ms;
+    time_ms changed_ms; /* when a node last came or went */
+    uint64_t group_number, version;
+    struct voter_config voters; /* of that version, the newest that was committed */
+    unsigned actions;           /* a bit for each kind that was done */
+    bool is_operated, has_failed;
+    struct outage_result result;
+};
+
+static inline bool outage_node_runs(const struct outage_node *node)
+{
+    return node->core != NULL && !node->hangs;
+}
+
+/* truth.c */
+void truth_find_shards(struct outage *outage);
+void truth_refresh(struct outage *outage);
+void truth_note_service(struct outage *outage, struct outage_node *server);
+struct outage_node *truth_find_node(struct outage *outage, const struct node_id *id); /* or NULL */
+bool truth_has_quorum(struct outage *outage);
+bool truth_allows_rescue(struct outage *outage);
+bool truth_has_more(const struct outage_copy *a, const struct outage_copy *b);
+/* Some facts depend on which packet or save came first. So a shard must serve when it would at
+ * worst, and must not before it would at best. */
+struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_shard *shard,
+                                   bool at_best);
+
+/* check.c */
+void outage_step(struct outage *outage); /* runs the world for a poll, and checks it */
+void outage_act(struct outage *outage, struct outage_node *node, enum outage_action action);
+bool outage_is_over(struct outage *outage); /* all shards are served */
+void outage_fail(struct outage *outage, const char *invariant, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* recover.c */
+void outage_recover(struct outage *outage); /* each shard has a node that is heard */
+
+#endif

@@ -1,0 +1,46 @@
+/* Which row of the table of recovery a shard is in, and how long that row waits. */
+#include "sim/outage/oracle.h"
+
+static enum outage_row row_of(const struct outage_settings *settings,
+                              const struct oracle_shard *shard)
+{
+    if (shard->has_same_primary) return TABLE_SAME_PRIMARY;
+    if (!shard->has_heard) return TABLE_OTHER;
+    if (shard->in_sync.exists) return TABLE_IN_SYNC;
+    if (!shard->has_unheard) return shard->has_copy ? TABLE_ALL_HEARD : TABLE_ALL_EMPTY;
+    if (shard->is_primary_complete) return TABLE_COMPLETE;
+    if (shard->has_up_to_date) return TABLE_UP_TO_DATE;
+    if (shard->has_eligible || shard->has_primary_aof) return TABLE_RECENT;
+    if (shard->has_copy) return shard->primary == ORACLE_HEARD ? TABLE_OLD : TABLE_OTHER;
+    return shard->primary != ORACLE_UNHEARD && !settings->keeps_files ? TABLE_OLD : TABLE_OTHER;
+}
+
+static time_ms in_sync_wait_ms(const struct oracle_shard *shard, bool is_cache)
+{
+    if (shard->in_sync.has_process) return 0;
+    if (shard->in_sync.has_unheard)
+        return is_cache && !shard->has_loading ? ORACLE_MINUTE_MS : TIME_NEVER;
+    return shard->in_sync.has_complete || is_cache ? 0 : TIME_NEVER;
+}
+
+static time_ms wait_ms_of(const struct outage_settings *settings, const struct oracle_shard *shard,
+                          enum outage_row row)
+{
+    bool is_cache = settings->accept_loss == LOSS_YES, refuses = settings->accept_loss == LOSS_NO;
+    if (row == TABLE_IN_SYNC) return in_sync_wait_ms(shard, is_cache);
+    if (row == TABLE_ALL_EMPTY && settings->has_names && !is_cache)
+        return settings->keeps_files || refuses ? TIME_NEVER : 0;
+    if (row < TABLE_RECENT) return 0;
+    if (shard->has_loading || !shard->has_heard) return TIME_NEVER;
+    if (refuses && !shard->has_eligible) return TIME_NEVER;
+    if (row == TABLE_RECENT) return settings->node_timeout_ms;
+    if (row == TABLE_OLD) return is_cache ? settings->node_timeout_ms : ORACLE_MINUTE_MS;
+    return is_cache ? ORACLE_MINUTE_MS : TIME_NEVER;
+}
+
+struct oracle_answer oracle_ask(const struct outage_settings *settings,
+                                const struct oracle_shard *shard)
+{
+    enum outage_row row = row_of(settings, shard);
+    return (struct oracle_answer){ row, wait_ms_of(settings, shard, row) };
+}

@@ -1,0 +1,34 @@
+/* The table of recovery (docs/recovery.md), written a second time for the simulators. It shares no
+ * code with the product's decision, so that a mistake there cannot excuse itself. */
+#ifndef EIR_TESTS_SIM_OUTAGE_ORACLE_H
+#define EIR_TESTS_SIM_OUTAGE_ORACLE_H
+
+#include "sim/outage/outage.h"
+
+#define ORACLE_MINUTE_MS 60000
+
+enum oracle_presence { ORACLE_UNHEARD, ORACLE_HEARD, ORACLE_GONE };
+
+/* A shard that nobody serves. All facts but the first three are about nodes that are heard. */
+struct oracle_shard {
+    enum oracle_presence primary;
+    bool has_unheard, has_loading; /* a node that loads is not heard either */
+    bool has_heard, has_copy;
+    bool has_same_primary; /* the process that served last */
+    bool is_primary_complete;
+    bool has_primary_aof;
+    bool has_eligible, has_up_to_date;
+    struct {
+        bool exists, has_process, has_unheard, has_complete;
+    } in_sync;
+};
+
+struct oracle_answer {
+    enum outage_row row;
+    time_ms wait_ms; /* with a quorum; TIME_NEVER: it needs an operator */
+};
+
+struct oracle_answer oracle_ask(const struct outage_settings *settings,
+                                const struct oracle_shard *shard);
+
+#endif

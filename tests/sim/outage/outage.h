@@ -1,0 +1,93 @@
+/* Outages: the check of liveness that both simulators share. Nodes fail, and return late, empty or
+ * never. Nobody sends a command while the table of recovery promises service.
+ *
+ *   outage.c    what happens to the nodes
+ *   recover.c   the steps of `eir-cli --cluster recover`
+ *   check.c     the invariants
+ *   truth.c     what has become of nodes, shards and voters
+ *   oracle.c    the table
+ */
+#ifndef EIR_TESTS_SIM_OUTAGE_OUTAGE_H
+#define EIR_TESTS_SIM_OUTAGE_OUTAGE_H
+
+#include "cluster/cluster.h"
+
+#define OUTAGE_NODES_MAX 32
+
+/* Those from 1 to 7 have the numbers of the table. */
+enum outage_row {
+    TABLE_SAME_PRIMARY,
+    TABLE_ALL_HEARD,
+    TABLE_ALL_EMPTY,
+    TABLE_COMPLETE,
+    TABLE_UP_TO_DATE,
+    TABLE_RECENT,
+    TABLE_OLD,
+    TABLE_OTHER,
+    TABLE_IN_SYNC,
+    TABLE_COUNT
+};
+
+struct outage_settings {
+    unsigned node_count;
+    time_ms node_timeout_ms, silence_timeout_ms;
+    time_ms disk_ms; /* what slow saves may add to a recovery */
+    enum loss_policy accept_loss;
+    bool has_consensus, has_names;
+    bool keeps_files, has_aof, syncs_every_write;
+};
+
+enum outage_action {
+    OUTAGE_CRASH,
+    OUTAGE_POWER_OFF,
+    OUTAGE_STOP,
+    OUTAGE_HANG,
+    OUTAGE_RESUME,
+    OUTAGE_START,
+    OUTAGE_START_EMPTY, /* without its data files */
+    OUTAGE_START_WIPED, /* without any file */
+    OUTAGE_ABANDON,
+    OUTAGE_SERVE_EMPTY,
+    OUTAGE_TAKEOVER,
+    OUTAGE_FORCE,
+    OUTAGE_ACTION_COUNT
+};
+
+struct outage_process {
+    const struct cluster *core; /* borrowed; NULL: the node is down */
+    time_ms local_ms;
+};
+
+/* A simulator. Each function gets `context`. */
+struct outage_world {
+    struct outage_settings settings;
+    void *context;
+    bool (*run)(void *context, time_ms duration_ms); /* false: an invariant is violated */
+    struct outage_process (*look)(void *context, unsigned who);
+    uint64_t (*count_writes)(void *context, unsigned who); /* in its memory, in any unit */
+    void (*act)(void *context, unsigned who, enum outage_action action);
+    void (*forget)(void *context, unsigned who, const struct node_id *id);
+    /* The table or the operator has given up what only this node has. May be NULL. */
+    void (*give_up)(void *context, unsigned who);
+    void (*note)(void *context, const char *text);
+    void (*fail)(void *context, const char *invariant, const char *text);
+};
+
+struct outage_counts {
+    uint64_t outages, operated;
+    uint64_t healed[TABLE_COUNT]; /* shards that served again by themselves */
+};
+
+struct outage_result {
+    struct outage_counts counts;
+    uint32_t forgotten; /* a bit for each node that must not return; all others have */
+    bool is_alone;      /* one node is left, which need not found a group */
+    bool has_only_stops;
+};
+
+/* The cluster is healthy, and its replicas are in sync. */
+struct outage_result outage_play(const struct outage_world *world, uint64_t seed);
+void outage_counts_add(struct outage_counts *sum, const struct outage_counts *counts);
+void outage_counts_print(const struct outage_counts *counts);
+
+#endif

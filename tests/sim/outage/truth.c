@@ -1,0 +1,276 @@
+/* What has become of nodes, shards and voters in an outage. Of a core it reads the roles, the
+ * committed metadata and the facts that its shell has told it, but nothing of its recovery. */
+#include "sim/outage/internal.h"
+
+#include "cluster/in_sync_view.h"
+#include "cluster/state/lease_grant.h"
+#include "cluster/state/rules.h"
+
+#define VALIDITY_FACTOR 10
+#define UP_TO_DATE_MS   2000 /* a heartbeat names the offset of so long ago */
+
+struct outage_node *truth_find_node(struct outage *outage, const struct node_id *id)
+{
+    NODES_EACH(outage, node) if (node_id_equal(&node->id, id)) return node;
+    return NULL;
+}
+
+bool truth_has_more(const struct outage_copy *a, const struct outage_copy *b)
+{
+    if (!a->exists || a->writes == 0) return false;
+    return !b->exists || (a->writes > b->writes && data_epoch_compare(&a->epoch, &b->epoch) >= 0);
+}
+
+void truth_find_shards(struct outage *outage)
+{
+    const struct cluster *core = outage->world->look(outage->world->context, 0).core;
+    const int16_t *owners = cluster_slot_owners(core);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot = cluster_slot_run_end(core, slot)) {
+        bool is_known = false;
+        SHARDS_EACH(outage, shard) is_known |= owners[shard->slot] == owners[slot];
+        if (!is_known) outage->shards[outage->shard_count++].slot = slot;
+    }
+}
+
+/* --- looking --- */
+
+static void refresh_role(struct outage *outage, struct outage_node *node, time_ms local_ms)
+{
+    const struct cluster *core = node->core;
+    ptrdiff_t primary = MAX(cluster_peer_primary(core, 0), 0);
+    SHARDS_EACH(outage, shard)
+    {
+        int16_t owner = cluster_slot_owners(core)[shard->slot];
+        if (owner != primary) continue;
+        node->shard = shard;
+        const struct peer *peer = peer_shard_primary(core->me);
+        if (peer->config_epoch >= shard->epoch) {
+            shard->epoch = peer->config_epoch;
+            shard->primary = peer->id;
+        }
+        if (owner != 0 || !node->is_heard) continue;
+        /* cluster_state is not asked: another shard may be down. */
+        struct cluster_status status;
+        cluster_status(core, &status);
+        node->serves = status.serves && lease_allows_writes(status.lease_until_ms, local_ms) &&
+                       node_id_equal(&shard->primary, &node->id);
+    }
+}
+
+static void refresh_copy(struct outage *outage, struct outage_node *node)
+{
+    const struct cluster_facts *facts = &node->core->facts;
+    bool is_new = !node->process.has_loaded, is_replica = peer_is_replica(node->core->me);
+    if (is_new || facts->offset != node->copy.offset || facts->is_in_full_sync)
+        node->copy.writes = outage->world->count_writes(outage->world->context, node->who);
+    node->copy.offset = facts->offset;
+    /* A winner is judged by the epoch that its data had before. */
+    if (is_new || is_replica) {
+        node->copy.exists = position_exists(node->core);
+        node->copy.epoch = facts->epoch;
+    }
+    node->process.has_loaded = true;
+    node->process.has_streamed |= facts->link_active_ms > 0;
+    if (facts->is_in_full_sync) node->process.tenure = 0;
+}
+
+static void refresh_metadata(struct outage *outage, const struct outage_node *teller)
+{
+    struct group_view view;
+    cluster_group_view(teller->core, &view);
+    if (view.metadata == NULL || view.store == NULL) return;
+    if (view.group_number < outage->group_number) return;
+    if (view.group_number == outage->group_number && view.version <= outage->version) return;
+    const struct metadata *metadata = view.metadata;
+    outage->group_number = view.group_number;
+    outage->version = view.version;
+    outage->voters = view.store->committed->config;
+    SHARDS_EACH(outage, shard)
+    {
+        uint16_t index = metadata->owners[shard->slot];
+        if (index == NO_SHARD) continue;
+        shard->has_in_sync_set = metadata->shards[index].has_in_sync_set;
+        shard->primary = metadata->shards[index].primary.node;
+        shard->epoch = metadata->shards[index].config_epoch;
+    }
+    NODES_EACH(outage, node)
+    {
+        const struct metadata_member *member = metadata_find_member(metadata, &node->id);
+        node->in_sync_incarnation = member != NULL ? member->in_sync_incarnation : 0;
+    }
+}
+
+void truth_refresh(struct outage *outage)
+{
+    NODES_EACH(outage, node)
+    {
+        struct outage_process process = outage->world->look(outage->world->context, node->who);
+        node->core = process.core;
+        bool is_heard = outage_node_runs(node) && node->core->positions.has_facts;
+        if (is_heard != node->is_heard) outage->changed_ms = node->heard_ms = outage->now_ms;
+        node->is_heard = is_heard;
+        node->serves = false;
+        if (node->core == NULL) {
+            memset(&node->process, 0, sizeof(node->process));
+            SHARDS_EACH(outage, shard) if (shard->server == node) shard->server = NULL;
+            continue;
+        }
+        if (node->process.is_stopping) outage->changed_ms = outage->now_ms;
+        node->id = *cluster_peer_id(node->core, 0);
+        if (outage->settings->has_consensus) refresh_metadata(outage, node);
+        refresh_role(outage, node, process.local_ms);
+        if (is_heard) refresh_copy(outage, node);
+    }
+}
+
+void truth_note_service(struct outage *outage, struct outage_node *server)
+{
+    struct outage_shard *shard = server->shard;
+    if (shard->server != server) {
+        shard->tenure++;
+        memset(shard->earlier, 0, sizeof(shard->earlier));
+    }
+    server->copy.exists = position_exists(server->core);
+    server->copy.epoch = server->core->facts.epoch;
+    shard->server = server;
+    shard->server_id = server->id;
+    shard->served = server->copy;
+    shard->served_ms = outage->now_ms;
+    /* Without heartbeats, the voters have the offset from a ping. */
+    if (outage->now_ms - shard->earlier_ms > UP_TO_DATE_MS + outage->settings->node_timeout_ms) {
+        shard->earlier[1] = shard->earlier[0];
+        shard->earlier[0] = shard->served;
+        shard->earlier_ms = outage->now_ms;
+    }
+    NODES_EACH(outage, node)
+    {
+        if (node->shard != shard || !node->is_heard) continue;
+        bool follows = node->core->facts.link_is_up &&
+                       data_epoch_equal(&node->copy.epoch, &server->copy.epoch);
+        if (node != server && !follows) continue;
+        node->has_lost_power = node->has_lost_files = node->has_crashed = false;
+        node->process.has_streamed = true;
+        node->process.streamed_ms = outage->now_ms;
+        node->process.tenure = node != server ? shard->tenure : 0;
+    }
+}
+
+/* --- voters --- */
+
+static bool has_majority(struct outage *outage, const struct voter_config *config)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < config->count; i++) {
+        const struct outage_node *node = truth_find_node(outage, &config->voters[i].node);
+        count += node != NULL && outage_node_runs(node);
+    }
+    return count > config->count / 2;
+}
+
+bool truth_has_quorum(struct outage *outage)
+{
+    if (!outage->settings->has_consensus || outage->actions & 1u << OUTAGE_ABANDON) {
+        unsigned count = 0;
+        SHARDS_EACH(outage, shard)
+        {
+            const struct outage_node *primary = truth_find_node(outage, &shard->primary);
+            count += primary != NULL && outage_node_runs(primary);
+        }
+        return count > outage->shard_count / 2;
+    }
+    /* A proposal cannot be withdrawn, so the voters that it names are needed too. */
+    NODES_EACH(outage, node)
+    {
+        struct group_view view = { 0 };
+        if (outage_node_runs(node)) cluster_group_view(node->core, &view);
+        const struct consensus_value *value = view.store != NULL ? view.store->accepted : NULL;
+        if (value != NULL && value->stamp.version > outage->version &&
+            !has_majority(outage, &value->config))
+            return false;
+    }
+    return has_majority(outage, &outage->voters);
+}
+
+bool truth_allows_rescue(struct outage *outage)
+{
+    NODES_EACH(outage, node) if (!outage_node_runs(node)) return false;
+    return outage->settings->has_names;
+}
+
+/* --- shards --- */
+
+static void add_primary(const struct outage *outage, const struct outage_node *node, bool at_best,
+                        struct oracle_shard *facts)
+{
+    const struct outage_settings *settings = outage->settings;
+    const struct outage_shard *shard = node->shard;
+    bool has_files = node->copy.exists && !node->has_lost_files;
+    bool has_all = has_files && node->copy.offset >= shard->served.offset &&
+                   data_epoch_equal(&node->copy.epoch, &shard->served.epoch);
+    bool is_synced = !node->has_lost_power || settings->syncs_every_write;
+    facts->has_same_primary = shard->server == node;
+    facts->has_primary_aof = settings->has_aof && has_files;
+    /* An AOF may lack writes that were not acknowledged. A crash may interrupt the record. */
+    if (at_best)
+        has_all = facts->has_primary_aof || !truth_has_more(&shard->served, &node->copy);
+    else
+        has_all &= settings->has_aof || !node->has_crashed;
+    facts->is_primary_complete = has_all && is_synced;
+}
+
+static void add_replica(struct outage *outage, const struct outage_node *node, bool at_best,
+                        struct oracle_shard *facts)
+{
+    const struct outage_shard *shard = node->shard;
+    if (!node->copy.exists || !node->process.has_streamed) return;
+    if (at_best) {
+        facts->has_eligible = true;
+        facts->has_up_to_date |= !truth_has_more(&shard->earlier[1], &node->copy);
+        return;
+    }
+    /* The stream may have been silent for a ping period, which the limit of the age includes. */
+    time_ms age_ms = outage->now_ms - node->process.streamed_ms;
+    if (age_ms > VALIDITY_FACTOR * outage->settings->node_timeout_ms) return;
+    if (node->process.tenure != shard->tenure) return;
+    if (!node_id_equal(&shard->primary, &shard->server_id)) return;
+    facts->has_eligible = true;
+    /* A voter that has restarted has forgotten the primary's offset. */
+    bool is_offset_known = !node->was_struck;
+    NODES_EACH(outage, other) is_offset_known &= other->shard == shard || !other->was_struck;
+    facts->has_up_to_date |= is_offset_known && node->copy.offset >= shard->served.offset;
+}
+
+static void add_in_sync(const struct outage *outage, const struct outage_node *node,
+                        struct oracle_shard *facts)
+{
+    facts->in_sync.has_unheard |= !node->is_heard;
+    if (!node->is_heard || !node->copy.exists) return;
+    facts->in_sync.has_process |=
+        cluster_process(node->core).incarnation == node->in_sync_incarnation;
+    facts->in_sync.has_complete |=
+        outage->settings->syncs_every_write && !(outage->actions & 1u << OUTAGE_START_EMPTY);
+}
+
+struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_shard *shard,
+                                   bool at_best)
+{
+    struct oracle_shard facts = { .primary = ORACLE_GONE,
+                                  .in_sync.exists = shard->has_in_sync_set };
+    NODES_EACH(outage, node)
+    {
+        if (node->shard != shard) continue;
+        bool is_primary = node_id_equal(&node->id, &shard->primary);
+        if (is_primary) facts.primary = node->is_heard ? ORACLE_HEARD : ORACLE_UNHEARD;
+        if (node->in_sync_incarnation != 0) add_in_sync(outage, node, &facts);
+        facts.has_unheard |= !node->is_heard;
+        facts.has_loading |= !node->is_heard && outage_node_runs(node);
+        if (!node->is_heard) continue;
+        facts.has_heard = true;
+        facts.has_copy |= node->copy.exists && (at_best || node->copy.writes > 0);
+        if (is_primary) add_primary(outage, node, at_best, &facts);
+        if (!is_primary || at_best) add_replica(outage, node, at_best, &facts);
+    }
+    /* An ordinary election does not wait for a sibling that loads. */
+    if (at_best && facts.has_eligible) facts.has_loading = false;
+    return facts;
+}
