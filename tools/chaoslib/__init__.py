@@ -12,6 +12,7 @@
     checker   finds anomalies in a history; pure
     linearizability  the same for the operations of synchronous clients on one key
     report    prints the result
+    beside/   the comparison with Valkey
 """
 import os
 import sys

@@ -136,6 +136,12 @@ class Network:
                 self.rules.remove(rule)
             self._apply()
 
+    def drop_only(self, rules: list[Rule]) -> None:
+        """Replaces all rules in one step."""
+        if rules != self.rules:
+            self.rules = rules
+            self._apply()
+
     def cut_links(self) -> tuple[tuple[int, int], ...]:
         """The pairs of nodes between which any packets are dropped, the lower node first."""
         return tuple(sorted({(min(one, other), max(one, other)) for rule in list(self.rules)

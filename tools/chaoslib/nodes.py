@@ -50,10 +50,11 @@ def version_of(program: str) -> str:
 
 
 class Node:
-    def __init__(self, index: int, command: list[str], network: Network, space: Workspace) -> None:
+    def __init__(self, index: int, command: list[str], network: Network, space: Workspace,
+                 name: str = "node") -> None:
         self.index, self.command, self.network, self.space = index, command, network, space
         self.address = address_of(index)
-        self.directory = os.path.join(space.directory, "node-%d" % index)
+        self.directory = os.path.join(space.directory, "%s-%d" % (name, index))
         self.log_path = self.directory + ".log"
         self.process: subprocess.Popen[bytes] | None = None  # None: ended on purpose
         self.is_halted = False  # paused, or on its way to the end
@@ -92,6 +93,14 @@ class Node:
                             % (self, self.process.returncode, self.log_end()))
         self.process = None
         return True
+
+    def has_stopped(self) -> bool:
+        """After SIGTERM: whether the server has exited. It does not wait."""
+        if self.process and self.process.poll() is not None:
+            if self.process.returncode in (0, -signal.SIGTERM):
+                self.process = None
+            self.has_crashed()
+        return self.process is None
 
     def is_up(self) -> bool:
         return self.process is not None and not self.is_halted

@@ -51,6 +51,14 @@ class Settings(NamedTuple):
         return self.shards * (1 + self.replicas) + self.spares
 
 
+def words_of(options: list[str]) -> list[str]:
+    words = []
+    for option in options:
+        name, _, value = option.partition("=")
+        words += ["--" + name.lstrip("-"), *value.split(" ")]
+    return words
+
+
 def command_of(settings: Settings, index: int) -> list[str]:
     # Replicas must stay where they are put: a write is confirmed by the number of its replicas.
     words = [settings.servers[index % len(settings.servers)], "--port", str(PORT),
@@ -66,10 +74,7 @@ def command_of(settings: Settings, index: int) -> list[str]:
                   "--sentinel-port", str(SENTINEL_PORT)]
     if settings.sync_copies:
         words += ["--cluster-sync-copies", str(settings.sync_copies)]
-    for option in settings.options:
-        name, _, value = option.partition("=")
-        words += ["--" + name.lstrip("-"), *value.split(" ")]
-    return words
+    return words + words_of(settings.options)
 
 
 def why_unfit(fault: Fault, cluster: Cluster, settings: Settings) -> str | None:

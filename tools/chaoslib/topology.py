@@ -127,6 +127,7 @@ class Cluster:
         # No shard has more replicas than this. Clients read it: it is what WAIT has to count.
         self.replicas_max = self.replica_count
         self.restarts_crashed = False
+        self.poll_seconds = POLL_SECONDS
         self.needs_consensus = False  # once it was asked for or seen, no fault may end it
         self.sync_copies = 0  # the nodes' cluster-sync-copies
 
@@ -143,7 +144,7 @@ class Cluster:
             except (NotYet, *NOT_NOW) as error:
                 if time.monotonic() > deadline:
                     raise NoRecovery("after %d s: %s" % (self.recovery_seconds, error)) from error
-            time.sleep(POLL_SECONDS)
+            time.sleep(self.poll_seconds)
 
     def agreed_view(self) -> tuple[dict[str, Node], dict[str, Member]]:
         nodes = {node.id(): node for node in self.nodes}

@@ -1,0 +1,155 @@
+"""Where Eir did worse than Valkey in a round, and whether the manual names that as a price.
+
+A price is recognised by the faults and by what clients saw, never by the reason that Eir gives: a
+server must not excuse itself. Whatever no row explains is a violation."""
+import itertools
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
+
+from .outcome import Acknowledged, Outcome
+from .schedule import CRASH, ENDING, NO_FILES, SILENT, STOP, TICK_SECONDS, Hit, Role, Round, ticks
+
+STAYS_DOWN, LOSES_WRITES = "stays_down", "loses_writes"
+HEARTBEAT_TICKS = ticks(0.5)
+SILENCE_TICKS = ticks(2)
+
+
+class Finding(NamedTuple):
+    kind: str  # one of the two above, or a kind of the checker
+    text: str
+    price: str | None = None  # None: a violation
+
+
+class Case(NamedTuple):
+    plan: Round
+    shards: int
+    replicas: int
+    node_timeout: float
+    eir: Outcome
+    valkey: Outcome
+
+    def hit_of(self, role: Role) -> Hit | None:
+        return next((hit for hit in self.plan.hits if hit.role == role), None)
+
+    def others(self, role: Role) -> list[Hit | None]:
+        """What happened to each other node of its shard."""
+        return [self.hit_of(Role(role.shard, rank))
+                for rank in range(1 + self.replicas) if rank != role.rank]
+
+    def lost_nodes(self) -> set[Role]:
+        return {hit.role for hit in self.plan.hits if hit.is_final}
+
+    def last_primaries(self) -> set[Role]:
+        return set({write.shard: write.node for write in self.eir.writes}.values())
+
+    def lacks_quorum(self) -> bool:
+        voters = self.eir.voters
+        return 0 < len(voters) <= 2 * len(self.lost_nodes().intersection(voters))
+
+
+# --- Eir stays down ---
+
+
+def two_of_three_lost(case: Case) -> bool:
+    return (case.shards, case.replicas, len(case.lost_nodes())) == (1, 2, 2) and case.lacks_quorum()
+
+
+def sole_voter_lost(case: Case) -> bool:
+    """Only a stop while another node is away hands the vote to the primary."""
+    hits = [hit for hit in case.plan.hits if hit.role not in case.eir.voters]
+    return case.shards == 1 and len(case.eir.voters) == 1 and case.lacks_quorum() and any(
+        stop.kind == STOP and other.lasts_at(stop.start)
+        for stop, other in itertools.permutations(hits, 2))
+
+
+def all_replicas_lost(case: Case) -> bool:
+    lost = case.lost_nodes()
+    return (case.lacks_quorum() and 2 * case.shards < len(case.eir.voters)
+            and len(lost) == case.shards * case.replicas and lost.isdisjoint(case.last_primaries()))
+
+
+def only_restarted_replicas(case: Case) -> bool:
+    """Valkey Cluster is said to stay down too, so this holds only beside Sentinel."""
+    return case.shards == 1 and not case.lacks_quorum() and any(
+        hit.end is None and all(other and other.kind in ENDING for other in case.others(hit.role))
+        for hit in case.plan.hits if hit.role in case.last_primaries())
+
+
+def files_lost_and_replica_away(case: Case) -> bool:
+    return case.plan.persistence != NO_FILES and not case.lacks_quorum() and any(
+        hit.is_emptied and any(other and other.end is None for other in case.others(hit.role))
+        for hit in case.plan.hits if hit.role in case.last_primaries())
+
+
+DOWN_PRICES: dict[str, Callable[[Case], bool]] = {
+    "two nodes of three are lost": two_of_three_lost,
+    "the primary is lost after a hand-over": sole_voter_lost,
+    "all replicas are lost, and they were most voters": all_replicas_lost,
+    "the primary is absent, and its replicas have restarted": only_restarted_replicas,
+    "the primary has lost its files while a replica is away": files_lost_and_replica_away,
+}
+
+
+# --- Eir has lost a write ---
+
+
+def successor_of(case: Case, write: Acknowledged) -> Acknowledged | None:
+    """The shard's next write that was kept."""
+    return next((other for other in case.eir.writes
+                 if other.shard == write.shard and other.tick > write.tick and other.is_kept), None)
+
+
+def is_among_last(case: Case, write: Acknowledged, kinds: tuple[str, ...], count: int) -> bool:
+    """Whether its node was replaced for such a fault, and wrote under `count` ticks longer."""
+    hit, successor = case.hit_of(write.node), successor_of(case, write)
+    if not hit or hit.kind not in kinds or not successor or successor.node == write.node:
+        return False
+    last = max(other.tick for other in case.eir.lost()
+               if other.node == write.node and other.tick < successor.tick)
+    return last - write.tick < count and abs(write.tick - hit.start) <= count
+
+
+def bound_has_passed(case: Case, write: Acknowledged) -> bool:
+    """After two faults the shard has waited, and then served without a node that had the write."""
+    successor = successor_of(case, write)
+    hits = [hit for hit in case.plan.hits if hit.role.shard == write.shard]
+    if not successor or sum(hit.start <= successor.tick for hit in hits) < 2:
+        return False
+    last = max(other.tick for other in case.eir.writes
+               if other.shard == write.shard and other.tick < successor.tick)
+    # The decision comes a moment before the first write.
+    return successor.tick - last >= ticks(case.node_timeout) and any(
+        hit.lasts_at(successor.tick - ticks(1)) and write.tick < hit.start for hit in hits)
+
+
+LOSS_PRICES: dict[str, Callable[[Case, Acknowledged], bool]] = {
+    "a crash loses one heartbeat interval":
+        lambda case, write: is_among_last(case, write, (CRASH,), HEARTBEAT_TICKS),
+    "a silent host loses two seconds":
+        lambda case, write: is_among_last(case, write, SILENT, SILENCE_TICKS),
+    "a bounded wait gave up an absent node": bound_has_passed,
+}
+
+
+def kept_only_by_valkey(case: Case) -> list[Acknowledged]:
+    """A write counts if both have acknowledged it, for the same shard in the same tick. One that
+    Valkey has refused shows only in the totals."""
+    kept = {(write.shard, write.tick) for write in case.valkey.writes if write.is_kept}
+    kept -= {(write.shard, write.tick) for write in case.valkey.lost()}  # it had two writers
+    return [write for write in case.eir.lost() if (write.shard, write.tick) in kept]
+
+
+def judge(case: Case) -> Iterator[Finding]:
+    for kind, text in case.eir.anomalies.items():
+        yield Finding(kind, text)
+    if case.eir.needs_operator and not case.valkey.needs_operator:
+        yield Finding(STAYS_DOWN, "voters: %s; %s" % (", ".join(map(str, case.eir.voters)),
+                                                      "; ".join(case.eir.refusals)),
+                      next((name for name, fits in DOWN_PRICES.items() if fits(case)), None))
+    losses: dict[tuple[Role, str | None], list[float]] = {}
+    for write in kept_only_by_valkey(case):
+        price = next((name for name, fits in LOSS_PRICES.items() if fits(case, write)), None)
+        losses.setdefault((write.node, price), []).append(write.tick * TICK_SECONDS)
+    for (node, price), times in losses.items():
+        yield Finding(LOSES_WRITES, "%d that %s took from %g s to %g s"
+                      % (len(times), node, times[0], times[-1]), price)

@@ -1,0 +1,27 @@
+"""What one round did to one server. Nodes are named by their roles, which both servers share."""
+import dataclasses
+from typing import NamedTuple
+
+from .schedule import Role
+
+
+class Acknowledged(NamedTuple):
+    """A write. Both servers are sent one for each shard in each tick."""
+    shard: int
+    tick: int
+    node: Role
+    is_kept: bool | None  # None: the cluster stayed down, so nobody can tell
+
+
+@dataclasses.dataclass
+class Outcome:
+    needs_operator: bool = False
+    seconds_without_service: float = 0.0  # of some shard, up to the operator's command
+    writes: list[Acknowledged] = dataclasses.field(default_factory=list)  # by tick, up to the same
+    anomalies: dict[str, str] = dataclasses.field(default_factory=dict)  # the first of each kind
+    # Where Eir needs an operator:
+    voters: list[Role] = dataclasses.field(default_factory=list)
+    refusals: list[str] = dataclasses.field(default_factory=list)
+
+    def lost(self) -> list[Acknowledged]:
+        return [write for write in self.writes if write.is_kept is False]

@@ -1,0 +1,123 @@
+"""A pinned writer for each node: in each tick it offers the node one write for every shard.
+
+No cut separates a writer from its node. All run in one thread, one after another, which costs
+little and orders the writes of different nodes, as the check for two writers needs."""
+import time
+from collections.abc import Iterator
+from typing import Any
+
+from resp_client import Client, ReplyError, encode
+
+from ..clients import REFUSALS, Request, with_epoch
+from ..history import REFUSED, UNKNOWN, Write
+from ..nodes import PORT, SENTINEL_PORT, Node
+from ..topology import fields_of
+from .hosts import SERVICE
+
+REPLY_SECONDS = 0.02  # then the next writer has its turn, and the reply is read in a later tick
+GLANCE_SECONDS = 0.001
+VALUES_PER_TICK = 1000  # more than there are nodes
+
+
+def tick_of(write: Write) -> int:
+    return write.value // VALUES_PER_TICK
+
+
+class Connection:
+    """Has at most one pipeline under way, and never waits long for it."""
+
+    def __init__(self, address: str, port: int) -> None:
+        self.address, self.port = address, port
+        self.client: Any = None
+        self.awaited = 0
+        self.replies: list[Any] = []
+
+    def send(self, requests: list[Request]) -> None:
+        self.awaited, self.replies = len(requests), []
+        try:
+            self.client = self.client or Client(self.port, self.address, timeout=REPLY_SECONDS)
+            self.client.send_bytes(b"".join(encode(*request) for request in requests))
+        except OSError as error:
+            self.fail(error)
+
+    def fail(self, error: OSError) -> None:
+        self.replies += [error] * (self.awaited - len(self.replies))
+        if self.client:
+            self.client.close()
+        self.client = None
+
+    def receive(self, seconds: float) -> list[Any]:
+        """All replies or none. An OSError stands for each that will never come."""
+        try:
+            while len(self.replies) < self.awaited:
+                self.client.settimeout(seconds)
+                self.replies.append(self.client.read())
+        except TimeoutError:
+            return []
+        except OSError as error:
+            self.fail(error)
+        replies, self.replies, self.awaited = self.replies, [], 0
+        return replies
+
+
+class Writer:
+    def __init__(self, node: Node, keys: list[str], began: float) -> None:
+        self.node, self.keys, self.began = node, keys, began
+        self.connection = Connection(node.address, PORT)
+        self.sent: list[Write] = []
+        self.refusals: dict[str, str] = {}  # the last one for each key
+
+    def turn(self, tick: int) -> Iterator[Write]:
+        """Each write appears when it is sent, as unknown, and again with its reply."""
+        yield from self.collect(GLANCE_SECONDS)
+        if self.connection.awaited or self.node.process is None or not self.may_write():
+            return
+        value, now = tick * VALUES_PER_TICK + self.node.index, time.monotonic() - self.began
+        self.sent = [Write(key, value, self.node.index, now, now, UNKNOWN) for key in self.keys]
+        self.connection.send([*(("RPUSH", key, value) for key in self.keys), ("CLUSTER", "INFO")])
+        yield from self.sent
+        yield from self.collect(REPLY_SECONDS)
+
+    def collect(self, seconds: float) -> Iterator[Write]:
+        replies = self.connection.receive(seconds)
+        now = time.monotonic() - self.began
+        for write, reply in zip(self.sent, replies):
+            if isinstance(reply, ReplyError) and reply.code in REFUSALS:
+                self.refusals[write.key] = str(reply)
+                yield write._replace(end=now, outcome=REFUSED, error=reply.code)
+                continue
+            self.refusals.pop(write.key, None)
+            reply, epoch = self.with_epoch(reply, replies[-1])
+            if isinstance(reply, int):
+                yield Write(write.key, write.value, write.node, write.start, now, position=reply,
+                            epoch=epoch)
+
+    def may_write(self) -> bool:
+        return True
+
+    def with_epoch(self, reply: Any, info: Any) -> tuple[Any, int]:
+        return with_epoch(reply, info)
+
+
+class SentinelWriter(Writer):
+    """Writes only while the Sentinel on its host names its node. A former primary restarts as a
+    primary, and it would be unfair to count writes that no client of Sentinel would send there."""
+
+    def __init__(self, node: Node, keys: list[str], began: float) -> None:
+        super().__init__(node, keys, began)
+        self.sentinel = Connection(node.address, SENTINEL_PORT)
+        self.is_named, self.epoch = False, 0
+
+    def may_write(self) -> bool:
+        if not self.sentinel.awaited:
+            self.sentinel.send([("SENTINEL", "GET-MASTER-ADDR-BY-NAME", SERVICE),
+                                ("SENTINEL", "MASTER", SERVICE)])
+        if replies := self.sentinel.receive(REPLY_SECONDS):
+            address, state = replies
+            self.is_named = isinstance(state, list) and address[0].decode() == self.node.address
+            if self.is_named:
+                self.epoch = int(fields_of(state)[b"config-epoch"])
+        return self.is_named
+
+    def with_epoch(self, reply: Any, info: Any) -> tuple[Any, int]:
+        return reply, self.epoch
