@@ -1,0 +1,135 @@
+"""A bad disk stops no more than it must, and an error or silence is not taken for absence."""
+import contextlib
+import os
+import pathlib
+import socket
+
+import eirtest
+import voters
+from eirtest import wait_until
+from pages import PagesCase, ask
+from planner import Data, PlannerCase, order, wait_plan
+
+
+def fill_disk(node):
+    """Every save of nodes.conf fails from now on. Returns what to remove."""
+    paths = [pathlib.Path(node.folder, "nodes.conf." + suffix) for suffix in ("later", "tmp")]
+
+    def is_blocked(path):
+        with contextlib.suppress(FileExistsError):  # a save is under way
+            (path / "full").mkdir(parents=True)
+        return path.is_dir()
+    for path in paths:
+        wait_until(lambda: is_blocked(path))
+    return [part for path in paths for part in (path / "full", path)]
+
+
+class FullDisk(PlannerCase):
+    def test_a_record_that_cannot_be_saved_ends_no_node(self):
+        cluster = self.new_cluster(1, 3).start()
+        voters.wait_voters(cluster, 3)
+        obstacles = [path for node in cluster.nodes for path in fill_disk(node)]
+        voters.write_everywhere(cluster, "before")  # the first keys are recorded at once
+        for node in cluster.nodes:
+            wait_until(lambda: "Can't save nodes.conf" in node.log())
+        for node in cluster.nodes:
+            order(node, "PAUSE-PLAN")  # a command first saves what is pending
+        self.expect_healed(cluster)
+        for path in obstacles:
+            path.rmdir()
+        for node in cluster.nodes:
+            wait_until(lambda: "Saving nodes.conf works again" in node.log())
+        self.assertEqual(cluster.running(), cluster.nodes)
+
+
+class Unreadable(eirtest.TestCase):
+    """Permissions do not stop root, so the file is a link to itself."""
+
+    def link(self, node, name):
+        path = pathlib.Path(node.folder, name)
+        path.symlink_to(name)
+        return path
+
+    def test_the_metadata_file_stops_the_start_and_is_kept(self):
+        node = self.new_server(cluster_enabled="yes")
+        path = self.link(node, "nodes.conf.meta")
+        self.assertIn("Can't read nodes.conf.meta", self.refuse_to_start(node))
+        self.assertTrue(path.is_symlink())
+
+    def test_a_snapshot_is_not_taken_to_be_older_than_the_aof(self):
+        node = self.start_server(appendonly="yes")
+        node.call("SET", "key", "value")
+        node.stop()
+        self.link(node, "dump.rdb")
+        self.assertIn("To start from the AOF, move that file away", self.refuse_to_start(node))
+
+    def test_the_events_file_is_kept(self):
+        node = self.new_server(cluster_enabled="yes")
+        path = self.link(node, "nodes.conf.events")
+        self.assertEqual(node.start().stop(), 0)
+        self.assertTrue(path.is_symlink())
+
+
+class SilentSeeds(PagesCase):
+    def test_a_new_node_is_ready_only_when_its_seed_answers_or_refuses(self):
+        port = eirtest.free_port()
+        bus = ("127.0.0.1", port + 10000)
+        # A listener whose queue is full drops further attempts, as a firewall does.
+        with socket.create_server(bus, backlog=0), socket.create_connection(bus):
+            node = self.start_with_pages(cluster_enabled="yes", cluster_shards=3,
+                                         cluster_node_timeout=1000,
+                                         cluster_seeds="127.0.0.1:%d" % port)
+            with node.client() as client:
+                wait_until(lambda: int(client.info("server")["uptime_in_seconds"]) > 4, pause=0.2)
+            self.assertEqual(ask(node.pages, "/ready")[0], 503)
+        self.wait_page(node, "/ready", 200, "refuses")
+
+
+class Imports(PlannerCase):
+    def test_keys_that_were_saved_outlive_a_power_loss_after_they_have_moved(self):
+        cluster = self.form(2, 2, save=(3600, 1))
+        data = Data(cluster).write(10)
+        for node in cluster.nodes:
+            wait_until(lambda: node.call("SAVE"))
+        order(cluster.nodes[0], "SCALE", "SHARDS", 1)
+        wait_plan(cluster.nodes[0], state="ok", shards=1)
+        voters.kill_all(cluster)
+        cluster.start()
+        data.check()
+
+    def test_a_failed_save_does_not_hold_the_plan_and_is_retried(self):
+        cluster = self.form(3, 1, save=(3600, 1), stop_writes_on_bgsave_error="no")
+        for node in cluster.nodes:
+            os.mkdir(os.path.join(node.folder, "dump.rdb"))
+        order(cluster.nodes[0], "SCALE", "SHARDS", 2)
+        wait_plan(cluster.nodes[0], state="ok", shards=2)
+        for node in cluster.nodes:
+            os.rmdir(os.path.join(node.folder, "dump.rdb"))
+        for node in cluster.primaries():
+            wait_until(lambda: os.path.isfile(os.path.join(node.folder, "dump.rdb")))
+
+    def test_a_move_key_by_key_is_saved_by_the_target_and_its_replica(self):
+        cluster = self.form(2, 2, save=(3600, 1))
+        slot = 77
+        source, target = cluster.primary_of(slot), cluster.primary_of(16383)
+        target.call("CLUSTER", "SETSLOT", slot, "IMPORTING", voters.id_of(source))
+        source.call("CLUSTER", "SETSLOT", slot, "MIGRATING", voters.id_of(target))
+        target.call("CLUSTER", "SETSLOT", slot, "NODE", voters.id_of(target))
+        for node in [target, *cluster.replicas_of(target)]:
+            wait_until(lambda: "DB saved" in node.log().partition("Slots were imported")[2])
+
+
+class Replacement(PlannerCase):
+    def test_an_empty_node_at_a_replicas_address_takes_its_place(self):
+        cluster = self.form(1, 3, cluster_rebalance="yes", node_timeout_ms=600000)
+        primary = cluster.primary_of(0)
+        order(primary, "SCALE", "SHARDS", 1)
+        replica = cluster.replicas_of(primary)[-1]
+        replica.kill()
+        for path in pathlib.Path(replica.folder).glob("nodes.conf*"):
+            path.unlink()
+        voters.wait_follows(replica.start(), primary)
+
+
+if __name__ == "__main__":
+    eirtest.main()
