@@ -15,6 +15,7 @@ test('tree/summary', python, args: [files('test_summary.py')], suite: 'tree', en
 test('tree/testlib', python, args: [files('test_testlib.py')], suite: ['tree', 'waits'], env: tree_env,
   timeout: 300)
 test('tree/lint', python, args: [files('test_lint.py')], suite: 'tree', env: tree_env)
+test('tree/chaos_beside', python, args: [files('test_chaos_beside.py')], suite: 'tree', env: tree_env)
 test('tree/chaos_checker', python, args: [files('test_chaos_checker.py')], suite: 'tree', env: tree_env)
 test('tree/chaos_linearizability', python, args: [files('test_chaos_linearizability.py')],
   suite: 'tree', env: tree_env)

@@ -236,6 +236,15 @@ class ServiceWithAMajority(Case):
         self.samples(up=(0, 1, 2, 3), cut=((0, 1), (0, 2), (0, 3)))
         self.expect(shards_without_service=1)
 
+    def test_a_primary_that_reaches_only_a_minority_of_the_voters_adds_the_node_timeout(self):
+        every = tuple(range(5))
+        for cut_from, timeout, is_late in (((2, 3, 4), 15, False), ((2, 3, 4), 5, True),
+                                           ((1, 2, 3, 4), 15, True), ((1, 2, 4), 15, True),
+                                           ((3, 4), 15, True)):
+            self.history.node_timeout, self.history.samples = timeout, []
+            self.samples(voters=every, up=every, cut=[(0, node) for node in cut_from])
+            self.expect(**{"shards_without_service": 1} if is_late else {})
+
     def test_each_missing_condition_is_one(self):
         for lack in (dict(up=(1, 3)), dict(up=(1, 2)), dict(cut=((1, 2),)), dict(cut=((2, 3),)),
                      dict(voters=(0,)), dict(voters=(-1, -1, 1)), dict(fit=((0,),)),

@@ -288,6 +288,19 @@ def has_to_serve(sample: Sample, tag: str, copies: int) -> bool:
     return tag in sample.fit and all(can_serve(sample, nodes, copies) for nodes in sample.fit[tag])
 
 
+def needs_node_timeout(sample: Sample, tag: str) -> bool:
+    """A primary that is cut from its replicas and from most voters, but reaches another voter,
+    tells that one that it has no successor. The first node of a shard is its primary."""
+    for primary, *replicas in filter(None, sample.fit.get(tag, [])):
+        linked = {node for node in sample.up
+                  if (min(node, primary), max(node, primary)) not in sample.cut}
+        voters = linked.intersection(sample.voters)
+        if (primary in linked and linked.isdisjoint(replicas) and voters - {primary}
+                and 2 * len(voters) <= len(sample.voters)):
+            return True
+    return False
+
+
 def shards_without_service(history: History) -> Found:
     """Each change of the nodes that are up or of the cuts is a new fault, with time of its own."""
     for tag, writes in writes_by_tag(history).items():
@@ -297,8 +310,9 @@ def shards_without_service(history: History) -> Found:
             samples = [one for one in history.samples if outage.start <= one.time <= outage.end]
             for (is_due, _, _), run in itertools.groupby(
                     samples, lambda one: (has_to_serve(one, tag, history.copies), one.up, one.cut)):
-                times = [one.time for one in run]
-                if is_due and times[-1] - times[0] > history.outage_max:
+                times, slow = zip(*((one.time, needs_node_timeout(one, tag)) for one in run))
+                bound = history.outage_max + (history.node_timeout if any(slow) else 0)
+                if is_due and times[-1] - times[0] > bound:
                     yield times[0], ("%s accepted no write for %.1f s, although a majority of the "
                                      "voters and a fit node of its shard reached each other"
                                      % (tag, times[-1] - times[0]))

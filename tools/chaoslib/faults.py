@@ -224,6 +224,7 @@ def lose_leader(scene: Scene) -> None:
 
 
 def kill_primaries(scene: Scene) -> None:
+    """Where they are most of the voters, the replicas take over only when they have restarted."""
     with contextlib.ExitStack() as stack:
         for shard in scene.shards:
             stack.enter_context(killed(scene, shard.primary))

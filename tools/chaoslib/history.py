@@ -84,6 +84,7 @@ class Incident(NamedTuple):
 class History:
     """The history of one cluster. Threads only append to these lists."""
     outage_max: float = float("inf")  # for which a shard that has to serve may accept no write
+    node_timeout: float = 0.0  # what some partial cuts add to that
     copies: int = 0  # that confirm a write; if any, the history has to be linearizable
     writes: list[Write] = dataclasses.field(default_factory=list)
     reads: list[Read] = dataclasses.field(default_factory=list)

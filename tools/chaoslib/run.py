@@ -200,8 +200,8 @@ class Run:
         auditor, observer = Auditor(workload), Observer(workload)
         try:
             shards = auditor.audit()
-            _, silence_timeout = cluster.retry(lambda: timeouts_of(self.nodes[0]))
-            history.outage_max = self.settings.outage_seconds or OUTAGE_SILENCES * silence_timeout
+            history.node_timeout, silence = cluster.retry(lambda: timeouts_of(self.nodes[0]))
+            history.outage_max = self.settings.outage_seconds or OUTAGE_SILENCES * silence
         except NoRecovery as error:
             raise Failure("the new cluster does not work: %s" % error) from error
         try:

@@ -113,6 +113,21 @@ class Chaos(unittest.TestCase):
             for name in "acknowledged_writes", "reads", "register_writes", "register_reads":
                 self.assertGreater(operations[name], 0)
 
+    @eirtest.long
+    @eirtest.needs_peer
+    def test_a_power_loss_is_no_worse_than_for_sentinel_or_valkey_cluster(self):
+        """In round 2 all hosts lose the end of their AOFs. Of the six, one returns empty."""
+        runs = [self.start("--beside", eirtest.peer("valkey-server"), "--cli", eirtest.eir_cli(),
+                           *shape, "--seed", "1", "--only", "2", "--node-timeout", "2", "--json")
+                for shape in (["--shards", "1", "--replicas", "2"], [])]
+        for process in runs:
+            status, output, errors = self.finish(process)
+            self.assertEqual(status, 0, errors + output)
+            for server in map(json.loads(output).get, ("eir", "valkey")):
+                self.assertEqual(server["rounds_that_needed_an_operator"], 0)
+                self.assertGreater(server["writes_acknowledged"], server["writes_lost"])
+        self.assertEqual(os.listdir(self.directory), [])
+
     def test_asynchronous_clients_are_not_linearizable(self):
         """The fault makes each of these anomalies with a client of its own. The timeouts are long,
         so that a busy machine causes no failover before the one that it orders."""
@@ -158,6 +173,9 @@ class Chaos(unittest.TestCase):
                            (["--shards", "0"], "must be a number from 1"),
                            (["--standalone", "--shards", "2"], "has one shard"),
                            (["--sync-copies", "3"], "needs --replicas 2"),
+                           (["--only", "3"], "--only needs --beside"),
+                           (["--beside", "/none", "--spares", "1"], "does not go with --beside"),
+                           (["--beside", "/none", "--replicas", "0"], "needs replicas"),
                            (["--confirm", "wait"], "needs --sync-copies"),
                            (["--sync-copies", "2", "--form", "commands"], "consensus mode"),
                            (["--shards", "1", "--faults", "lose-write"], "needs --confirm none"),

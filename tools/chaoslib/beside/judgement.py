@@ -12,6 +12,7 @@ from .schedule import CRASH, ENDING, NO_FILES, SILENT, STOP, TICK_SECONDS, Hit, 
 STAYS_DOWN, LOSES_WRITES = "stays_down", "loses_writes"
 HEARTBEAT_TICKS = ticks(0.5)
 SILENCE_TICKS = ticks(2)
+SYNC_TICKS = ticks(1)  # for a replica to start and attach
 
 
 class Finding(NamedTuple):
@@ -68,16 +69,24 @@ def all_replicas_lost(case: Case) -> bool:
             and len(lost) == case.shards * case.replicas and lost.isdisjoint(case.last_primaries()))
 
 
+def has_no_live_replica(case: Case, primary: Role) -> bool:
+    """Whether each has lost its process, and had no time to sync before the primary's fault."""
+    failure = case.hit_of(primary)
+    assert failure
+    return all(hit and hit.kind in ENDING and (not hit.end or hit.end > failure.start - SYNC_TICKS)
+               for hit in case.others(primary))
+
+
 def only_restarted_replicas(case: Case) -> bool:
     """Valkey Cluster is said to stay down too, so this holds only beside Sentinel."""
     return case.shards == 1 and not case.lacks_quorum() and any(
-        hit.end is None and all(other and other.kind in ENDING for other in case.others(hit.role))
+        hit.end is None and has_no_live_replica(case, hit.role)
         for hit in case.plan.hits if hit.role in case.last_primaries())
 
 
-def files_lost_and_replica_away(case: Case) -> bool:
+def files_lost(case: Case) -> bool:
     return case.plan.persistence != NO_FILES and not case.lacks_quorum() and any(
-        hit.is_emptied and any(other and other.end is None for other in case.others(hit.role))
+        hit.is_emptied and has_no_live_replica(case, hit.role)
         for hit in case.plan.hits if hit.role in case.last_primaries())
 
 
@@ -86,7 +95,7 @@ DOWN_PRICES: dict[str, Callable[[Case], bool]] = {
     "the primary is lost after a hand-over": sole_voter_lost,
     "all replicas are lost, and they were most voters": all_replicas_lost,
     "the primary is absent, and its replicas have restarted": only_restarted_replicas,
-    "the primary has lost its files while a replica is away": files_lost_and_replica_away,
+    "the primary has lost its files, and its replicas their processes": files_lost,
 }
 
 

@@ -1,0 +1,163 @@
+"""The schedule of tools/chaos --beside, and its judgement on made-up rounds: each price excuses its
+own case, and not the one next to it."""
+import os
+import sys
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools"))
+
+from chaoslib.beside.comparison import summarize  # noqa: E402
+from chaoslib.beside.judgement import Case, judge  # noqa: E402
+from chaoslib.beside.outcome import Acknowledged, Outcome  # noqa: E402
+from chaoslib.beside.schedule import (AOF, CRASH, CUT, FIRST_TICK, HANG, NO_FILES,  # noqa: E402
+                                      PERSISTENCE, POWER, STOP, STORIES, Hit, Role, Round, round_of)
+
+PRIMARY, FIRST, SECOND = SHARD = [Role(0, rank) for rank in range(3)]
+
+
+def rounds(seed=1, shards=3, replicas=1, count=100):
+    return [round_of(seed, number, shards, replicas, 5) for number in range(1, count + 1)]
+
+
+class Schedule(unittest.TestCase):
+    def test_a_round_depends_on_the_seed_and_on_no_other_round(self):
+        self.assertEqual(rounds()[40], round_of(1, 41, 3, 1, 5))
+        self.assertNotEqual(rounds(), rounds(seed=2))
+
+    def test_each_story_meets_each_persistence(self):
+        self.assertEqual(len({(plan.story, plan.persistence) for plan in rounds(count=36)}),
+                         len(set(STORIES)) * len(PERSISTENCE))
+
+    def test_all_faults_occur_and_only_hosts_that_go_down_are_lost(self):
+        found = {(hit.kind, hit.end is None, hit.is_emptied)
+                 for plan in rounds() for hit in plan.hits}
+        self.assertEqual(found, {(kind, False, False) for kind in (CRASH, STOP, POWER, HANG, CUT)}
+                         | {(kind, never, not never) for kind in (STOP, POWER) for never in (0, 1)})
+
+    def test_a_host_is_hit_once_and_each_shard_keeps_a_node(self):
+        for shards, replicas in (1, 2), (3, 1), (3, 2):
+            for plan in rounds(1, shards, replicas, 300):
+                self.assertEqual(len({hit.role for hit in plan.hits}), len(plan.hits))
+                lost = [hit.role.shard for hit in plan.hits if hit.is_final]
+                self.assertLessEqual(max(map(lost.count, range(shards))), replicas)
+                for hit in plan.hits:
+                    self.assertTrue(hit.start >= FIRST_TICK and hit.lasts_at(hit.start), hit)
+
+
+def wrote(node, start, end, is_kept=True):
+    return [Acknowledged(node.shard, tick, node, is_kept) for tick in range(start, end)]
+
+
+def case_of(hits, eir, valkey=None, shards=1, persistence=AOF):
+    return Case(Round(1, "story", persistence, hits), shards, 2, 5, eir,
+                valkey or Outcome(writes=wrote(PRIMARY, 0, 100)))
+
+
+def gone(role, kind=POWER, start=20):
+    return Hit(role, kind, start, None)
+
+
+class Judged(unittest.TestCase):
+    def expect(self, case, price):
+        """Words of the price, or None for a violation."""
+        prices = [finding.price for finding in judge(case)]
+        if price is None:
+            self.assertIn(None, prices)
+        else:
+            self.assertEqual(len(prices), 1)
+            self.assertIn(price, str(prices[0]))
+        self.assertEqual(summarize([case], [])["passed"], price is not None)
+
+
+class StaysDown(Judged):
+    def down(self, *hits, voters=SHARD, **fields):
+        return case_of(list(hits), Outcome(True, 80, wrote(PRIMARY, 0, 20), voters=voters),
+                       **fields)
+
+    def test_it_is_no_finding_if_valkey_stays_down_too(self):
+        self.assertEqual(list(judge(self.down(gone(PRIMARY), valkey=Outcome(True)))), [])
+
+    def test_two_of_three(self):
+        self.expect(self.down(gone(FIRST), gone(SECOND)), "two nodes of three")
+        self.expect(self.down(gone(FIRST), Hit(SECOND, POWER, 20, 90)), None)
+        self.expect(self.down(gone(FIRST), gone(SECOND), voters=[PRIMARY]), None)
+
+    def test_a_sole_voter_needs_a_hand_over(self):
+        hits = Hit(FIRST, STOP, 10, 50), gone(PRIMARY)
+        self.expect(self.down(*hits, Hit(SECOND, STOP, 15, 50), voters=[PRIMARY]), "hand-over")
+        self.expect(self.down(*hits, Hit(SECOND, CRASH, 15, 50), voters=[PRIMARY]), None)
+        self.expect(self.down(*hits, voters=[PRIMARY]), None)
+
+    def test_all_replicas(self):
+        replicas = [Role(shard, rank) for shard in range(3) for rank in (1, 2)]
+        primaries = [Role(shard, 0) for shard in range(3)]
+        hits = list(map(gone, replicas))
+        self.expect(self.down(*hits, shards=3, voters=primaries + replicas[:4]), "all replicas")
+        self.expect(self.down(*hits, shards=3, voters=primaries[:2] + replicas[:3]), None)
+
+    def test_restarted_replicas(self):
+        hits = gone(PRIMARY), Hit(FIRST, POWER, 20, 30)
+        self.expect(self.down(*hits, Hit(SECOND, CRASH, 20, 30)), "have restarted")
+        self.expect(self.down(*hits, Hit(SECOND, CRASH, 2, 4)), None)
+        self.expect(self.down(*hits, Hit(SECOND, HANG, 20, 30)), None)
+        self.expect(self.down(*hits), None)
+
+    def test_lost_files(self):
+        hits = [Hit(role, POWER, 20, 30, is_emptied=role == PRIMARY) for role in SHARD]
+        self.expect(self.down(*hits, shards=3), "lost its files")
+        self.expect(self.down(*hits, shards=3, persistence=NO_FILES), None)
+        self.expect(self.down(*hits[:2], shards=3), None)
+
+    def test_no_price_excuses_two_writers(self):
+        case = self.down(gone(FIRST), gone(SECOND))
+        case.eir.anomalies["two_writers"] = "text"
+        self.expect(case, None)
+
+
+class LosesWrites(Judged):
+    def lost(self, start, end, *hits, successor=FIRST, resumes=30, **fields):
+        writes = wrote(PRIMARY, 0, start) + wrote(PRIMARY, start, end, False)
+        return case_of(list(hits), Outcome(writes=writes + wrote(successor, resumes, 99)), **fields)
+
+    def test_only_what_valkey_has_acknowledged_and_kept_counts(self):
+        for writes in wrote(PRIMARY, 0, 5), wrote(FIRST, 0, 20, False), wrote(Role(1, 0), 0, 20):
+            self.assertEqual(list(judge(self.lost(5, 20, valkey=Outcome(writes=writes)))), [])
+        self.expect(self.lost(5, 20, valkey=Outcome(writes=wrote(SECOND, 0, 6))), None)
+
+    def test_a_crash(self):
+        self.expect(self.lost(19, 20, Hit(PRIMARY, CRASH, 20, 22)), "heartbeat")
+        self.expect(self.lost(17, 20, Hit(PRIMARY, CRASH, 20, 22)), None)
+        self.expect(self.lost(19, 20, Hit(PRIMARY, CRASH, 20, 22), successor=PRIMARY), None)
+
+    def test_a_graceful_stop_may_lose_nothing(self):
+        self.expect(self.lost(19, 20, Hit(PRIMARY, STOP, 20, 22)), None)
+
+    def test_silence(self):
+        self.expect(self.lost(20, 27, Hit(PRIMARY, CUT, 20, 32)), "two seconds")
+        self.expect(self.lost(16, 27, Hit(PRIMARY, CUT, 20, 32)), None)
+
+    def test_a_bound_needs_two_faults_a_wait_and_an_absent_node(self):
+        hits = Hit(FIRST, CUT, 5, 22), Hit(PRIMARY, CRASH, 20, 60)
+        self.expect(self.lost(5, 20, *hits, resumes=42), "bounded wait")
+        self.expect(self.lost(5, 20, hits[1], resumes=42), None)
+        self.expect(self.lost(5, 20, *hits, resumes=30), None)
+        self.expect(self.lost(5, 20, *hits, resumes=70), None)
+
+
+class Totals(unittest.TestCase):
+    def test_rounds_in_which_both_healed_are_summed_apart(self):
+        eir = Outcome(False, 2, wrote(PRIMARY, 0, 3, False))
+        result = summarize([case_of([], eir, Outcome(True, 80)),
+                            case_of([], eir, Outcome(False, 7))], [])
+        for name, figures in (("rounds_that_needed_an_operator", (0, 1)), ("writes_lost", (6, 0)),
+                              ("seconds_without_service", (4, 87)),
+                              ("seconds_where_both_healed", (2, 7)),
+                              ("writes_lost_where_both_healed", (3, 0))):
+            self.assertEqual((result["eir"][name], result["valkey"][name]), figures, name)
+
+    def test_a_round_that_did_not_run_is_no_pass(self):
+        self.assertFalse(summarize([], ["the cluster did not form"])["passed"])
+
+
+if __name__ == "__main__":
+    unittest.main()
