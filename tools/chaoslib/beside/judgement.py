@@ -10,7 +10,7 @@ from .outcome import Acknowledged, Outcome
 from .schedule import CRASH, ENDING, NO_FILES, SILENT, STOP, TICK_SECONDS, Hit, Role, Round, ticks
 
 STAYS_DOWN, LOSES_WRITES = "stays_down", "loses_writes"
-HEARTBEAT_TICKS = ticks(0.5)
+HEARTBEAT_TICKS = ticks(0.5)  # a third of a second, rounded up to ticks
 SILENCE_TICKS = ticks(2)
 SYNC_TICKS = ticks(1)  # for a replica to start and attach
 
@@ -132,11 +132,11 @@ def bound_has_passed(case: Case, write: Acknowledged) -> bool:
 
 
 LOSS_PRICES: dict[str, Callable[[Case, Acknowledged], bool]] = {
+    "a bounded wait gave up an absent node": bound_has_passed,
     "a crash loses one heartbeat interval":
         lambda case, write: is_among_last(case, write, (CRASH,), HEARTBEAT_TICKS),
     "a silent host loses two seconds":
         lambda case, write: is_among_last(case, write, SILENT, SILENCE_TICKS),
-    "a bounded wait gave up an absent node": bound_has_passed,
 }
 
 
