@@ -91,7 +91,7 @@ enum loss_policy group_loss_policy(const struct cluster *cluster)
     const struct shared_item *item =
         shared_items_find(&metadata->shared.items, SHARED_OPTION, BYTES(SHARED_ACCEPT_LOSS));
     if (item == NULL) return LOSS_AUTO;
-    return bytes_equal(item->value, BYTES("yes")) ? LOSS_YES : LOSS_NO;
+    return metadata_accepts_loss(metadata) ? LOSS_YES : LOSS_NO;
 }
 
 bool group_has_shape(const struct cluster *cluster)
