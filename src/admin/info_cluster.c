@@ -5,6 +5,8 @@
 #include "node/auth/secret.h"
 #include "node/bus/bus.h"
 #include "node/bus/health_watch.h"
+#include "node/bus/metadata_file.h"
+#include "node/bus/nodes_conf.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
 #include <stdio.h>
@@ -213,6 +215,9 @@ static void print_eir_fields(const struct node *node, const struct cluster_statu
         { "eir_serves", INT(why_not == NULL),
           GAUGE("eir_serves", "Whether this node is serving") },
         { "eir_not_serving_because", TEXT(why_not == NULL ? "" : why_not) },
+        { "eir_cluster_save_status",
+          STATE(!nodes_conf_error(node) && !metadata_file_error(node), "ok", "err"),
+          GAUGE("eir_cluster_save_status", "Whether nodes.conf and the metadata can be saved") },
     };
     info_add(sink, rows, COUNT_OF(rows));
 }

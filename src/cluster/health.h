@@ -42,7 +42,7 @@ struct health_facts {
     bool requires_full_coverage;
     bool is_refusing; /* this node answers CLUSTERDOWN for any key */
     bool lacks_quorum;
-    time_ms quorum_ms;   /* when it last had one, or started */
+    time_ms quorum_ms;   /* since when it lacks one */
     time_ms assigned_ms; /* when all slots last had an owner, or it started */
     bool was_ok;         /* by the last verdict */
     bool has_been_ok;    /* by any verdict of this run */

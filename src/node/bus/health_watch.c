@@ -11,6 +11,8 @@
 #include "cluster/health_view.h"
 #include "cluster/view.h"
 #include "node/auth/secret.h"
+#include "node/bus/metadata_file.h"
+#include "node/bus/nodes_conf.h"
 #include "node/core/events.h"
 #include "node/core/state.h"
 #include <stdio.h>
@@ -30,7 +32,7 @@ struct health_watch {
     unsigned admission; /* admission_of at the last review */
     /* As in struct health_facts. */
     time_ms timeout_ms, quorum_ms, assigned_ms;
-    bool was_ok, has_been_ok;
+    bool lacks_quorum, was_ok, has_been_ok;
     bool has_logged_ok;
     struct buffer logged; /* the outage that the log has last told of; empty: it is over */
 };
@@ -54,7 +56,7 @@ static void find_own_report(const struct node *node, struct health_report *repor
         text = NULL;
     } else if (text != NULL) {
         report->kind = PROBLEM_REFUSES_WRITES;
-    } else if (permit->misconf != NULL) {
+    } else if (permit->misconf != NULL || nodes_conf_error(node) || metadata_file_error(node)) {
         report->kind = PROBLEM_CANNOT_SAVE;
     }
     if (text != NULL) (void)snprintf(report->text, sizeof(report->text), "%s", text);
@@ -176,13 +178,15 @@ void health_watch_judge(struct node *node, struct health *health)
     update_own_report(node, watch);
     add_reports(node, watch, &facts);
     facts.now_ms = node->clock.now_ms;
-    facts.quorum_ms = MAX(watch->quorum_ms, node->started.now_ms);
+    /* Not from the last look, which is long ago after a pause of this process. */
+    if (!watch->lacks_quorum) watch->quorum_ms = facts.now_ms;
+    facts.quorum_ms = watch->quorum_ms;
     facts.assigned_ms = MAX(watch->assigned_ms, node->started.now_ms);
     facts.was_ok = watch->was_ok;
     facts.has_been_ok = watch->has_been_ok;
     health_judge(&facts, health);
     watch->timeout_ms = facts.timeout_ms;
-    if (!facts.lacks_quorum) watch->quorum_ms = facts.now_ms;
+    watch->lacks_quorum = facts.lacks_quorum;
     if (health->slots_assigned == SLOT_COUNT) watch->assigned_ms = facts.now_ms;
     watch->was_ok = health->is_ok;
     watch->has_been_ok |= health->is_ok;

@@ -45,7 +45,7 @@ class Health(VotersCase):
                        info(node)["cluster_state"] == state, 30, "%s says %s" % (node.name, kind))
 
     def test_every_node_tells_of_a_shard_that_waits(self):
-        cluster = self.start(cluster_accept_loss="no", cluster_secret="a secret of the cluster")
+        cluster = self.start(cluster_accept_loss="no", cluster_secret="s" * 32)
         primary, other = cluster.primary_of(0), cluster.primary_of(8000)
         replica, = cluster.replicas_of(primary)
         awaited, count = id_of(replica), int(info(primary)["eir_slots_owned"])
