@@ -150,6 +150,7 @@ struct config *config_copy(const struct config *config)
     for (size_t i = 0; i < config->users.count; i++)
         config_users_add(&copy->users, config->users.items[i]);
     copy->requirepass_sets = config->requirepass_sets;
+    copy->is_voter_preference_implied = config->is_voter_preference_implied;
     renames_copy(&config->renames, &copy->renames);
     config_list.copy(&config->ignored, &copy->ignored);
     copy->file = memory_copy_text(config->file);

@@ -1,5 +1,7 @@
 """Mixed clusters of every release and this one: the nodes form a cluster, replicate, vote for each
 other and migrate slots, and a cluster is upgraded while a client writes."""
+import pathlib
+
 import eirtest
 import mixed_stories
 import voters
@@ -121,6 +123,23 @@ class Third(WithAtomicMoves):
         cluster = self.start_cluster(programs=[program_of(kind) for kind in kinds])
         wait_agreed(cluster.nodes, 6)
         fill(cluster.nodes)
+
+    def test_its_cluster_goes_on_preferring_replicas_and_can_be_taken_back(self):
+        option = "cluster-voter-preference"
+        cluster = self.start_cluster(shards=1, replicas=2, repl_diskless_sync_delay=0,
+                                     programs=[program_of(self.old)])
+        node = cluster.replicas_of(cluster.primary_of(0))[0]
+        path = pathlib.Path(node.folder, "node.conf")
+        path.touch()
+        node.words = [str(path), *node.arguments()]
+        self.change(cluster.nodes, node, EIR)
+        self.assertEqual(node.call("CONFIG", "GET", option)[1], b"replicas")
+        node.call("CONFIG", "REWRITE")
+        self.assertNotIn(option, path.read_text())
+        node.call("CONFIG", "SET", option, "primaries")
+        self.change(cluster.nodes, node, self.old)
+        self.change(cluster.nodes, node, EIR)
+        self.assertEqual(node.call("CONFIG", "GET", option)[1], b"primaries")
 
     def replace_the_only(self, kind, others):
         """In consensus mode, where one shard can fail over."""
