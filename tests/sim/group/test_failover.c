@@ -1,4 +1,5 @@
 /* Scenarios of failover, restart and recovery in consensus mode. */
+#include "cluster/failover_view.h"
 #include "sim/group/story_test.h"
 
 START_TEST(one_shard_replaces_its_killed_primary)
@@ -208,6 +209,50 @@ START_TEST(a_replica_that_is_behind_leaves_its_primary_the_time_to_restart)
     expect_throughout(sim, !sim_is_primary(sim, replica), 2000);
     sim_restart(sim, 0, RESTART_WITH_DATA);
     expect_within(sim, writer_of(sim, 0) == 0, 5000);
+    sim_destroy(sim);
+}
+END_TEST
+
+static unsigned count_verdicts(struct sim *sim, struct node_id primary,
+                               enum failover_obstacle obstacle)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < sim_node_count(sim); i++) {
+        const struct cluster *core = sim_core(sim, i);
+        if (core == NULL) continue;
+        size_t index = (size_t)cluster_peer_find(core, &primary);
+        count += cluster_failover_verdict(core, index).obstacle == obstacle;
+    }
+    return count;
+}
+
+/* The replica lacks less than two seconds of writes. Odd runs are in classic mode. */
+START_TEST(a_crash_with_an_aof_fails_over_at_once_only_without_a_loss)
+{
+    struct sim *sim = shape_at_default_timeouts(
+        (struct sim_options){ .primaries = 3, .replicas = 1, .always_sync = UINT64_MAX }, _i);
+    if (_i % 2 == 1) {
+        all_say(sim, CONSENSUS_NO);
+        wait_for(sim, sim_is_classic, 20000, PRIMARY(0));
+        sim_run(sim, 20000);
+    }
+    const unsigned replica = sim_index(sim, REPLICA(0, 0));
+    const struct node_id id = sim_id(sim, 0);
+    cut_both_ways(sim, 0, replica);
+    sim_run(sim, 1000);
+    /* The voters still know the offset after a process that has never served. */
+    for (int crash = 0; crash < 2; crash++) {
+        sim_crash(sim, 0);
+        expect_throughout(sim, !sim_is_primary(sim, replica), 4000);
+        ck_assert_uint_ge(count_verdicts(sim, id, FAILOVER_REPLICA_BEHIND), 2);
+        sim_restart(sim, 0, RESTART_WITH_DATA);
+        expect_throughout(sim, !sim_may_write(sim, 0), 300);
+    }
+    sim_heal(sim);
+    expect_within(sim, writer_of(sim, 0) == 0, 5000);
+    sim_run(sim, 5000);
+    sim_crash(sim, 0);
+    expect_within(sim, writer_of(sim, 0) == replica, 500);
     sim_destroy(sim);
 }
 END_TEST
@@ -522,6 +567,7 @@ int main(void)
     tcase_add_loop_test(tcase, a_change_of_voters_does_not_promote_a_replica_that_is_behind, 0, 24);
     tcase_add_loop_test(tcase, a_replica_that_is_behind_leaves_its_primary_the_time_to_restart, 1,
                         9);
+    tcase_add_loop_test(tcase, a_crash_with_an_aof_fails_over_at_once_only_without_a_loss, 0, 4);
     tcase_add_loop_test(
         tcase, a_slot_stays_in_the_shard_of_a_failed_owner_whose_replica_has_its_keys, 1, 7);
     tcase_add_loop_test(tcase, nodes_that_are_stopped_together_keep_their_votes, 0, 6);
