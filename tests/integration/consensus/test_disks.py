@@ -32,6 +32,8 @@ class FullDisk(PlannerCase):
         voters.write_everywhere(cluster, "before")  # the first keys are recorded at once
         for node in cluster.nodes:
             wait_until(lambda: "Can't save nodes.conf" in node.log())
+            self.assertEqual(voters.info(node)["eir_cluster_save_status"], "err")
+            self.assertEqual(voters.info(node)["eir_health_problem"], "cannot-save")
         for node in cluster.nodes:
             order(node, "PAUSE-PLAN")  # a command first saves what is pending
         self.expect_healed(cluster)
@@ -39,6 +41,7 @@ class FullDisk(PlannerCase):
             path.rmdir()
         for node in cluster.nodes:
             wait_until(lambda: "Saving nodes.conf works again" in node.log())
+            wait_until(lambda: voters.info(node)["eir_health"] == "serving")
         self.assertEqual(cluster.running(), cluster.nodes)
 
 
