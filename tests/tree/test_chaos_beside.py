@@ -136,6 +136,11 @@ class LosesWrites(Judged):
         self.expect(self.lost(20, 27, Hit(PRIMARY, CUT, 20, 32)), "two seconds")
         self.expect(self.lost(16, 27, Hit(PRIMARY, CUT, 20, 32)), None)
 
+    def test_a_primary_is_silent_for_a_majority_that_is_cut_off(self):
+        hits = Hit(FIRST, CUT, 20, 32), Hit(SECOND, CUT, 20, 32)
+        self.expect(self.lost(20, 27, *hits), "two seconds")
+        self.expect(self.lost(20, 27, hits[0]), None)
+
     def test_a_bound_needs_two_faults_a_wait_and_an_absent_node(self):
         hits = Hit(FIRST, CUT, 5, 22), Hit(PRIMARY, CRASH, 20, 60)
         self.expect(self.lost(5, 20, *hits, resumes=42), "bounded wait")

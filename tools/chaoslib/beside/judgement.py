@@ -7,7 +7,8 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from .outcome import Acknowledged, Outcome
-from .schedule import CRASH, ENDING, NO_FILES, SILENT, STOP, TICK_SECONDS, Hit, Role, Round, ticks
+from .schedule import (CRASH, CUT, ENDING, NO_FILES, SILENT, STOP, TICK_SECONDS, Hit, Role, Round,
+                       ticks)
 
 STAYS_DOWN, LOSES_WRITES = "stays_down", "loses_writes"
 HEARTBEAT_TICKS = ticks(0.5)  # a third of a second, rounded up to ticks
@@ -36,6 +37,12 @@ class Case(NamedTuple):
         """What happened to each other node of its shard."""
         return [self.hit_of(Role(role.shard, rank))
                 for rank in range(1 + self.replicas) if rank != role.rank]
+
+    def cut_around(self, role: Role) -> Hit | None:
+        """To cut off most hosts together is to cut off the rest."""
+        cuts = [hit for hit in self.plan.hits if hit.kind == CUT and hit.role != role]
+        is_most = 2 * len(cuts) > self.shards * (1 + self.replicas)
+        return cuts[0] if is_most and cuts[0].start == cuts[-1].start else None
 
     def lost_nodes(self) -> set[Role]:
         return {hit.role for hit in self.plan.hits if hit.is_final}
@@ -110,12 +117,14 @@ def successor_of(case: Case, write: Acknowledged) -> Acknowledged | None:
 
 def is_among_last(case: Case, write: Acknowledged, kinds: tuple[str, ...], count: int) -> bool:
     """Whether its node was replaced for such a fault, and wrote under `count` ticks longer."""
-    hit, successor = case.hit_of(write.node), successor_of(case, write)
-    if not hit or hit.kind not in kinds or not successor or successor.node == write.node:
+    successor = successor_of(case, write)
+    if not successor or successor.node == write.node:
         return False
     last = max(other.tick for other in case.eir.lost()
                if other.node == write.node and other.tick < successor.tick)
-    return last - write.tick < count and abs(write.tick - hit.start) <= count
+    return last - write.tick < count and any(
+        hit and hit.kind in kinds and abs(write.tick - hit.start) <= count
+        for hit in (case.hit_of(write.node), case.cut_around(write.node)))
 
 
 def bound_has_passed(case: Case, write: Acknowledged) -> bool:
