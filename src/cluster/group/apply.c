@@ -75,8 +75,10 @@ static void forget_former_members(struct cluster *cluster, const struct metadata
             cluster_emit(cluster, EVENT_NODE_REMOVED, .node = event_peer(peer));
         ban_add(cluster, &peer->id, cluster->options.blacklist_ttl_ms);
         struct node_id id = peer->id;
+        /* A dead member may return between the proposal of its removal and the commit. */
+        bool is_ordered = peer->group.is_being_forgotten || !cluster->group->is_self_formed;
         peer_forget(cluster, peer);
-        if (cause == NULL && node_id_equal(&metadata->leader, &cluster->me->id))
+        if (cause == NULL && is_ordered && node_id_equal(&metadata->leader, &cluster->me->id))
             tombstone_put(cluster, &id);
     }
 }

@@ -369,6 +369,7 @@ void group_on_peer_restarted(struct cluster *cluster, struct peer *peer)
     memory_free(peer->group.name);
     peer->group = (struct group_peer){ .silent_ms = peer->group.silent_ms,
                                        .is_succeeded = peer->group.is_succeeded,
+                                       .is_being_forgotten = peer->group.is_being_forgotten,
                                        .is_removed = peer->group.is_removed };
     group_on_peer(cluster, peer);
     group_review_soon(cluster);

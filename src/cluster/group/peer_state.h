@@ -25,6 +25,7 @@ struct group_peer {
     time_ms relayed_ms;       /* when it was last sent a whole value unasked */
     time_ms lease_asked_ms;   /* the unanswered GROUP_LEASE_ASK; 0: none */
     bool is_succeeded;        /* as the metadata say; this one outlasts a restart */
+    bool is_being_forgotten;  /* this voter has seen the request of a CLUSTER FORGET for it */
     bool is_removed;          /* from the members; it is kept only as the primary of this node */
 };
 

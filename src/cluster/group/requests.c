@@ -62,7 +62,11 @@ static void keep(struct cluster *cluster, const struct metadata_request *request
                                              .is_passed_on = is_passed_on,
                                              .is_refusal_emitted = is_emitted };
     request_assign(&group->kept[at].request, request);
-    group->is_survey_due |= request->type == REQUEST_REMOVE_MEMBER;
+    if (request->type == REQUEST_REMOVE_MEMBER) {
+        struct peer *peer = peers_find(cluster, &request->node);
+        if (peer != NULL) peer->group.is_being_forgotten = true;
+        group->is_survey_due = true;
+    }
     group_review_soon(cluster);
 }
 
