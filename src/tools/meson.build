@@ -12,7 +12,7 @@
 # The parts of --cluster that need no server, for unit tests and a fuzzer.
 cluster_plan_lib = static_library('eir_cluster_plan',
   files('client/cluster_options.c', 'client/members.c', 'client/slots.c', 'cluster/balance.c',
-    'cluster/layout.c'),
+    'cluster/layout.c', 'cluster/recover_plan.c'),
   include_directories: src_inc, dependencies: base_dep)
 cluster_plan_dep = declare_dependency(link_with: cluster_plan_lib, include_directories: src_inc,
   dependencies: base_dep)
@@ -107,6 +107,9 @@ if edit_dep.found()
       'cluster/move.c',
       'cluster/progress.c',
       'cluster/rebalance.c',
+      'cluster/recover.c',
+      'cluster/recover_report.c',
+      'cluster/recover_survey.c',
       'cluster/replicas.c',
       'cluster/report.c',
       'cluster/reshard.c',

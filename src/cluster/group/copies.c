@@ -117,10 +117,14 @@ static void describe_in_set(const struct cluster *cluster, const struct peer *pe
 
 /* --- without one --- */
 
-/* The voters are asked too, for the offset that makes a replica up to date. */
+/* The voters are asked too, for the offset that makes a replica up to date. A primary that plays
+ * dead for a Valkey replica must not be heard by them. */
 static void ask_for_positions(struct cluster *cluster)
 {
-    unsigned voters_left = cluster->group->recovery.waited_ms < RECOVERY_GRACE_MS ? VOTERS_MAX : 0;
+    unsigned voters_left =
+        cluster->group->recovery.waited_ms < RECOVERY_GRACE_MS && !cluster->shown.is_mute
+            ? VOTERS_MAX
+            : 0;
     PEERS_EACH(cluster, peer)
     {
         if (peer == cluster->me || !copies_hears(peer) || !position_is_spoken_by(peer)) continue;

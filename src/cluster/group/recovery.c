@@ -108,12 +108,12 @@ static void log_wait(struct cluster *cluster, const struct recovery_wait *wait, 
         cluster_emit(cluster, EVENT_SYNC_LOSS_KNOWN, .slots = shard_slots(cluster));
     else if (wait->reason == RECOVERY_DATA_LOST)
         cluster_emit(cluster, EVENT_LOSS_KNOWN, .slots = shard_slots(cluster));
-    else if (left_ms != TIME_NEVER)
-        cluster_emit(cluster, EVENT_RECOVERY_BOUND, .node = node, .duration_ms = left_ms);
     else if (peer_is_primary(cluster->me) && !peer_needs_in_sync(cluster->me))
         cluster_emit(cluster, EVENT_RESTART_AWAITS_REPLICA, .node = node);
     else
         cluster_emit(cluster, EVENT_RECOVERY_AWAITS, .node = node);
+    if (left_ms != TIME_NEVER)
+        cluster_emit(cluster, EVENT_RECOVERY_BOUND, .node = node, .duration_ms = left_ms);
 }
 
 static void show_wait(struct cluster *cluster, const struct recovery_verdict *verdict)

@@ -41,12 +41,19 @@ const char *group_why_restarting(const struct cluster *cluster)
     if (group->standing == STANDING_IN && group_config(cluster) == NULL)
         return "This node has lost its metadata file and waits for the other nodes. If one is gone "
                "for good, run eir-cli --cluster recover";
-    if (wait->reason == RECOVERY_NEEDS_QUORUM)
+    if (group->is_quorum_loss_logged)
         return "This node has restarted and waits for a majority of the voters";
     if (wait->reason == RECOVERY_DATA_LOST) return why_lost(cluster);
-    if (wait->reason == RECOVERY_AWAITS_NODE && wait->until_ms == TIME_NEVER)
-        return "This node has restarted and waits for a node that may have newer data. If that is "
-               "gone for good, run eir-cli --cluster recover";
+    if (peer_needs_in_sync(cluster->me))
+        return "This node has restarted and waits for the other nodes of the in-sync set. If one "
+               "is gone for good, run eir-cli --cluster recover";
+    if (!cluster->lineage.is_unsure)
+        return "Some or all data of this node's slots are missing; it waits for a replica to take "
+               "over. If none can, run eir-cli --cluster recover";
+    if (!lineage_is_complete(cluster))
+        return "This node did not shut down cleanly or was downgraded, and waits for every "
+               "replica, since one may have newer data. If one is gone for good, run eir-cli "
+               "--cluster recover";
     return "This node has restarted and is checking whether a replica has newer data";
 }
 

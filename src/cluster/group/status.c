@@ -18,7 +18,7 @@
 bool status_is_excused(const struct peer *peer)
 {
     if (peer->flags & NODE_HANDSHAKE) return true;
-    if (peer->slot_count > 0 || peer->replica_count > 0) return false;
+    if (peer->slot_count > 0) return false;
     return (peer->flags & (NODE_FAIL | NODE_NOADDR)) != 0;
 }
 
@@ -45,7 +45,8 @@ uint64_t status_digest_of_view(const struct cluster *cluster)
     PEERS_EACH(cluster, peer)
     {
         if (status_is_excused(peer)) continue;
-        if (peer_is_replica(peer) && peer->primary == NULL) return 0;
+        if (peer_is_replica(peer) && (peer->primary == NULL || status_is_excused(peer->primary)))
+            return 0;
         const struct peer *primary = peer_shard_primary(peer);
         digest += hash_role(&peer->id, &primary->id, peer_has_slots(peer) ? peer->config_epoch : 0);
     }

@@ -42,6 +42,7 @@ static const struct option_row rows[] = {
     { "--cluster-weight", OPTION_WEIGHTS, 0, 0, 0 },
     { "--cluster-replace", OPTION_FLAG, FIELD(replaces), 0, 0 },
     { "--cluster-flush", OPTION_TEXT, FIELD(flush), 0, 0 },
+    { "--cluster-stopped", OPTION_TEXT, FIELD(stopped), 0, 0 },
     { "--cluster-abort", OPTION_FLAG, FIELD(aborts), 0, 0 },
     { "--cluster-copy", OPTION_FLAG, FIELD(copies), 0, 0 },
     { "--cluster-simulate", OPTION_FLAG, FIELD(simulates), 0, 0 },

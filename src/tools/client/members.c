@@ -73,6 +73,8 @@ static void read_flags(struct bytes text, struct member *member)
         struct bytes flag = comma < 0 ? text : bytes_of(text.data, (size_t)comma);
         if (bytes_equal(flag, BYTES("myself"))) member->is_myself = true;
         if (bytes_equal(flag, BYTES("fail"))) member->is_failed = true;
+        if (bytes_starts_with(flag, BYTES("fail"))) member->is_heard = false;
+        if (bytes_equal(flag, BYTES("handshake"))) member->is_in_handshake = true;
         if (bytes_equal(flag, BYTES("slave")) || bytes_equal(flag, BYTES("replica")))
             member->is_replica = true;
         if (bytes_equal(flag, BYTES("noaddr")) || bytes_equal(flag, BYTES("handshake")))
@@ -120,6 +122,7 @@ static bool read_line(struct bytes line, struct member *member)
     for (size_t i = 0; i < COUNT_OF(words); ++i)
         if (!take_word(&line, &words[i])) return false;
     if (!read_id(words[0], member->id) || !read_address(words[1], member)) return false;
+    member->is_heard = bytes_equal(words[7], BYTES("connected"));
     read_flags(words[2], member);
     if (member->is_replica && !read_id(words[3], member->primary_id)) member->primary_id[0] = '\0';
     if (!number_parse(words[6], &member->epoch)) return false;

@@ -22,8 +22,10 @@ struct member {
     uint16_t bus_port; /* 0: not reported */
     bool is_myself;
     bool is_replica;
-    bool is_reachable;                   /* it has an address and is not in handshake */
-    bool is_failed;                      /* marked FAIL by the answering node */
+    bool is_reachable; /* it has an address and is not in handshake */
+    bool is_failed;    /* marked FAIL by the answering node */
+    bool is_heard;     /* connected to that node, and not suspected by it */
+    bool is_in_handshake;
     char primary_id[MEMBER_ID_SIZE + 1]; /* of a replica; empty otherwise */
     int64_t epoch;
     struct slot_set slots;

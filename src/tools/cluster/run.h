@@ -19,6 +19,7 @@ int subcommand_info(struct cluster_run *run);
 bool subcommand_report(struct view *view);
 int subcommand_events(struct cluster_run *run);
 int subcommand_fix(struct cluster_run *run);
+int subcommand_recover(struct cluster_run *run);
 int subcommand_reshard(struct cluster_run *run);
 int subcommand_rebalance(struct cluster_run *run);
 int subcommand_scale(struct cluster_run *run);

@@ -30,6 +30,11 @@ static const struct subcommand_row rows[] = {
     { "fix", subcommand_fix, 1, 2, true, NODE,
       "--cluster-search-multiple-owners\n"
       "--cluster-fix-with-unreachable-primaries\n" },
+    { "recover", subcommand_recover, 1, 2, true, NODE,
+      "--cluster-simulate\n"
+      "--cluster-yes\n"
+      "--cluster-stopped <comma-separated ids or addresses of nodes that are stopped>\n"
+      "--cluster-timeout <milliseconds to wait for the cluster>\n" },
     { "reshard", subcommand_reshard, 1, 2, true, NODE,
       "--cluster-from <comma-separated node ids, or all>\n"
       "--cluster-to <id>\n"
@@ -96,8 +101,8 @@ static void print_help(void)
     }
     printf("\nWhere a subcommand takes one address, it may be any node of the cluster.\n"
            "--cluster-yes answers yes to confirmation prompts. --json makes check, info, call,\n"
-           "events, scale, drain, backup, verify, restore and rebalance --cluster-simulate print\n"
-           "one JSON document.\n");
+           "events, scale, drain, backup, verify, restore, recover and rebalance\n"
+           "--cluster-simulate print one JSON document.\n");
 }
 
 static bool read_node(struct cluster_run *run, const struct subcommand_row *row)

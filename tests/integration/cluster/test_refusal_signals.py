@@ -120,7 +120,7 @@ class RefusalSignals(PagesCase):
         open_pages(primary)
         awaited = "Restart check: waiting for replica %s" % replica_id
         wait_until(lambda: awaited in primary.log())
-        self.wait_page(primary, "/ready", 200, "SERVE-EMPTY")  # or the replica is never started
+        self.wait_page(primary, "/ready", 200, "recover")  # or the replica is never started
         self.assertIn("eir_serves", firing_alerts(primary.pages))
         self.assertNotIn("Cluster state changed: ok", primary.log().split("Restart check")[-1])
         self.assertEqual(primary.log().count(awaited), 1)

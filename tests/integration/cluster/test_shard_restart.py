@@ -48,7 +48,7 @@ class ShardRestart(eirtest.TestCase):
             wait_until(lambda: read(node) == b"new")
 
     def test_after_a_power_loss_it_waits_for_the_end_of_its_aof(self):
-        primary, replica = self.shard(appendonly="yes")
+        primary, replica = self.shard(appendonly="yes", node_timeout_ms=60000)
         wait_until(lambda: primary.client().info()["aof_rewrite_in_progress"] == "0")
         sizes = {part: part.stat().st_size
                  for part in pathlib.Path(primary.folder).glob("appendonlydir/*.incr.aof")}

@@ -65,7 +65,7 @@ class KnownLoss(NamesCase):
         self.settle(cluster)
 
     def test_a_shard_without_a_copy_waits_for_the_operator(self):
-        cluster = self.form_named(3, 2)
+        cluster = self.form_named(3, 2, save="3600 1")
         shard = shard_of(cluster, 0)
         for node in shard:
             node.options["cluster-accept-loss"] = "yes"  # only the founder's file counts
@@ -85,7 +85,7 @@ class KnownLoss(NamesCase):
         self.expect_empty_shard(cluster)
 
     def test_named_nodes_that_restart_without_data_wait_until_they_are_called_a_cache(self):
-        cluster = self.form_named(1, 3)
+        cluster = self.form_named(1, 3, save="3600 1")
         for node in cluster.nodes:
             node.kill()
         for node in cluster.nodes:

@@ -1,4 +1,5 @@
 /* Scenarios of in-sync sets: who is promoted, what heals by itself, and what is refused. */
+#include "cluster/group/state.h"
 #include "sim/group/story_test.h"
 
 #include "cluster/group/group.h"
@@ -49,7 +50,8 @@ static bool asks_for_consent(struct sim *sim, sim_who who)
 {
     struct cluster_status status;
     sim_status(sim, who, &status);
-    return status.needs_operator && strstr(status.why_not, "all synchronous writes") != NULL;
+    return status.needs_operator && strstr(status.why_not, "all synchronous writes") != NULL &&
+           !sim_core(sim, who)->group->recovery.is_behind;
 }
 
 static void expect_refusal(struct sim *sim, sim_who who, struct cluster_order order,

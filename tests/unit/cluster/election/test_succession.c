@@ -109,6 +109,9 @@ START_TEST(a_replica_that_is_connected_and_slow_to_answer_is_waited_for)
     if (_i == 0) {
         toy->nodes[SECOND].facts.is_loading = false;
         toy_facts(toy, SECOND);
+    } else {
+        ck_assert_int_eq(toy_await(toy, FIRST, 0, 10000), -1); /* no bound runs while it loads */
+        toy->nodes[SECOND].is_cut = true;
     }
     ck_assert_int_ge(toy_await(toy, _i == 0 ? SECOND : FIRST, 0, 20000), 0);
     toy_destroy(toy);

@@ -1,0 +1,305 @@
+/* --cluster recover: brings back a cluster that waits for nodes which are gone.
+ *
+ * Each round surveys all nodes anew and takes the steps that this state needs. So a node that
+ * returns meanwhile is heard, and nothing is done on the strength of an old answer. The operator's
+ * consent covers only the nodes that were missing when it was given. */
+#include "base/memory.h"
+#include "os/clock.h"
+#include "os/terminal.h"
+#include "tools/cluster/recover_report.h"
+#include <stdio.h>
+
+#define PAUSE_US 250000
+/* A failover, an election of a leader or a rescue that is under way ends within this. It is also
+ * the time that a step gets before it is repeated. */
+#define SETTLE_MS 5000
+
+struct recover {
+    struct cluster_run *run;
+    struct console *console;
+    struct recover_survey approved; /* what the operator was shown */
+    struct buffer error;
+    struct buffer said;  /* the last line of progress */
+    struct buffer steps; /* sent in the last SETTLE_MS, one on each line */
+    time_ms steps_ms;
+};
+
+static void say_waiting(struct recover *recover, const struct recover_survey *survey)
+{
+    struct buffer text = { 0 };
+    if (survey->plan.serves)
+        buffer_printf(&text, "The cluster serves, but not yet in consensus mode: %s.",
+                      survey->classic_reason);
+    else if (survey->plan.obstacle_node != NULL)
+        recover_explain(survey, &text);
+    else
+        buffer_append_text(&text, "The cluster does not serve yet.");
+    if (!bytes_equal(buffer_bytes(&text), buffer_bytes(&recover->said)))
+        console_print(recover->console, CONSOLE_PLAIN, "Waiting. %.*s\n", (int)text.size,
+                      text.data);
+    buffer_fini(&recover->said);
+    recover->said = text;
+}
+
+/* --- steps --- */
+
+/* A refusal is no failure yet: most end when the nodes have marked the absent ones as failed. */
+static void send_step(struct recover *recover, const struct recover_node *node,
+                      const char *const words[4])
+{
+    struct bytes argv[4];
+    size_t argc = 0;
+    struct buffer line = { 0 };
+    buffer_printf(&line, ">>> %s:", node->address);
+    for (; argc < COUNT_OF(argv) && words[argc] != NULL; argc++) {
+        argv[argc] = bytes_text(words[argc]);
+        buffer_printf(&line, " %s", words[argc]);
+    }
+    buffer_append(&line, bytes_of("\n", 2));
+    if (clock_now_ms() - recover->steps_ms >= SETTLE_MS) buffer_clear(&recover->steps);
+    const struct buffer *sent = &recover->steps;
+    if (sent->size == 0 || memmem(sent->data, sent->size, line.data, line.size) == NULL) {
+        buffer_append(&recover->steps, buffer_bytes(&line));
+        console_print(recover->console, CONSOLE_TITLE, "%s", line.data);
+        struct resp_value *reply = server_try(node->server, argc, argv);
+        if (reply != NULL && reply->type == RESP_ERROR)
+            console_print(recover->console, CONSOLE_WARNING, "%s\n", reply->text.data);
+        resp_value_destroy(reply);
+        recover->steps_ms = clock_now_ms();
+    }
+    buffer_fini(&line);
+}
+
+#define STEP(recover, node, ...) send_step(recover, node, (const char *const[4]){ __VA_ARGS__ })
+
+static void forget(struct recover *recover, const struct recover_survey *survey,
+                   const struct recover_node *absent)
+{
+    for (size_t i = 0; i < survey->count; i++)
+        if (survey->nodes[i].answers)
+            STEP(recover, &survey->nodes[i], "CLUSTER", "FORGET", absent->member.id);
+}
+
+static void promote(struct recover *recover, const struct recover_plan *plan,
+                    const struct recover_shard *shard)
+{
+    const struct recover_node *best = shard->best;
+    if (best == shard->primary) {
+        STEP(recover, best, "CLUSTER", "SERVE-EMPTY");
+        return;
+    }
+    /* FORCE waits for the fence. TAKEOVER would end consensus mode if the quorum went right now,
+     * except with synchronous copies, where only it promotes a node outside the set. A primary
+     * that answers here serves nothing, and casts no vote for a Valkey replica. */
+    bool skips_election = !plan->has_quorum || (plan->is_in_consensus && best->has_sync_copies) ||
+                          (shard->primary->answers && !best->is_eir);
+    STEP(recover, best, "CLUSTER", "FAILOVER", skips_election ? "TAKEOVER" : "FORCE");
+}
+
+/* False if a primary has keys in them, which only --cluster fix would keep. */
+static bool assign(struct recover *recover, const struct recover_survey *survey,
+                   const struct slot_set *slots)
+{
+    struct slot_set found = { 0 };
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct recover_node *node = &survey->nodes[i];
+        if (node->answers && !node->member.is_replica &&
+            !server_find_keys(node->server, slots, &found))
+            return true; /* the next round asks again */
+    }
+    if (found.count > 0 || survey->plan.taker == NULL) {
+        buffer_append_text(&recover->error,
+                           found.count > 0 ? "Slots without an owner have keys: use --cluster fix."
+                                           : "No node that answers can own slots.");
+        return false;
+    }
+    struct slot_range range;
+    for (size_t from = 0; slot_set_find_range(slots, from, &range); from = range.last + 1) {
+        char first[24], last[24];
+        (void)snprintf(first, sizeof(first), "%zu", range.first);
+        (void)snprintf(last, sizeof(last), "%zu", range.last);
+        STEP(recover, survey->plan.taker, "CLUSTER", "ADDSLOTSRANGE", first, last);
+    }
+    return true;
+}
+
+/* Other absent nodes stay known, so that they learn of the recovery when they return, and save what
+ * it has given up. */
+static void remove_shard(struct recover *recover, const struct recover_survey *survey,
+                         const struct recover_node *primary)
+{
+    for (size_t i = 0; i < survey->count; i++)
+        if (&survey->nodes[i] != primary && recover_is_in_shard(&survey->nodes[i], primary))
+            forget(recover, survey, &survey->nodes[i]);
+    forget(recover, survey, primary);
+}
+
+static bool take_steps(struct recover *recover, const struct recover_survey *survey)
+{
+    const struct recover_plan *plan = &survey->plan;
+    if (plan->is_in_consensus && !plan->has_quorum) {
+        for (size_t i = 0; i < survey->count; i++) {
+            if (!survey->nodes[i].is_in_consensus) continue;
+            STEP(recover, &survey->nodes[i], "CLUSTER", "ABANDON"); /* it tells the others */
+            break;
+        }
+        return true;
+    }
+    bool promotes = false;
+    for (size_t i = 0; i < plan->shard_count; i++) {
+        promotes |= plan->shards[i].best != NULL;
+        if (plan->shards[i].best != NULL) promote(recover, plan, &plan->shards[i]);
+    }
+    if (promotes) return true;
+    for (size_t i = 0; i < plan->shard_count && plan->taker != NULL; i++)
+        remove_shard(recover, survey, plan->shards[i].primary);
+    return (plan->shard_count > 0 && plan->taker != NULL) ||
+           assign(recover, survey, &plan->unassigned);
+}
+
+/* True if the cluster is in its former mode, or cannot return to it. */
+static bool restore_mode(struct recover *recover, const struct recover_survey *survey)
+{
+    if (!recover->approved.plan.is_in_consensus) return true;
+    size_t running_count = 0, classic_count = 0;
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct recover_node *node = &survey->nodes[i];
+        running_count += node->answers;
+        classic_count += node->answers && node->member.slots.count > 0 && !node->is_in_consensus;
+    }
+    if (classic_count > 0 && running_count == 1)
+        console_print(recover->console, CONSOLE_WARNING,
+                      "Consensus mode begins again when a second node has joined.\n");
+    if (strstr(survey->classic_reason, "no node has cluster-consensus yes") != NULL)
+        STEP(recover, survey->nodes, "CONFIG", "SET", "cluster-consensus", "yes");
+    return classic_count == 0 || running_count == 1;
+}
+
+/* --- rounds --- */
+
+static bool has_consent(struct recover *recover, const struct recover_survey *survey)
+{
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct recover_node *node = &survey->nodes[i];
+        const struct recover_node *before =
+            recover_survey_find(&recover->approved, node->member.id);
+        bool has_restarted = before != NULL && before->answers && node->is_waiting &&
+                             before->position.exists && !node->position.exists;
+        if (!has_restarted && (node->answers || (before != NULL && !before->answers))) continue;
+        buffer_printf(&recover->error, "Node %s has failed meanwhile. Repeat this command.",
+                      node->address);
+        return false;
+    }
+    return !recover_explain_stopped(survey, &recover->error);
+}
+
+/* Loading has no bound that this tool could know, and does not count. */
+static bool is_overdue(const struct recover *recover, const struct recover_survey *survey,
+                       time_ms *began_ms)
+{
+    if (survey->plan.obstacle == RECOVER_NODE_LOADS) *began_ms = clock_now_ms();
+    return clock_now_ms() - *began_ms >= recover->run->options->timeout_ms;
+}
+
+static bool carry_out(struct recover *recover)
+{
+    time_ms began_ms = clock_now_ms();
+    bool is_done = false, goes_on = true;
+    while (goes_on) {
+        struct recover_survey survey;
+        goes_on = recover_survey_init(&survey, recover->run);
+        if (goes_on && survey.plan.serves) {
+            is_done = restore_mode(recover, &survey);
+            goes_on = !is_done;
+        } else if (goes_on && survey.plan.obstacle == RECOVER_POSSIBLE) {
+            goes_on = has_consent(recover, &survey) && take_steps(recover, &survey);
+        }
+        if (goes_on) say_waiting(recover, &survey);
+        if (goes_on && is_overdue(recover, &survey, &began_ms)) {
+            if (survey.plan.serves)
+                buffer_append(&recover->error, buffer_bytes(&recover->said));
+            else
+                recover_explain(&survey, &recover->error);
+            goes_on = false;
+        }
+        recover_survey_fini(&survey);
+        if (goes_on) terminal_pause(PAUSE_US);
+    }
+    return is_done;
+}
+
+/* Until the cluster serves or has had the time to, and nothing passing stands in the way. */
+static bool observe(struct recover *recover)
+{
+    struct recover_survey *survey = &recover->approved;
+    time_ms began_ms = clock_now_ms();
+    while (recover_survey_init(survey, recover->run)) {
+        enum recover_obstacle obstacle = survey->plan.obstacle;
+        bool is_settled = obstacle == RECOVER_POSSIBLE && clock_now_ms() - began_ms >= SETTLE_MS;
+        if (survey->plan.serves || is_settled || obstacle == RECOVER_NO_CLUSTER ||
+            recover->run->options->simulates || is_overdue(recover, survey, &began_ms))
+            return true;
+        say_waiting(recover, survey);
+        recover_survey_fini(survey);
+        terminal_pause(PAUSE_US);
+    }
+    return false;
+}
+
+/* The outcome, for --json; NULL after a failure. */
+static const char *decide_and_act(struct recover *recover)
+{
+    const struct recover_survey *survey = &recover->approved;
+    struct buffer *error = &recover->error;
+    recover_print_plan(recover->console, survey);
+    if (survey->plan.serves) {
+        console_print(recover->console, CONSOLE_GOOD, "[OK] The cluster serves. Nothing to do.\n");
+        return "serving";
+    }
+    if (survey->plan.obstacle != RECOVER_POSSIBLE) {
+        recover_explain(survey, error);
+        return NULL;
+    }
+    bool lacks_names = recover_explain_stopped(survey, error);
+    if (recover->run->options->simulates) {
+        if (lacks_names)
+            console_print(recover->console, CONSOLE_PLAIN, "%.*s\n", (int)error->size, error->data);
+        return "simulated";
+    }
+    if (lacks_names) return NULL;
+    /* With --json nobody has been shown the plan, so there is nothing to confirm. */
+    if ((recover->console->is_json && !recover->console->says_yes) ||
+        !console_confirm(recover->console, "Recover the cluster?", false)) {
+        buffer_append_text(error, "Nothing was changed. To go on, type yes or use --cluster-yes.");
+        return NULL;
+    }
+    if (!carry_out(recover)) return NULL;
+    console_print(recover->console, CONSOLE_GOOD, "[OK] The cluster serves again.\n");
+    return "recovered";
+}
+
+int subcommand_recover(struct cluster_run *run)
+{
+    struct recover recover = { .run = run, .console = run->view.console };
+    bool has_survey = observe(&recover);
+    const char *outcome = has_survey ? decide_and_act(&recover) : NULL;
+    struct buffer *error = &recover.error;
+    if (error->size == 0) buffer_printf(error, "Node %s:%u cannot be asked.", run->host, run->port);
+    if (outcome == NULL)
+        console_print(recover.console, CONSOLE_BAD, "[ERR] %.*s\n", (int)error->size, error->data);
+    if (recover.console->is_json) {
+        struct json json = { 0 };
+        json_open(&json, NULL, '{');
+        json_text(&json, "outcome", outcome != NULL ? outcome : "failed");
+        if (outcome == NULL) json_bytes(&json, "error", buffer_bytes(error));
+        if (has_survey) recover_write_plan(&json, &recover.approved);
+        json_close(&json, '}');
+        json_print(&json);
+        json_fini(&json);
+    }
+    recover_survey_fini(&recover.approved);
+    buffer_fini(error);
+    buffer_fini(&recover.said);
+    buffer_fini(&recover.steps);
+    return outcome != NULL ? 0 : 1;
+}

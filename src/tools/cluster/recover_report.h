@@ -1,0 +1,16 @@
+/* What --cluster recover tells of a survey and its plan. */
+#ifndef EIR_TOOLS_CLUSTER_RECOVER_REPORT_H
+#define EIR_TOOLS_CLUSTER_RECOVER_REPORT_H
+
+#include "tools/cluster/json.h"
+#include "tools/cluster/recover_survey.h"
+
+void recover_print_plan(struct console *console, const struct recover_survey *survey);
+/* The same as fields of an open object. */
+void recover_write_plan(struct json *json, const struct recover_survey *survey);
+/* Appends a sentence about the plan's obstacle. */
+void recover_explain(const struct recover_survey *survey, struct buffer *into);
+/* The same about the absent nodes that the operator has yet to name. False if there is none. */
+bool recover_explain_stopped(const struct recover_survey *survey, struct buffer *into);
+
+#endif

@@ -1,0 +1,237 @@
+/* The survey of --cluster recover. No single node's list is trusted: without a quorum each may have
+ * another, and an address may belong to another node by now. */
+#include "tools/cluster/recover_survey.h"
+
+#include "base/memory.h"
+#include "base/number.h"
+#include <stdio.h>
+
+#define TIMEOUT_MS 2000 /* enough for one lost SYN */
+
+/* NULL unless it is an answer. The caller destroys it. */
+static struct resp_value *ask(struct server *server, const char *command, const char *word)
+{
+    struct bytes argv[] = { bytes_text(command), bytes_text(word) };
+    struct resp_value *reply = server_try_long(server, 2, argv, 0);
+    if (reply == NULL || reply->type != RESP_ERROR) return reply;
+    resp_value_destroy(reply);
+    return NULL;
+}
+
+/* `name` is as "\nrole:". Empty if there is no such line. */
+static struct bytes info_field(const struct resp_value *info, const char *name)
+{
+    const char *at = info != NULL && info->text.size > 0 ? strstr(info->text.data, name) : NULL;
+    if (at == NULL) return BYTES("");
+    at += strlen(name);
+    return bytes_of(at, strcspn(at, "\r\n"));
+}
+
+static int64_t info_number(const struct resp_value *info, const char *name)
+{
+    int64_t number;
+    return number_parse(info_field(info, name), &number) && number >= 0 ? number : 0;
+}
+
+/* --- one node --- */
+
+static bool read_info(struct recover_node *node)
+{
+    struct resp_value *info = ask(node->server, "INFO", "default");
+    if (info == NULL) return false;
+    node->is_loading = info_number(info, "\nloading:") != 0;
+    for (const char *at = info->text.data; at != NULL && (at = strstr(at, ":keys=")) != NULL;) {
+        at += strlen(":keys=");
+        int64_t count;
+        if (number_parse(bytes_of(at, strspn(at, "0123456789")), &count))
+            node->key_count += MIN(count, INT64_MAX - node->key_count);
+    }
+    int64_t offset = info_number(info, "\nmaster_repl_offset:");
+    node->position = (struct data_position){ .exists = offset > 0 || node->key_count > 0,
+                                             .is_offset_only = true,
+                                             .offset = offset };
+    resp_value_destroy(info);
+    return true;
+}
+
+static bool read_cluster_info(struct recover_survey *survey, struct recover_node *node)
+{
+    struct resp_value *info = ask(node->server, "CLUSTER", "INFO");
+    if (info == NULL) return false;
+    node->is_eir = info_field(info, "\neir_").size > 0;
+    node->is_waiting = bytes_equal(info_field(info, "\neir_serves:"), BYTES("0"));
+    node->is_ok = bytes_equal(info_field(info, "cluster_state:"), BYTES("ok")) && !node->is_waiting;
+    node->is_in_consensus = bytes_equal(info_field(info, "\neir_consensus:"), BYTES("on"));
+    node->has_quorum =
+        info_number(info, "\neir_voters_reachable:") > info_number(info, "\neir_voters:") / 2;
+    node->has_sync_copies = info_number(info, "\neir_sync_copies:") > 0;
+    if (!node->is_in_consensus && node->member.slots.count > 0)
+        (void)bytes_to_text(info_field(info, "\neir_consensus_reason:"), survey->classic_reason,
+                            sizeof(survey->classic_reason));
+    resp_value_destroy(info);
+    return true;
+}
+
+static void read_copy(struct recover_node *node, const struct resp_value *copy)
+{
+    struct data_position *position = &node->position;
+    *position = (struct data_position){ .exists = field_integer(copy, "exists") != 0,
+                                        .has_diverged = field_integer(copy, "diverged") != 0,
+                                        .epoch = field_integer(copy, "epoch"),
+                                        .restart_ms = field_integer(copy, "restart"),
+                                        .offset = field_integer(copy, "offset") };
+    (void)snprintf(position->history_id, sizeof(position->history_id), "%s",
+                   field_text(copy, "history"));
+    node->is_waiting = strcmp(field_text(copy, "wait"), "none") != 0;
+    const struct resp_value *left = resp_value_find(copy, "wait-ms");
+    if (left != NULL && left->type == RESP_INTEGER) node->wait_ms = left->integer;
+}
+
+/* Valkey and earlier releases have no CLUSTER HEALTH, and are judged by their INFO alone. */
+static void read_health(struct recover_survey *survey, struct recover_node *node)
+{
+    struct resp_value *health = ask(node->server, "CLUSTER", "HEALTH");
+    if (health == NULL) return;
+    const struct resp_value *problems = resp_value_find(health, "problems");
+    for (size_t i = 0; problems != NULL && i < problems->count; i++) {
+        const char *kind = field_text(&problems->items[i], "kind");
+        if (strcmp(kind, "no-quorum") == 0) node->has_quorum = false;
+        if (field_integer(&problems->items[i], "refuses") && strcmp(kind, "unassigned") != 0)
+            node->is_ok = false;
+    }
+    if (!node->is_ok && survey->summary[0] == 0)
+        (void)snprintf(survey->summary, sizeof(survey->summary), "%s",
+                       field_text(health, "summary"));
+    const struct resp_value *copy = resp_value_find(health, "copy");
+    node->is_loading = copy == NULL || !resp_value_is_aggregate(copy);
+    if (!node->is_loading) read_copy(node, copy);
+    resp_value_destroy(health);
+}
+
+/* --- all --- */
+
+struct recover_node *recover_survey_find(const struct recover_survey *survey, const char *id)
+{
+    for (size_t i = 0; i < survey->count; i++)
+        if (strcmp(survey->nodes[i].member.id, id) == 0) return &survey->nodes[i];
+    return NULL;
+}
+
+static void set_member(struct recover_node *node, const struct member *member)
+{
+    node->member = *member;
+    node->member.open = NULL; /* not owned, and not needed */
+    node->member.open_count = 0;
+    (void)snprintf(node->address, sizeof(node->address), "%s:%u", member->host, member->port);
+}
+
+static void add_listing(struct recover_survey *survey, const struct member *member)
+{
+    struct recover_node *node = recover_survey_find(survey, member->id);
+    if (node == NULL && survey->count == MEMBERS_MAX) return;
+    if (node == NULL) {
+        survey->nodes = memory_realloc(survey->nodes, (survey->count + 1) * sizeof(*node));
+        node = &survey->nodes[survey->count++];
+        *node = (struct recover_node){ .member.epoch = -1, .wait_ms = TIME_NEVER };
+    }
+    bool is_newer = member->epoch != node->member.epoch
+                        ? member->epoch > node->member.epoch
+                        : member->slots.count > node->member.slots.count;
+    if (!node->answers && is_newer) set_member(node, member);
+    if (member->is_myself) return;
+    node->is_heard |= member->is_heard;
+    node->is_missed |= !member->is_heard;
+}
+
+/* A wrong password must not make a running node look absent. */
+static bool refuses_tool(struct recover_survey *survey, struct cli_options options,
+                         const struct member *member)
+{
+    options.password = NULL;
+    struct server *server = server_create(&options, &survey->muted, member->host, member->port);
+    struct resp_value *reply =
+        server != NULL ? server_try_long(server, 1, (struct bytes[]){ BYTES("PING") }, 0) : NULL;
+    bool replies = reply != NULL;
+    resp_value_destroy(reply);
+    server_destroy(server);
+    return replies;
+}
+
+/* Takes the server and the list, which is that of the node with this index. */
+static void add_answer(struct recover_survey *survey, size_t index, struct server *server,
+                       struct members *listed)
+{
+    struct recover_node *node = &survey->nodes[index];
+    node->server = server;
+    set_member(node, &server->self);
+    (void)snprintf(node->address, sizeof(node->address), "%s", server->address);
+    node->answers = read_info(node) && read_cluster_info(survey, node);
+    node->is_heard |= !node->answers;
+    read_health(survey, node);
+    node->is_witness = !node->member.is_replica && !server_can_own_slots(server);
+    for (size_t i = 0; i < listed->count; i++)
+        if (!listed->items[i].is_myself && !listed->items[i].is_in_handshake)
+            add_listing(survey, &listed->items[i]);
+    members_fini(listed);
+}
+
+static void ask_node(struct recover_survey *survey, const struct cli_options *options, size_t index)
+{
+    struct recover_node *node = &survey->nodes[index];
+    const struct member *member = &node->member;
+    if (!member->is_reachable) return;
+    struct server *server = server_create(options, &survey->muted, member->host, member->port);
+    struct resp_value *pong =
+        server != NULL ? server_try_long(server, 1, (struct bytes[]){ BYTES("PING") }, 0) : NULL;
+    struct members listed;
+    if (pong == NULL || !server_refresh(server, &listed)) {
+        node->is_heard |=
+            pong != NULL || (options->password != NULL && refuses_tool(survey, *options, member));
+        server_destroy(server);
+    } else if (strcmp(server->self.id, member->id) == 0) {
+        add_answer(survey, index, server, &listed);
+    } else {
+        members_fini(&listed);
+        server_destroy(server);
+    }
+    resp_value_destroy(pong);
+}
+
+static bool is_listed(const char *list, const char *name)
+{
+    for (const char *at = list; at != NULL && *at != 0;) {
+        size_t size = strcspn(at, ",");
+        if (bytes_equal(bytes_of(at, size), bytes_text(name))) return true;
+        at += size + (at[size] == ',');
+    }
+    return false;
+}
+
+bool recover_survey_init(struct recover_survey *survey, const struct cluster_run *run)
+{
+    *survey = (struct recover_survey){ .muted.is_muted = true };
+    struct cli_options options = run->view.options;
+    if (options.timeout_ms == 0) options.timeout_ms = TIMEOUT_MS;
+    struct server *entry = server_create(&options, run->view.console, run->host, run->port);
+    struct members listed;
+    if (entry == NULL || !server_refresh(entry, &listed)) {
+        server_destroy(entry);
+        return false;
+    }
+    add_listing(survey, &entry->self);
+    add_answer(survey, 0, entry, &listed);
+    for (size_t i = 1; i < survey->count; i++) ask_node(survey, &options, i);
+    for (struct recover_node *node = survey->nodes; node < survey->nodes + survey->count; node++)
+        node->is_stopped = is_listed(run->options->stopped, node->member.id) ||
+                           is_listed(run->options->stopped, node->address);
+    recover_plan_init(&survey->plan, survey->nodes, survey->count);
+    return true;
+}
+
+void recover_survey_fini(struct recover_survey *survey)
+{
+    for (size_t i = 0; i < survey->count; i++) server_destroy(survey->nodes[i].server);
+    memory_free(survey->nodes);
+    recover_plan_fini(&survey->plan);
+    *survey = (struct recover_survey){ 0 };
+}

@@ -1,0 +1,23 @@
+/* Asking every node of a cluster that may be down, for --cluster recover. */
+#ifndef EIR_TOOLS_CLUSTER_RECOVER_SURVEY_H
+#define EIR_TOOLS_CLUSTER_RECOVER_SURVEY_H
+
+#include "tools/cluster/recover_plan.h"
+#include "tools/cluster/run.h"
+
+struct recover_survey {
+    struct recover_node *nodes; /* owned; the entry node is first */
+    size_t count;
+    struct recover_plan plan;
+    char summary[512];       /* of the health verdict; empty if no node gives one */
+    char classic_reason[80]; /* why consensus mode is off */
+    struct console muted;    /* for the connections: an absent node is no error */
+};
+
+/* Also asks the nodes that only others list. False, with an error printed, if the entry node does
+ * not answer. The survey must not be moved, and needs recover_survey_fini in any case. */
+bool recover_survey_init(struct recover_survey *survey, const struct cluster_run *run);
+void recover_survey_fini(struct recover_survey *survey);
+struct recover_node *recover_survey_find(const struct recover_survey *survey, const char *id);
+
+#endif

@@ -1,0 +1,135 @@
+"""eir-cli --cluster recover, on clusters that do not heal by themselves."""
+import json
+import subprocess
+
+import eirtest
+import voters
+from eirtest import wait_until
+from test_names import NamesCase, set_aside, wipe
+from test_recovery import lose_power, shard_of, wait_awaiting
+
+OPTIONS = {"appendonly": "yes", "node_timeout_ms": 2000}
+
+
+def address(node):
+    return "127.0.0.1:%d" % node.port
+
+
+def recover(node, *words, typed=""):
+    return subprocess.run([eirtest.eir_cli(), "--cluster", "recover", address(node), *words],
+                          input=typed, capture_output=True, text=True, timeout=150, check=False)
+
+
+def as_stopped(nodes):
+    return "--cluster-yes", "--cluster-stopped", ",".join(map(address, nodes))
+
+
+class RecoverCase(NamesCase):
+    def expect(self, done, status, text):
+        self.assertIn(text, done.stdout)
+        self.assertEqual(done.returncode, status, done.stdout)
+
+
+class WithQuorum(RecoverCase):
+    def test_a_restarted_replica_gets_the_shard_of_a_primary_that_never_boots(self):
+        cluster = self.form(3, 2, **OPTIONS)
+        primary, replica = shard_of(cluster)
+        entry, primary_id = cluster.primary_of(16000), voters.id_of(primary)
+        self.expect(recover(entry), 0, "Nothing to do")
+        replica.kill()
+        primary.call("SET", voters.KEY, "only here")
+        lose_power(cluster, primary)
+        self.assertIsNone(wait_awaiting(replica))
+
+        def plan():
+            document = json.loads(recover(entry, "--cluster-simulate", "--json").stdout)
+            return document["outcome"] == "simulated" and len(document["shards"]) == 1 and document
+        (shard,) = wait_until(plan)["shards"]
+        self.assertEqual((shard["copy"]["id"], shard["gives_up"], shard["heals_in_ms"]),
+                         (voters.id_of(replica), [primary_id], None))
+        self.expect(recover(entry, typed="no\n"), 1, "Nothing was changed")
+        self.assertFalse(voters.is_primary(replica))
+        self.expect(recover(entry, typed="yes\n"), 0, "serves again")
+        self.expect_healed(cluster)
+        voters.wait_follows(primary.start(), replica)
+        self.assertEqual(len(set_aside(primary)), 1)
+
+    def test_nodes_that_were_stopped_in_turn_go_on_without_the_last(self):
+        cluster = self.form(3, 2, save="3600 1", node_timeout_ms=2000)
+        order = sorted(cluster.nodes, key=voters.is_primary, reverse=True)
+        for node in order:
+            node.stop()
+        for node in order[:-1]:
+            node.start()
+        self.expect(recover(order[0], "--cluster-yes"), 0, "[OK]")
+        self.expect_healed(cluster)
+
+    def test_a_node_that_refuses_the_tool_is_not_given_up(self):
+        cluster = self.form(2, 3, **OPTIONS)
+        primary, replica, locked = shard_of(cluster)
+        lose_power(cluster, primary)
+        wait_awaiting(replica)
+        locked.call("ACL", "SETUSER", "default", "-cluster")
+        self.expect(recover(replica, *as_stopped([primary, locked]), "--cluster-timeout", "500"),
+                    1, "seems to run")
+        self.assertFalse(voters.is_primary(replica))
+
+    @eirtest.long
+    def test_a_shard_that_has_lost_its_volumes_serves_empty(self):
+        cluster = self.form_named(3, 2, **OPTIONS)
+        shard, entry = shard_of(cluster), cluster.primary_of(16000)
+        with voters.stopped(*shard):
+            for node in shard:
+                node.kill()
+        for node in shard:
+            wipe(node)
+            node.start()
+        self.expect(recover(entry, "--cluster-yes"), 0, "serves again")
+        self.assertEqual(voters.read_everywhere(cluster), {None, b"before"})
+
+    @eirtest.long
+    def test_the_slots_of_a_shard_without_a_node_go_to_another(self):
+        cluster = self.form(3, 2, **OPTIONS)
+        shard, entry = shard_of(cluster), cluster.primary_of(16000)
+        lose_power(cluster, *shard)
+        self.expect(recover(entry, "--cluster-yes"), 1, "the only copies")
+        self.expect(recover(entry, *as_stopped(shard)), 0, "serves again")
+        self.assertEqual(voters.read_everywhere(cluster), {None, b"before"})
+
+    @eirtest.long
+    def test_an_in_sync_set_goes_on_without_a_member(self):
+        cluster = self.form(1, 3, cluster_sync_copies=2, **OPTIONS)
+        primary, replica, _ = shard_of(cluster)
+        lose_power(cluster, primary)
+        self.expect(recover(replica, "--cluster-yes"), 0, "serves again")
+        self.expect_healed(cluster)
+
+
+class WithoutQuorum(RecoverCase):
+    def test_it_goes_on_only_when_the_missing_nodes_are_named(self):
+        cluster = self.form(1, 5, **OPTIONS)
+        shard = shard_of(cluster)
+        gone, entry = shard[:3], shard[3]
+        lose_power(cluster, *gone)
+        self.expect(recover(entry, *as_stopped(gone[:2])), 1, "second writer")
+        self.assertTrue(voters.is_on(entry))
+        self.expect(recover(entry, *as_stopped(gone)), 0, "serves again")
+        self.assertTrue(voters.is_on(voters.wait_writer(cluster.running())))
+        self.expect_healed(cluster)
+        for node in gone:
+            node.start()
+        self.settle(cluster)
+
+    @eirtest.long
+    def test_so_it_does_in_classic_mode(self):
+        cluster = self.new_cluster(3, 2, cluster_consensus="no", **OPTIONS).start()
+        voters.write_everywhere(cluster, "before")
+        *gone, entry = cluster.primaries()
+        lose_power(cluster, *gone)
+        self.expect(recover(entry, "--cluster-yes"), 1, "second writer")
+        self.expect(recover(entry, *as_stopped(gone)), 0, "serves again")
+        self.expect_healed(cluster)
+
+
+if __name__ == "__main__":
+    eirtest.main()
