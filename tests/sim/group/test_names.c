@@ -262,6 +262,7 @@ START_TEST(a_node_that_was_given_up_sets_its_data_aside_before_it_syncs)
     uint64_t offset = data->offset;
     expect_within(sim, data->set_aside_count == 1, 20000);
     ck_assert_uint_eq(data->offset, offset);
+    sim_node(sim, other)->data.was_emptied = false; /* only now may a sync replace the data */
     expect_within(sim, replicates(sim, absent, 0), 20000);
     ck_assert_uint_eq(data->set_aside_count, 1);
     heal_and_finish(sim, sim_has_consensus);
