@@ -25,18 +25,24 @@ static bool has_better_sibling(const struct cluster *cluster, const struct peer 
  * that is behind that gets its turn after the node timeout, as if there had been none. The best one
  * never waits: a leader that heard the primary for longer than those voters has been told a later
  * offset than they, or none. */
-static bool is_too_early_for(const struct cluster *cluster, const struct peer *primary,
-                             const struct metadata_request *request)
+static struct failover_verdict verdict_on(const struct cluster *cluster, const struct peer *primary,
+                                          const struct metadata_request *request)
 {
-    if (primary->evidence.has_crashed || primary->failed_hard) return false;
     struct failover_facts facts = { .is_silent = true,
+                                    .is_suspected = !peer_is_failed(primary),
                                     .now_ms = cluster->now_ms,
                                     .has_replica = true,
                                     .replica_offset = request->position.offset };
     time_ms granted_ms = promise_last_grant(primary, &facts.named);
-    return granted_ms != 0 && cluster->now_ms < granted_ms + cluster->options.node_timeout_ms &&
-           failover_decide(&facts).obstacle != FAILOVER_DUE &&
-           has_better_sibling(cluster, primary, request);
+    bool needs_offset = request->type == REQUEST_PROMOTE && !primary->evidence.has_crashed &&
+                        !primary->failed_hard && granted_ms != 0 &&
+                        cluster->now_ms < granted_ms + cluster->options.node_timeout_ms &&
+                        has_better_sibling(cluster, primary, request);
+    if (!needs_offset) facts.named.successor = 0;
+    /* A leader that still hears the primary clears its FAIL, although it can get no lease. */
+    facts.is_failed =
+        facts.is_suspected && reports_count(cluster, primary) >= cluster_quorum(cluster);
+    return failover_decide(&facts);
 }
 
 static bool is_voter(const struct cluster *cluster, const struct node_id *node)
@@ -47,40 +53,23 @@ static bool is_voter(const struct cluster *cluster, const struct node_id *node)
     return false;
 }
 
-/* What the revisions do not decide. A request that is not granted now may be later. */
-static bool may_grant(const struct cluster *cluster, const struct metadata *metadata,
-                      const struct metadata_request *request)
+/* What the revisions do not decide: why a request has to wait, or NULL. "" is not logged. */
+static const char *obstacle_to(const struct cluster *cluster, const struct metadata *metadata,
+                               const struct metadata_request *request)
 {
-    if (request->type == REQUEST_REMOVE_MEMBER) return !is_voter(cluster, &request->node);
-    if (request->type != REQUEST_PROMOTE && request->type != REQUEST_END_TENURE) return true;
+    if (request->type == REQUEST_REMOVE_MEMBER && is_voter(cluster, &request->node)) return "";
+    if (request->type != REQUEST_PROMOTE && request->type != REQUEST_END_TENURE) return NULL;
     const struct metadata_shard *shard = metadata_find_shard(metadata, &request->shard.id);
-    if (shard == NULL || !node_id_is_none(&shard->successor.node)) return false;
-    if (request->type == REQUEST_PROMOTE && request->promotion != PROMOTION_FAILURE) return true;
-    if (shard->state != SHARD_SERVING) return true;
+    if (shard == NULL) return "";
+    const struct node_id *successor = &shard->successor.node;
+    if (!node_id_is_none(successor))
+        return node_id_equal(successor, &request->node) ? "" : "another node is being promoted";
+    if (request->type == REQUEST_PROMOTE && request->promotion != PROMOTION_FAILURE) return NULL;
+    if (shard->state != SHARD_SERVING) return NULL;
     const struct peer *primary = peers_find(cluster, &shard->primary.node);
-    if (primary == NULL) return false;
-    /* A leader that still hears the primary clears its FAIL, although it can get no lease. Its own
-     * grants then say nothing of how long the majority has waited. */
-    if (!peer_is_failed(primary)) return reports_count(cluster, primary) >= cluster_quorum(cluster);
-    return request->type == REQUEST_END_TENURE || !is_too_early_for(cluster, primary, request);
-}
-
-/* Says once why may_grant lets a replica wait. */
-static void emit_refusal(struct cluster *cluster, const struct metadata *metadata,
-                         struct kept_request *kept)
-{
-    const struct metadata_request *request = &kept->request;
-    if (request->type != REQUEST_PROMOTE || kept->is_refusal_emitted) return;
-    const struct metadata_shard *shard = metadata_find_shard(metadata, &request->shard.id);
-    if (shard == NULL || node_id_equal(&shard->successor.node, &request->node)) return;
-    const struct peer *primary = peers_find(cluster, &shard->primary.node);
-    const char *cause = "too few voters report its primary as failed";
-    if (primary != NULL && peer_is_failed(primary))
-        cause = "it lacks writes that another replica had, which has the node timeout to ask";
-    if (!node_id_is_none(&shard->successor.node)) cause = "another node is being promoted";
-    kept->is_refusal_emitted = true;
-    cluster_emit(cluster, EVENT_PROMOTION_REFUSED, .cause = cause,
-                 .node = event_peer(peers_find(cluster, &request->node)));
+    if (primary == NULL) return "";
+    struct failover_verdict verdict = verdict_on(cluster, primary, request);
+    return verdict.obstacle == FAILOVER_DUE ? NULL : verdict.text;
 }
 
 static void ignore_revision(const struct metadata *metadata, struct shard_revision *named)
@@ -107,9 +96,13 @@ static void grant_requests(struct cluster *cluster, struct draft *draft)
         if (IS_PLANTED(cluster, PLANT_TARGET_REVISION) && request->type == REQUEST_MOVE_SLOTS)
             ignore_revision(draft->base, &request->target);
         bool is_open = !request_is_settled(draft->base, request);
-        if (is_open && !may_grant(cluster, draft->base, request)) {
-            emit_refusal(cluster, draft->base, &group->kept[i]);
-            i++;
+        const char *obstacle = is_open ? obstacle_to(cluster, draft->base, request) : NULL;
+        if (obstacle != NULL) {
+            bool is_logged = request->type == REQUEST_PROMOTE && obstacle[0] != 0;
+            if (is_logged && !group->kept[i].is_refusal_emitted)
+                cluster_emit(cluster, EVENT_PROMOTION_REFUSED, .cause = obstacle,
+                             .node = event_peer(peers_find(cluster, &request->node)));
+            group->kept[i++].is_refusal_emitted |= is_logged;
             continue;
         }
         if (IS_PLANTED(cluster, PLANT_OUTSIDER_ELECTED) ||

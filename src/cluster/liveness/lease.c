@@ -413,13 +413,6 @@ void lease_on_peer_removed(struct cluster *cluster, struct peer *peer)
     cluster->lease.is_dirty = true;
 }
 
-void lease_on_link(struct cluster *cluster, struct peer *peer)
-{
-    ensure(peer != cluster->me);
-    if (!peer_is_voter(peer)) return;
-    cluster->lease.is_dirty = true;
-}
-
 void lease_on_new_incarnation(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer != cluster->me);

@@ -73,8 +73,6 @@ void lease_on_suspended(struct cluster *cluster, time_ms gap_ms);
 /* Writes were stopped for a hand-over that did not come: only promises from now on count. */
 void lease_restart(struct cluster *cluster);
 void lease_on_peer_removed(struct cluster *cluster, struct peer *peer);
-/* A link of it came up or went down. */
-void lease_on_link(struct cluster *cluster, struct peer *peer);
 /* A node restarted under the same id: its promises died with the old process. */
 void lease_on_new_incarnation(struct cluster *cluster, struct peer *peer);
 void lease_on_deadline(struct cluster *cluster); /* DEADLINE_LEASE is due */

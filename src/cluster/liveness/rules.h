@@ -82,7 +82,6 @@ bool heartbeat_is_due(const struct cluster *cluster, const struct peer *peer,
 void heartbeat_schedule(struct cluster *cluster, struct peer *peer);
 /* When the peer is suspected if it stays silent; TIME_NEVER if it is not silent, or suspected. */
 time_ms node_timeout_due_ms(const struct cluster *cluster, const struct peer *peer);
-time_ms handshake_timeout_ms(const struct cluster *cluster);
 
 /* --- state.c --- */
 

@@ -7,7 +7,7 @@
 
 #define MEET_AGAIN_MS 1000 /* a greeting that led to nothing is repeated */
 
-time_ms handshake_timeout_ms(const struct cluster *cluster)
+static time_ms handshake_timeout_ms(const struct cluster *cluster)
 {
     return MAX(cluster->options.node_timeout_ms, 1000);
 }

@@ -48,7 +48,7 @@ class Partitions(voters.VotersCase):
             primary.call("SET", "late", "kept")
             primary.kill()
             wait_until(lambda: "gets cluster-node-timeout to return" in replicas[0].log())
-            self.assertRegex(replicas[0].log(), "replication link close|that answer are behind")
+            self.assertRegex(replicas[0].log(), "replication link close|lacks recent writes")
             primary.start()
             self.assertIs(voters.wait_writer(cluster.nodes), primary)
         self.assertEqual(primary.call("GET", "late"), b"kept")
