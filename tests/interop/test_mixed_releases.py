@@ -141,6 +141,35 @@ class Third(WithAtomicMoves):
         self.change(cluster.nodes, node, EIR)
         self.assertEqual(node.call("CONFIG", "GET", option)[1], b"primaries")
 
+    def roll_with_a_crash(self, shards, replicas):
+        """In each direction a primary crashes when only the replicas have been changed."""
+        cluster = self.start_cluster(shards=shards, replicas=replicas, repl_diskless_sync_delay=0,
+                                     programs=[program_of(self.old)])
+        nodes = cluster.nodes
+        with self.under_load(nodes):
+            for kind in EIR, self.old:
+                primaries, victim = cluster.primaries(), cluster.primary_of(0)
+                for node in nodes:
+                    if node not in primaries:
+                        self.change(nodes, node, kind)
+                victim.kill()
+                successor = voters.wait_writer(cluster.running())
+                self.assertEqual(kind_of(successor), kind)
+                voters.wait_follows(victim.start(), successor)
+                wait_agreed(nodes, len(nodes))
+                for node in primaries:
+                    self.writer.wait_progress(20)
+                    self.change(nodes, node, kind)
+                self.assertEqual({(kind_of(node), voters.is_on(node)) for node in nodes},
+                                 {(kind, True)})
+
+    def test_one_shard_is_upgraded_and_taken_back_with_a_crash_halfway(self):
+        self.roll_with_a_crash(shards=1, replicas=2)
+
+    @eirtest.long
+    def test_three_shards_are_upgraded_and_taken_back_with_a_crash_halfway(self):
+        self.roll_with_a_crash(shards=3, replicas=1)
+
     def replace_the_only(self, kind, others):
         """In consensus mode, where one shard can fail over."""
         cluster = self.start_cluster(shards=1, replicas=2, repl_diskless_sync_delay=0,
