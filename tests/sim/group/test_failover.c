@@ -438,6 +438,26 @@ START_TEST(a_dead_voter_of_three_is_dropped_late_and_only_if_one_node_can_serve_
 }
 END_TEST
 
+START_TEST(a_dead_member_that_returns_while_its_removal_is_being_saved_joins_again)
+{
+    struct sim *sim = world_in_consensus(
+        (struct sim_options){ .primaries = 1, .replicas = 3, .seed = 1, .by_formation = true });
+    shorten_removal(sim);
+    unsigned leader = sim_leader(sim), dead = 0;
+    while (is_voter(sim, leader, dead)) dead++;
+    sim_crash(sim, dead);
+    sim_run(sim, REMOVAL_MS / 2);
+    for (unsigned i = 0; i < 4; i++) sim_set_disk(sim, i, i != leader && i != dead, 0);
+    sim_run(sim, REMOVAL_MS);
+    sim_restart(sim, dead, RESTART_WITH_DATA);
+    sim_run(sim, 500);
+    for (unsigned i = 0; i < 4; i++) sim_set_disk(sim, i, false, 0);
+    expect_within(sim, metadata_of(sim, leader)->member_count == 3, 5000);
+    expect_within(sim, metadata_of(sim, leader)->member_count == 4, 30000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
 START_TEST(the_last_two_nodes_of_several_shards_stop_at_once_and_keep_their_votes)
 {
     struct sim *sim = shape_in_consensus(3, 0, 1);
@@ -587,6 +607,7 @@ int main(void)
                         4);
     tcase_add_loop_test(
         tcase, a_dead_voter_of_three_is_dropped_late_and_only_if_one_node_can_serve_alone, 0, 2);
+    tcase_add_test(tcase, a_dead_member_that_returns_while_its_removal_is_being_saved_joins_again);
     tcase_add_test(tcase, the_last_two_nodes_of_several_shards_stop_at_once_and_keep_their_votes);
     tcase_add_loop_test(tcase, a_zone_that_returns_has_its_share_of_the_votes_at_once, 0, 2);
     tcase_add_loop_test(tcase, a_sole_voter_goes_on_whenever_a_returning_node_dies, 0, 12);
