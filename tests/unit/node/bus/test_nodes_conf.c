@@ -36,6 +36,7 @@ static void drop_effects(void)
     node_effects_clear(&effects);
 }
 
+/* A save that the first turn has begun stays in `effects`. */
 static void start(void)
 {
     struct node_options options = { .config = cluster_config(),
@@ -48,7 +49,7 @@ static void start(void)
     char why[256];
     ck_assert_int_eq(node_create(&options, clock, &node, why), ERR_NONE);
     node_turn(node, clock, NULL, 0, &effects);
-    drop_effects();
+    if (!node->conf_writing->is_running) drop_effects();
     node->effects = &effects; /* as in a turn */
 }
 
@@ -201,6 +202,7 @@ START_TEST(a_failure_ends_nothing_and_every_start_learns_of_it_until_a_save_succ
     restart();
     ck_assert(nodes_conf_tidy(node));
     ck_assert(nodes_conf_save(node));
+    (void)write_file(true);
     restart();
     ck_assert(!nodes_conf_tidy(node));
 }
@@ -232,6 +234,7 @@ START_TEST(a_crash_leaves_one_text_or_the_other)
     ck_assert(has_epoch("nodes.conf", 0) || has_epoch("nodes.conf", 7));
     start();
     ck_assert(nodes_conf_save(node));
+    (void)write_file(true);
     ck_assert(!memory_disk_exists(memory_disk, "nodes.conf.later"));
 }
 END_TEST
