@@ -517,12 +517,20 @@ static void draw_options(struct sim_options *options, struct prng *prng)
         options->by_formation && options->spares > 0 && prng_chance(prng, 1, 3);
 }
 
+/* One seed in five, of both parities, unless the options ask for certain worlds or faults. */
+static bool draws_outage(uint64_t seed, const struct sim_options *given)
+{
+    return seed % 5 == 0 && !given->has_consensus && !given->never_consensus &&
+           !given->never_by_formation && given->only_fault == 0 && given->classic == 0 &&
+           given->primaries == 0;
+}
+
 void history_draw(struct history *history, uint64_t seed, const struct sim_options *given)
 {
     struct prng prng;
     prng_init(&prng, seed);
     *history = (struct history){ .seed = seed, .options = *given };
-    if (given->has_outage) {
+    if (given->has_outage || draws_outage(seed, given)) {
         outage_history_draw(history);
         return;
     }

@@ -11,7 +11,7 @@
  *   --shape          with consensus, spares and zones, and orders that change the shape
  *   --names          by formation; nodes have names, and often return without their disks
  *   --sync           with consensus and cluster-sync-copies, as three in sixteen of its seeds are
- *   --outage         nodes return late, empty or never, and the cluster must heal by itself
+ *   --outage         nodes return late, empty or never, as with every fifth seed by default
  *   --only NAME      faults of this kind alone
  *   --plant NAME     plants a bug. Succeeds only if a history violates the invariant that the table
  *                    below names for it, and passes without the bug

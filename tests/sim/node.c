@@ -403,6 +403,7 @@ static void node_look_for_change(struct sim *sim, struct sim_node *node)
             node->group.may_have_begun = sim->options.has_consensus;
     }
     if (!sim->options.has_consensus) return;
+    if (!sim->options.keeps_no_disk) cluster_check_group(node->core);
     check_group_step(sim, node);
 }
 

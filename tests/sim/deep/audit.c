@@ -93,6 +93,9 @@ static void audit_read(struct deep *deep, const struct read *read)
         /* A write may be lost in one failover, which is allowed, and restored by the next. */
         if (may_be_lost(ledger, write) && write->author.config_epoch < read->author.config_epoch)
             continue;
+        if (write->given_up != 0 && write->author.config_epoch <= read->author.config_epoch &&
+            read->sent_ms >= write->given_up_ms)
+            continue;
         deep_violate(deep, "stale read: %s at n%u at %lld ms lacks write %u, by n%u at %lld ms",
                      name, read->author.who, shown_ms(read->sent_ms), number, write->author.who,
                      shown_ms(write->acknowledged_ms));

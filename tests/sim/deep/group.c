@@ -186,7 +186,7 @@ void fault_lost_voters(struct deep *deep, struct episode *episode)
     deep_run(deep, harm_draw_duration(deep));
 }
 
-/* The shard takes no write until the operator, who heals the cluster, has accepted the loss. */
+/* A shard with files or an in-sync set takes no write until the operator has accepted the loss. */
 void fault_lost_shard(struct deep *deep, struct episode *episode)
 {
     if (!commits_are_on(deep)) return;
@@ -195,7 +195,8 @@ void fault_lost_shard(struct deep *deep, struct episode *episode)
     lose_disks(deep, shard, true);
     deep_run(deep, 3 * deep->options.node_timeout_ms + 3000);
     unsigned owner = look_owner(deep, episode->slot);
-    if (owner != DEEP_NOBODY)
+    const struct deep_options *options = &deep->options;
+    if (owner != DEEP_NOBODY && (options->saves || options->has_aof || options->sync_copies > 0))
         deep_violate(deep, "silent loss: n%u has taken the slots of a shard without data", owner);
 }
 

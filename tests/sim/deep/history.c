@@ -80,10 +80,15 @@ static const struct fault *draw_fault(struct prng *prng, uint64_t kinds)
     return drawn;
 }
 
+static bool has_outage(const struct history_plan *plan)
+{
+    return plan->has_outage || (plan->draws_outages && plan->seed % 8 == 0);
+}
+
 static size_t draw_episodes(struct prng *prng, const struct history_plan *plan, uint64_t kinds,
                             struct episode episodes[EPISODES_MAX])
 {
-    if (plan->has_outage) {
+    if (has_outage(plan)) {
         episodes[0] = (struct episode){ .fault = &fault_outage };
         return 1;
     }
@@ -160,7 +165,7 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
         options.silence_timeout_ms = 1000;
     }
     if (plan->has_sync_clients) draw_sync_options(prng, plan, &options);
-    if (plan->has_outage) draw_outage_options(prng, &options);
+    if (has_outage(plan)) draw_outage_options(prng, &options);
     return options;
 }
 
@@ -268,7 +273,7 @@ void history_run(const struct history_plan *plan, struct history_result *result)
     if (options.has_sync_clients)
         trace_note(deep, "%u synchronous copies%s", options.sync_copies,
                    options.syncs_always ? ", appendfsync always" : "");
-    if (plan->has_outage)
+    if (has_outage(plan))
         trace_note(deep, "loss policy %u%s%s", options.accept_loss,
                    options.has_names ? ", names" : "",
                    options.syncs_always ? ", appendfsync always" : "");

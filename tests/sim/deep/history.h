@@ -15,6 +15,7 @@ struct history_plan {
     unsigned point;       /* unless POINT_ANY, there is one episode, with this point */
     bool reshapes;        /* the faults meet a planner at work */
     bool has_outage;      /* as its only episode */
+    bool draws_outages;   /* one seed in eight has that */
     bool takes_backups;   /* a tool takes cuts meanwhile */
     bool reads_when_down; /* from here on: see deep_options */
     bool has_names;

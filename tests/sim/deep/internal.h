@@ -87,6 +87,7 @@ struct deep_node {
     struct node_id id, shard; /* as last seen */
     struct voter_identity voter; /* likewise */
     bool has_loaded;          /* this process has read its files */
+    time_ms waits_since_ms;   /* in its restart check; 0: it is in none */
     time_ms due_ms;           /* of its next turn without input */
     uint64_t turn_order;      /* of the first event that its last turn made */
     struct buffer wires;      /* uint64_t: the number of the wire, by a connection's place */

@@ -134,8 +134,11 @@ void ledger_excuse(struct deep *deep, node_set nodes)
 
 void ledger_give_up(struct deep *deep, node_set nodes)
 {
-    for (unsigned i = 0; i < ledger_write_count(deep->ledger); i++)
-        ledger_write_at(deep->ledger, i)->given_up |= nodes;
+    for (unsigned i = 0; i < ledger_write_count(deep->ledger); i++) {
+        struct write *write = ledger_write_at(deep->ledger, i);
+        if (write->given_up == 0) write->given_up_ms = deep->now_ms;
+        write->given_up |= nodes;
+    }
 }
 
 /* Sets `found` of each write to those of these nodes that have it in memory. */

@@ -32,7 +32,7 @@ struct write {
     size_t end;           /* the value's size after it, from the reply; 0: unknown */
     size_t floor;         /* the size that synchronous replies had shown when it was sent */
     bool is_shown;        /* by a synchronous reply */
-    time_ms sent_ms, acknowledged_ms;
+    time_ms sent_ms, acknowledged_ms, given_up_ms;
     node_set holders; /* nodes that had it, unless they restarted without it or lost the slot */
     node_set given_up; /* holders that a bound of the recovery, or an operator, has given up */
     node_set former;  /* its holders before any move */

@@ -20,7 +20,7 @@ static const char usage[] =
     "  --except KIND,... draw from all others\n"
     "  --mode MODE       classic or consensus (by the seed: two in three have consensus)\n"
     "  --shape           in consensus mode, with orders that change the shape before the faults\n"
-    "  --outage          nodes return late, empty or never, and the cluster must heal by itself\n"
+    "  --outage          nodes return late, empty or never, as with every eighth seed\n"
     "  --backup          a tool takes cuts meanwhile; the valid ones must be causally closed\n"
     "  --sweep N         of one kind of move: every Nth combination of step, victim and harm\n"
     "  --point P         one such combination\n"
@@ -198,6 +198,10 @@ static bool keep_kinds_of_one_shard(struct history_plan *plan)
 /* Derives the mode and the kinds from the options. False if they contradict each other. */
 static bool settle_plan(struct run *run)
 {
+    const struct history_plan *plan = &run->plan;
+    run->plan.draws_outages = plan->kinds == UINT64_MAX && !plan->reshapes && !plan->shares &&
+                              !plan->restores && !plan->takes_backups && !plan->has_sync_clients;
+    if (plan->has_outage && !plan->draws_outages) return false;
     if (run->plan.reshapes && run->plan.mode == HISTORY_CLASSIC) return false;
     if (run->plan.has_sync_clients && (run->plan.mode == HISTORY_CLASSIC || run->plan.restores))
         return false;

@@ -1,10 +1,10 @@
 # The deep simulation: whole nodes. `deep --help` lists its options and the kinds of fault.
 deep_program = executable('deep', sim_outage,
-  files('audit.c', 'backup.c', 'client.c', 'commits.c', 'copies.c', 'doubt.c', 'faults.c',
-    'fences.c', 'from_redis.c', 'group.c', 'harm.c', 'history.c', 'ledger.c', 'linear.c', 'look.c',
-    'main.c', 'members.c', 'moves.c', 'node.c', 'operator.c', 'outage_episode.c', 'reshape.c',
-    'restarts.c', 'restoring.c', 'sharing.c', 'storm.c', 'sync_client.c', 'syncs.c', 'trace.c',
-    'trap.c', 'way_in.c', 'wire.c', 'world.c'),
+  files('audit.c', 'backup.c', 'bounds.c', 'client.c', 'commits.c', 'copies.c', 'doubt.c',
+    'faults.c', 'fences.c', 'from_redis.c', 'group.c', 'harm.c', 'history.c', 'ledger.c',
+    'linear.c', 'look.c', 'main.c', 'members.c', 'moves.c', 'node.c', 'operator.c',
+    'outages.c', 'reshape.c', 'restarts.c', 'restoring.c', 'sharing.c', 'storm.c',
+    'sync_client.c', 'syncs.c', 'trace.c', 'trap.c', 'way_in.c', 'wire.c', 'world.c'),
   include_directories: [src_inc, tests_inc], c_args: test_c_args, link_args: test_link_args,
   dependencies: [hooks_deps['node'], hooks_deps['cluster'], hooks_deps['keyspace'],
     admin_dep, os_dep, test_lib_dep, base_dep])

@@ -3,6 +3,7 @@
 
 #include "admin/admin.h"
 #include "base/slabs.h"
+#include "bounds.h"
 #include "cluster/group_view.h"
 #include "commits.h"
 #include "config/config.h"
@@ -194,10 +195,12 @@ void node_shell_turn(struct deep *deep, struct deep_node *shell, const struct no
     struct node_clock clock = node_shell_clock(deep, shell);
     deep->running = shell->number;
     shell->turn_order = deep->next_order;
+    bounds_observe(deep, shell->number);
     node_turn(shell->node, clock, inputs, count, &shell->effects);
     bool is_slow = shell->slow_ms > 0 && count > 0 && is_of_client(deep, shell, &inputs[0]);
     if (is_slow) clock.now_ms += shell->slow_ms;
     node_before_send(shell->node, clock, &shell->effects);
+    if (shell->node->cluster != NULL) cluster_check_group(shell->node->cluster);
     copies_observe(deep, shell->number);
     commits_observe(deep, shell->number);
     for (size_t i = 0; i < shell->effects.count; i++)

@@ -4,7 +4,7 @@
 
 #include "cluster/recovery_view.h"
 #include "cluster/state/order.h"
-#include "cluster/state/position.h"
+#include "cluster/state/rules.h"
 #include "cluster/view.h"
 #include "commits.h"
 #include "linear.h"
@@ -206,13 +206,16 @@ static void accept_sync_loss(struct deep *deep, unsigned group)
     if (linear_is_excused(deep, group)) operator_ask(deep, best, "CLUSTER SERVE-EMPTY");
 }
 
-/* As the node asks. The audit shows whether all copies were indeed lost. */
+/* Row 2 of the table of recovery, the only one that waits while all nodes run. The audit shows
+ * whether all copies were indeed lost. */
 static void accept_known_loss(struct deep *deep, unsigned who)
 {
-    if (!deep->options.has_names || !deep_is_up(deep, who)) return;
-    struct cluster_status status;
-    cluster_status(deep->nodes[who].node->cluster, &status);
-    if (status.needs_operator && strstr(status.why_not, "lost on all its nodes") != NULL)
+    const struct deep_options *options = &deep->options;
+    bool may_wait = options->saves || options->has_aof || options->accept_loss == LOSS_NO;
+    if (!options->has_names || !may_wait || !deep_is_up(deep, who)) return;
+    const struct cluster *cluster = deep->nodes[who].node->cluster;
+    if (cluster_recovery_wait(cluster).reason == RECOVERY_DATA_LOST &&
+        !peer_needs_in_sync(cluster->me))
         operator_ask(deep, who, "CLUSTER SERVE-EMPTY");
 }
 

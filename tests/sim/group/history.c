@@ -1,9 +1,9 @@
 /* Histories of worlds that use consensus: how they are drawn, and how their end is judged. */
-#include "cluster/group/state.h"
 #include "sim/group/faults.h"
 
 #include "cluster/consensus/requests.h"
 #include "cluster/group/group.h"
+#include "cluster/group/state.h"
 #include "sim/world.h"
 
 #include <stdio.h>
@@ -383,7 +383,9 @@ void group_history_operate(struct sim *sim)
         close_open_slots(sim, node);
         consent_to_loss(sim, node);
         promote_valkey_heir(sim, node);
-        if (node->status.needs_operator && node->group.orders_pending == 0 &&
+        /* Only row 2 of the table of recovery waits while all nodes run, and only with names. */
+        bool may_wait = sim->options.has_names || sim->members_may_change;
+        if (may_wait && node->status.needs_operator && node->group.orders_pending == 0 &&
             node->group.mode == MODE_CONSENSUS && has_lost_all(sim, node)) {
             sim_order(sim, i, &(struct cluster_order){ .type = ORDER_SERVE_EMPTY }, NULL);
             node->data.was_emptied = false;

@@ -6,8 +6,8 @@
  *
  * What survives a loss, exactly:
  *
- *   - The voters work, unless the sole voter was killed, or was the last node. With two nodes left,
- *     one of them is the sole voter. When it stops, the other one gets its vote.
+ *   - The voters work while two nodes are left. The last node goes on alone only in a cluster of
+ *     one shard: if the other has stopped gracefully, or if it is the sole voter of two members.
  *   - If the voters work, a shard has a writer if and only if one of its nodes lives. If they do
  *     not, no shard has one.
  *   - A stop loses no write. When all nodes are back, all slots are served.
@@ -91,7 +91,8 @@ static bool is_sole_voter(struct sim *sim, unsigned index)
 
 static void lose(struct sim *sim, const struct game *game, unsigned index)
 {
-    bool is_fatal = living_count(sim) == 1 || (!game->stops && is_sole_voter(sim, index));
+    bool leaves_vote = game->stops || (sim->node_count == 2 && !is_sole_voter(sim, index));
+    bool is_fatal = living_count(sim) <= (sim->options.primaries == 1 && leaves_vote ? 1 : 2);
     if (game->stops)
         sim_stop(sim, index);
     else

@@ -107,6 +107,11 @@ static void check_winner(struct outage *outage, struct outage_node *winner)
     if (outage->result.has_only_stops && truth_has_more(&shard->served, &winner->copy))
         outage_fail(outage, "stops-lose-nothing", "node %u serves slot %u without its last writes",
                     winner->who, shard->slot);
+    const struct outage_node *server = shard->server;
+    if (server != NULL && server->is_heard && server->heard_ms <= shard->began_ms &&
+        data_epoch_compare(&winner->copy.epoch, &shard->served.epoch) < 0)
+        outage_fail(outage, "best-copy-serves", "node %u deposes node %u with an older history",
+                    winner->who, server->who);
     if (shard->has_in_sync_set) return; /* the checks of the synchronous class apply */
     NODES_EACH(outage, node)
     {
@@ -115,7 +120,7 @@ static void check_winner(struct outage *outage, struct outage_node *winner)
             outage_fail(outage, "waits-for-data",
                         "row %u: node %u serves after %lld ms, and gives up node %u",
                         shard->due.row, winner->who, (long long)shard->waited_ms, node->who);
-        else if (node != shard->server && was_heard_in_time(node, winner))
+        else if (node != server && was_heard_in_time(node, winner))
             outage_fail(outage, "best-copy-serves", "row %u: node %u serves, but node %u has more",
                         shard->due.row, winner->who, node->who);
     }

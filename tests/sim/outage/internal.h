@@ -29,6 +29,7 @@ struct outage_node {
     const struct cluster *core; /* borrowed; NULL: down */
     struct outage_shard *shard; /* borrowed; NULL: it is in none that has slots */
     struct outage_copy copy;
+    bool is_placed; /* by its own view too; a successor is so only after its admission */
     bool hangs, is_heard, serves, was_struck;
     time_ms heard_ms; /* since when */
     /* After a power loss, others may take it for a copy of its last process until then. */
@@ -57,7 +58,8 @@ struct outage_shard {
     unsigned tenure;               /* counts the servers */
     struct outage_copy served;     /* what the last one had in the end */
     struct outage_copy earlier[2]; /* and some seconds before; the second is the older */
-    time_ms earlier_ms, served_ms;
+    time_ms earlier_ms;
+    time_ms began_ms; /* when the last one began to serve */
     struct oracle_answer due;
     time_ms due_since_ms;
     time_ms waited_ms; /* the most that a bound can have run */
@@ -104,6 +106,7 @@ void outage_fail(struct outage *outage, const char *invariant, const char *forma
     __attribute__((format(printf, 3, 4)));
 
 /* recover.c */
-void outage_recover(struct outage *outage); /* each shard has a node that is heard */
+bool outage_can_recover(struct outage *outage); /* each shard has a member that is heard */
+void outage_recover(struct outage *outage);
 
 #endif

@@ -152,7 +152,8 @@ struct outage_result outage_play(const struct outage_world *world, uint64_t seed
     await_healing(&outage, 0);
     bring_back_one_of_each_shard(&outage);
     await_healing(&outage, patience_ms + (prng_chance(&prng, 1, 6) ? ORACLE_MINUTE_MS : 0));
-    if (only_stops || outage_is_over(&outage) || prng_chance(&prng, 1, 3)) {
+    if (only_stops || outage_is_over(&outage) || prng_chance(&prng, 1, 3) ||
+        !outage_can_recover(&outage)) {
         bring_back_all(&outage);
         await_healing(&outage, patience_ms);
     }

@@ -40,7 +40,7 @@ static struct outage_node *find_best(struct outage *outage, const struct outage_
     struct position highest = { 0 }, position;
     NODES_EACH(outage, node)
     {
-        if (node->shard != shard || !node->is_heard) continue;
+        if (node->shard != shard || !node->is_heard || !node->is_placed) continue;
         if (!cluster_own_position(node->core, &position)) continue;
         int order = best == NULL ? 1 : position_compare(&position, &highest);
         if (order < 0 || (order == 0 && cluster_peer_slot_count(node->core, 0) == 0)) continue;
@@ -95,6 +95,12 @@ static void repeat_until(struct outage *outage, void (*step)(struct outage *outa
         if (is_done(outage)) return;
         if (ms > limit_ms) outage_fail(outage, "recover-works", "%s", complaint);
     }
+}
+
+bool outage_can_recover(struct outage *outage)
+{
+    SHARDS_EACH(outage, shard) if (find_best(outage, shard) == NULL) return false;
+    return true;
 }
 
 void outage_recover(struct outage *outage)

@@ -38,11 +38,13 @@ static void refresh_role(struct outage *outage, struct outage_node *node, time_m
 {
     const struct cluster *core = node->core;
     ptrdiff_t primary = MAX(cluster_peer_primary(core, 0), 0);
+    node->is_placed = false;
     SHARDS_EACH(outage, shard)
     {
         int16_t owner = cluster_slot_owners(core)[shard->slot];
         if (owner != primary) continue;
         node->shard = shard;
+        node->is_placed = true;
         const struct peer *peer = peer_shard_primary(core->me);
         if (peer->config_epoch >= shard->epoch) {
             shard->epoch = peer->config_epoch;
@@ -128,6 +130,7 @@ void truth_note_service(struct outage *outage, struct outage_node *server)
     struct outage_shard *shard = server->shard;
     if (shard->server != server) {
         shard->tenure++;
+        shard->began_ms = outage->now_ms;
         memset(shard->earlier, 0, sizeof(shard->earlier));
     }
     server->copy.exists = position_exists(server->core);
@@ -135,7 +138,6 @@ void truth_note_service(struct outage *outage, struct outage_node *server)
     shard->server = server;
     shard->server_id = server->id;
     shard->served = server->copy;
-    shard->served_ms = outage->now_ms;
     /* Without heartbeats, the voters have the offset from a ping. */
     if (outage->now_ms - shard->earlier_ms > UP_TO_DATE_MS + outage->settings->node_timeout_ms) {
         shard->earlier[1] = shard->earlier[0];

@@ -2,6 +2,7 @@
  * write only if the table of recovery, or the operator, has given up all nodes that held it. */
 #include "faults.h"
 
+#include "bounds.h"
 #include "commits.h"
 #include "ledger.h"
 #include "look.h"
@@ -10,7 +11,6 @@
 #include "trace.h"
 
 #define HANG_MS 3600000 /* longer than any outage */
-#define DISK_MS 6000    /* three saves that take two seconds each: job_later, node.c */
 
 static bool run(void *context, time_ms duration_ms)
 {
@@ -91,18 +91,8 @@ static void fail(void *context, const char *invariant, const char *text)
 
 static void play(struct deep *deep, struct episode *episode)
 {
-    const struct deep_options *options = &deep->options;
     struct outage_world world = {
-        .settings = { .node_count = deep->node_count,
-                      .node_timeout_ms = options->node_timeout_ms,
-                      .silence_timeout_ms = options->silence_timeout_ms,
-                      .disk_ms = DISK_MS,
-                      .accept_loss = options->accept_loss,
-                      .has_consensus = options->has_consensus,
-                      .has_names = options->has_names,
-                      .keeps_files = options->saves || options->has_aof,
-                      .has_aof = options->has_aof,
-                      .syncs_every_write = options->syncs_always },
+        .settings = bounds_settings(deep),
         .context = deep,
         .run = run,
         .look = look,
@@ -114,7 +104,7 @@ static void play(struct deep *deep, struct episode *episode)
         .fail = fail,
     };
     deep_run(deep, 2500); /* the first records of the data are saved */
-    struct outage_result result = outage_play(&world, options->seed);
+    struct outage_result result = outage_play(&world, deep->options.seed);
     episode->outage = result.counts;
     deep->ledger->is_rolling = result.has_only_stops;
     for (unsigned who = 0; who < deep->node_count; who++)

@@ -1,0 +1,12 @@
+/* What the table of recovery lets a restarted primary give up, in any episode. */
+#ifndef EIR_TESTS_DEEP_BOUNDS_H
+#define EIR_TESTS_DEEP_BOUNDS_H
+
+#include "internal.h"
+#include "sim/outage/outage.h"
+
+struct outage_settings bounds_settings(const struct deep *deep);
+/* Called before each iteration of a node. Tells the ledger when a bound has passed. */
+void bounds_observe(struct deep *deep, unsigned who);
+
+#endif
