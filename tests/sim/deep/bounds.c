@@ -2,7 +2,8 @@
  * confirmed write, and only without an eligible replica, which would have it. */
 #include "bounds.h"
 
-#include "cluster/state/rules.h"
+#include "cluster/recovery_view.h"
+#include "cluster/state/position.h"
 #include "ledger.h"
 #include "look.h"
 #include "node/core/state.h"
@@ -29,7 +30,8 @@ void bounds_observe(struct deep *deep, unsigned who)
 {
     struct deep_node *shell = &deep->nodes[who];
     const struct cluster *cluster = shell->node->cluster;
-    if (cluster == NULL || !cluster->shown.is_data_lost) {
+    if (cluster == NULL || cluster_recovery_wait(cluster).reason == RECOVERY_NONE ||
+        !look_is_primary(deep, who)) {
         shell->waits_since_ms = 0;
         return;
     }
@@ -46,7 +48,7 @@ void bounds_observe(struct deep *deep, unsigned who)
         else
             facts.has_copy |= its->has_loaded && position_exists(its->node->cluster);
     }
-    if (unheard == 0 || peer_needs_in_sync(cluster->me)) return;
+    if (unheard == 0 || look_has_in_sync_set(deep, who)) return;
     facts.has_unheard = true;
     facts.has_primary_aof = settings.has_aof && position_exists(cluster);
     if (deep->now_ms - shell->waits_since_ms >= oracle_ask(&settings, &facts).wait_ms)

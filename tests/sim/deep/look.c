@@ -90,6 +90,15 @@ bool look_is_attached(struct deep *deep, unsigned who)
     return view.state == REPLICA_CONNECTED;
 }
 
+bool look_has_in_sync_set(struct deep *deep, unsigned who)
+{
+    struct group_view view;
+    cluster_group_view(cluster_of(deep, who), &view);
+    if (view.metadata == NULL) return false;
+    const struct metadata_shard *shard = metadata_shard_of(view.metadata, &deep->nodes[who].id);
+    return shard != NULL && shard->has_in_sync_set;
+}
+
 node_set look_members(const struct deep *deep)
 {
     node_set members = 0;

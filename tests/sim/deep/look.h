@@ -20,6 +20,7 @@ node_set look_replicas(struct deep *deep, unsigned who);
 bool look_is_attached(struct deep *deep, unsigned who);
 /* Whether it is a replica that still has another shard's data. */
 bool look_has_foreign_data(struct deep *deep, unsigned who);
+bool look_has_in_sync_set(struct deep *deep, unsigned who); /* its shard, in its own view */
 node_set look_members(const struct deep *deep);
 /* The running members that claim slots. */
 node_set look_owners(struct deep *deep);

@@ -4,7 +4,7 @@
 
 #include "cluster/recovery_view.h"
 #include "cluster/state/order.h"
-#include "cluster/state/rules.h"
+#include "cluster/state/position.h"
 #include "cluster/view.h"
 #include "commits.h"
 #include "linear.h"
@@ -215,7 +215,7 @@ static void accept_known_loss(struct deep *deep, unsigned who)
     if (!options->has_names || !may_wait || !deep_is_up(deep, who)) return;
     const struct cluster *cluster = deep->nodes[who].node->cluster;
     if (cluster_recovery_wait(cluster).reason == RECOVERY_DATA_LOST &&
-        !peer_needs_in_sync(cluster->me))
+        !look_has_in_sync_set(deep, who))
         operator_ask(deep, who, "CLUSTER SERVE-EMPTY");
 }
 
