@@ -656,6 +656,13 @@ void election_start_manual(struct cluster *cluster, enum election_kind kind,
     try_to_stand(cluster);
 }
 
+void election_start_recovery(struct cluster *cluster, uint64_t config_epoch)
+{
+    election_start_manual(cluster, ELECTION_FORCED, TAKEOVER_LOST_DATA,
+                          cluster->now_ms + cluster->options.manual_failover_timeout_ms);
+    cluster->election.lost_epoch = config_epoch;
+}
+
 static void on_manual_over(struct cluster *cluster)
 {
     const char *obstacle = cluster->election.obstacle;
@@ -798,6 +805,9 @@ void election_on_header(struct cluster *cluster, struct peer *sender,
 {
     struct election *election = &cluster->election;
     ensure(sender != cluster->me);
+    bool is_resumed = sender == cluster->me->primary && peer_is_healthy(sender) &&
+                      !(message->message_flags & MESSAGE_PAUSED);
+    if (is_resumed && election->reason == TAKEOVER_LOST_DATA) give_up(cluster);
     if (election->state == ELECTION_STANDING) on_equal_epoch(cluster, sender, message);
     if (election->kind != ELECTION_FAILURE || !is_sibling(cluster, sender)) return;
     bool is_asking = message->type == MESSAGE_AUTH_REQUEST && !IS_CLASSIC(cluster);

@@ -34,6 +34,7 @@ struct election {
     time_ms due_ms;     /* when the state ends by itself */
     time_ms until_ms;   /* a manual one: when it is given up; TIME_NEVER otherwise */
     struct node_id primary; /* a manual one: against whom it was ordered */
+    uint64_t lost_epoch; /* TAKEOVER_LOST_DATA: the config epoch whose primary lacked the data */
     time_ms asked_ms;   /* when the votes were asked for */
     bool is_saving;     /* STANDING: the requests may still wait for the disk */
     unsigned attempts;  /* of this election so far, mine and those of better siblings */
@@ -79,6 +80,8 @@ void election_on_primary_back(struct cluster *cluster);
 /* Without delay, until it wins or `until_ms` passes; for manual.c and lineage.c. */
 void election_start_manual(struct cluster *cluster, enum election_kind kind,
                            enum takeover_reason reason, time_ms until_ms);
+/* A forced one for a recovery. It ends if the primary serves again, in a later config epoch. */
+void election_start_recovery(struct cluster *cluster, uint64_t config_epoch);
 /* AUTH_ACK from a known node outside handshake; its header is already applied. */
 void election_on_vote(struct cluster *cluster, struct peer *voter,
                       const struct cluster_message *message);

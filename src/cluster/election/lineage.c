@@ -261,8 +261,7 @@ void lineage_on_request(struct cluster *cluster, struct peer *sender,
     if (election_is_standing(cluster)) return;
     cluster_emit(cluster, EVENT_PRIMARY_LOST_DATA, .node = event_peer(sender),
                  .offset = (int64_t)cluster->facts.offset, .other_offset = (int64_t)request.offset);
-    election_start_manual(cluster, ELECTION_FORCED, TAKEOVER_LOST_DATA,
-                          cluster->now_ms + cluster->options.manual_failover_timeout_ms);
+    election_start_recovery(cluster, message->config_epoch);
 }
 
 void lineage_on_role_changed(struct cluster *cluster)

@@ -117,9 +117,9 @@ static enum recovery_row find_row(const struct recovery_case *shard, const struc
         return is_current ? ROW_CURRENT_REPLICA : ROW_RECENT_COPY;
     }
     if (is_back && has_data) return primary->has_aof ? ROW_RECENT_COPY : ROW_OLD_COPY;
-    /* An unheard primary may only be cut off, with all keys in its memory. */
-    bool is_empty = !has_data && !shard->keeps_files && primary->presence != COPY_UNHEARD;
-    return is_empty ? ROW_OLD_COPY : ROW_OTHER;
+    /* A primary that is merely silent may be cut off, with all keys in its memory. */
+    bool is_silent = primary->presence == COPY_UNHEARD && !primary->has_left_address;
+    return !has_data && !shard->keeps_files && !is_silent ? ROW_OLD_COPY : ROW_OTHER;
 }
 
 static time_ms find_left_ms(const struct recovery_case *shard, const struct census *census,

@@ -19,8 +19,9 @@ struct copy {
     struct node_id id;
     enum presence presence;
     bool is_primary;
-    bool is_in_set;      /* some process of it is in the in-sync set, */
-    bool is_set_process; /* and it is the one that runs now */
+    bool has_left_address; /* it refuses connections, or another node answers there */
+    bool is_in_set;        /* some process of it is in the in-sync set, */
+    bool is_set_process;   /* and it is the one that runs now */
     /* The rest holds only if it is heard. */
     struct position position;
     bool is_below_minimum; /* it lacks the keys of slots that were moved to the shard */

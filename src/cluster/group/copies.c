@@ -247,6 +247,7 @@ static struct copy describe(const struct cluster *cluster, const struct peer *pe
         describe_replica(cluster, peer, mine, &copy);
     }
     if (copy.presence == COPY_UNHEARD && copies_is_gone(cluster, peer)) copy.presence = COPY_GONE;
+    copy.has_left_address = peer->evidence.refused_first_ms != 0 || (peer->flags & NODE_NOADDR);
     copy.is_up_to_date = is_up_to_date(cluster, &copy.position);
     copy.is_below_minimum =
         peer_is_replica(cluster->me) && is_below_minimum(cluster, &copy.position);

@@ -58,6 +58,9 @@ static void review_replica(struct cluster *cluster, const struct metadata_shard 
     bool is_wanted =
         election->state == ELECTION_REQUESTING && node_id_is_none(&shard->successor.node);
     if (is_wanted && election->kind == ELECTION_PAUSED) is_wanted = has_all_writes(cluster, shard);
+    /* While this replica hung, the primary that had asked it may have given it up, and written. */
+    if (election->reason == TAKEOVER_LOST_DATA)
+        is_wanted &= shard->config_epoch <= election->lost_epoch;
     is_wanted |= group->recovery.is_wanted;
     if (is_wanted && election->state == ELECTION_IDLE &&
         group->promotion_revision != shard->revision)

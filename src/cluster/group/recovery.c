@@ -225,8 +225,7 @@ static void accept_loss(struct cluster *cluster, const char *cause)
     if (peer_needs_in_sync(cluster->me))
         recovery_take_over(cluster);
     else
-        election_start_manual(cluster, ELECTION_FORCED, TAKEOVER_LOST_DATA,
-                              cluster->now_ms + cluster->options.manual_failover_timeout_ms);
+        election_start_recovery(cluster, cluster->me->primary->config_epoch);
 }
 
 static void want(struct cluster *cluster, enum promotion_kind kind)

@@ -44,8 +44,12 @@ def fall_behind(primary, replica):
     replica.call("CONFIG", "SET", "primaryuser", "nobody", "primaryauth", "wrong")
     replica.call("CLIENT", "KILL", "TYPE", "primary")
     primary.call("SET", voters.KEYS[0], "newer")
+    wait_offset_named(primary)
+
+
+def wait_offset_named(primary):
+    """Heartbeats name the offset of two seconds ago."""
     began = int(primary.client().info()["uptime_in_seconds"])
-    # A replica is up to date while it has what the primary had two seconds ago.
     wait_until(lambda: int(primary.client().info()["uptime_in_seconds"]) > began + 3)
 
 
@@ -94,6 +98,7 @@ class Bounds(NamesCase):
     def test_but_not_for_a_better_one_than_one_that_is_up_to_date(self):
         cluster = self.form(1, 3, node_timeout_ms=600000)
         primary, current, dead = shard_of(cluster)
+        wait_offset_named(primary)
         dead.kill()
         primary.kill()
         primary.start()

@@ -11,7 +11,7 @@
 
 /* A word for each node, the primary first: ? unheard, L loading, X gone, or its offset (0: no
  * data). Then: c complete, e eligible, u up to date, a AOF, n may not stand, m below the minimum,
- * s in the in-sync set, p as this process.
+ * s in the in-sync set, p as this process, r its address refuses.
  *
  * Settings: f keeps files, v misses its volume, S has an in-sync set, q no quorum, and Y or N for
  * cluster-accept-loss. */
@@ -61,6 +61,7 @@ static const struct {
     { "5 ?",        "f",   ROW_OLD_COPY, AWAITS, 1, 60000, 0, true },
     { "0 5 ?",      "f",   ROW_OLD_COPY, AWAITS, 2, 60000, 1, true },
     { "0 ?",        "v",   ROW_OLD_COPY, AWAITS, 1, 60000, 0, true },
+    { "?r 0",       "",    ROW_OLD_COPY, AWAITS, 0, 60000, 1, true },
     { "X 0 ?",      "",    ROW_OLD_COPY, AWAITS, 2, 60000, 1, true },
     { "5 ?",        "fY",  ROW_OLD_COPY, AWAITS, 1, ROW_5_MS, 0, true },
     { "5 ?",        "fN",  ROW_OLD_COPY, AWAITS, 1, NEVER },
@@ -68,6 +69,7 @@ static const struct {
 
     { "? 5 ?",      "f",   ROW_OTHER, AWAITS, 0, NEVER },
     { "? 0",        "",    ROW_OTHER, AWAITS, 0, NEVER },
+    { "?r 0",       "f",   ROW_OTHER, AWAITS, 0, NEVER },
     { "? 5em",      "",    ROW_OTHER, AWAITS, 0, NEVER },
     { "0 ?",        "f",   ROW_OTHER, AWAITS, 1, NEVER },
     { "? 5 7",      "fY",  ROW_OTHER, AWAITS, 0, 60000, 2, true },
@@ -102,6 +104,7 @@ static struct copy copy_of(const char *word, size_t index)
                                       : has(word, 'X') ? COPY_GONE
                                                        : COPY_HEARD,
                           .is_primary = index == 0,
+                          .has_left_address = has(word, 'r'),
                           .is_in_set = has(word, 's'),
                           .is_set_process = has(word, 'p'),
                           .position = { .exists = offset > 0, .offset = offset },
