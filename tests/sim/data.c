@@ -66,7 +66,8 @@ void data_follow(struct sim *sim, struct sim_node *node, const struct node_id *i
                  const struct address *address)
 {
     struct sim_data *data = &node->data;
-    (void)id;
+    bool keeps_age = data->follows_ip != NOBODY && node_id_equal(id, &data->primary_id);
+    data->primary_id = *id;
     uint32_t ip = net_parse_address(address);
     uint32_t target = ip < sim->ip_count ? sim->node_of_ip[ip] : NOBODY;
     bool is_same = target != NOBODY && data->follows == target && data->stream == STREAM_FLOWING;
@@ -76,7 +77,7 @@ void data_follow(struct sim *sim, struct sim_node *node, const struct node_id *i
     data->paused_until_ms = 0;
     if (!is_same) {
         data->stream = STREAM_WAITING;
-        data->active_ms = 0;
+        if (!keeps_age) data->active_ms = 0;
         data->is_unchecked = false;
     }
     node->facts_due = true;

@@ -704,9 +704,8 @@ static void judge(const struct history *history, struct sim *sim)
         sim_fail(sim, "convergence", "agreement did not last: %s", sim->complaint);
 }
 
-static void play_faults(const struct history *history, struct sim *sim)
+static void play_faults(const struct history *history, struct sim *sim, struct run *run)
 {
-    struct run run = { .history = history };
     bool has_consensus = history->options.has_consensus;
     if (!has_consensus && history->options.by_formation && history->seed % 2 == 0)
         sim_run_until(sim, has_formed, 20000);
@@ -714,10 +713,11 @@ static void play_faults(const struct history *history, struct sim *sim)
         sim_fail(sim, "switches-on", "consensus is not on after 30 s: %s", sim->complaint);
     if (history->awaits_start) group_history_set_copies(sim);
     if (history->roll != ROLL_NONE) sim_roll(sim, history->roll);
-    schedule(sim, &run);
+    schedule(sim, run);
     sim_run(sim, history->active_ms);
     if (sim->violation == NULL) {
         heal_all(sim);
+        if (history->options.has_outage) return;
         if (history->options.reshapes && !sim->group.was_rolled_back)
             shape_history_judge(history, sim, has_settled);
         /* After a roll-back two histories may exist, and their nodes stop for good. */
@@ -725,17 +725,15 @@ static void play_faults(const struct history *history, struct sim *sim)
     }
     if (sim->violation == NULL && has_consensus && !sim->group.was_rolled_back)
         group_history_judge(history, sim);
-    sim->story_context = NULL;
 }
 
 void history_run(const struct history *history, struct verdict *verdict)
 {
     struct sim *sim = sim_create(&history->options);
+    struct run run = { .history = history };
     struct outage_counts outage = { 0 };
-    if (history->options.has_outage)
-        outage = outage_history_play(history, sim);
-    else
-        play_faults(history, sim);
+    play_faults(history, sim, &run);
+    if (history->options.has_outage) outage = outage_history_play(history, sim);
     *verdict = (struct verdict){ .is_kept = sim->violation == NULL,
                                  .outage = outage,
                                  .invariant = sim->invariant,

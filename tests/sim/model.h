@@ -126,6 +126,7 @@ struct sim_data {
     time_ms paused_until_ms; /* local; 0: not paused */
     uint32_t follows_ip;     /* NOBODY: a primary */
     uint32_t follows;        /* the node that had this address, or NOBODY */
+    struct node_id primary_id;
     uint32_t source_process;
     enum stream_state stream;
     time_us syncs_us; /* SYNCING: when it will be complete */

@@ -1,6 +1,7 @@
 /* Outages in the wide simulator: which worlds they strike, and how their actions are done here. */
 #include "sim/outage_history.h"
 
+#include "sim/group/faults.h"
 #include "sim/world.h"
 
 #include <stdio.h>
@@ -19,6 +20,18 @@ static const struct {
 static const struct {
     time_ms node_ms, silence_ms;
 } timeouts[] = { { 2000, 0 }, { 3000, 2000 }, { 5000, 1000 }, { 15000, 2000 } };
+
+/* They end before the outage, and leave other roles, epochs and voters than a new cluster has. */
+static void draw_earlier_faults(struct history *history, struct prng *prng)
+{
+    static const enum fault_kind kinds[] = { FAULT_ISOLATE, FAULT_PARTITION, FAULT_FREEZE,
+                                             FAULT_FAILOVER };
+    history->active_ms = 8000;
+    for (int64_t left = prng_between(prng, 1, 3); left > 0; left--) {
+        enum fault_kind kind = kinds[prng_below(prng, COUNT_OF(kinds))];
+        group_history_draw_fault(history, prng, kind, prng_between(prng, 2000, 6000));
+    }
+}
 
 void outage_history_draw(struct history *history)
 {
@@ -53,6 +66,7 @@ void outage_history_draw(struct history *history)
     if ((prng_chance(&prng, 1, 8) || options->draws_copies) && options->has_consensus)
         options->sync_copies = MIN(options->replicas + 1, 2u);
     options->poll_ms = 200;
+    if (prng_chance(&prng, 1, 4)) draw_earlier_faults(history, &prng);
 }
 
 /* --- the world of an outage --- */

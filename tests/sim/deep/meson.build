@@ -58,7 +58,7 @@ deep_runs = {
   'finds a kept replication id': classic + ['--only', 'aof-restarts', '--histories', '5',
     '--plant', 'kept-replication-id', '--expect', 'in sync with other data'],
   'finds a snapshot that misses a change': classic + ['--only', 'move-slots', '--histories', '20',
-    '--plant', 'snapshot-misses-change'],
+    '--seed', '9', '--plant', 'snapshot-misses-change'],
   'finds a promotion below the minimum': ['--only', 'unreplicated', '--histories', '10', '--plant',
     'no-minimum'],
   'finds a source that is not fenced': ['--only', 'forced-move', '--histories', '10', '--plant',
@@ -80,7 +80,7 @@ deep_runs = {
 }
 # The plant, the kind of fault that finds it, and the first seed to try.
 foreach plant : [['asynchronous', 'cut', '1'], ['outsider-elected', 'outsider', '1'],
-    ['member-by-node-id', 'outsider', '1'], ['ack-by-node-id', 'restored-successor', '31'],
+    ['member-by-node-id', 'outsider', '1'], ['ack-by-node-id', 'restored-successor', '42'],
     ['removal-before-commit', 'set-in-doubt', '1'], ['addition-after-commit', 'set-in-doubt', '1'],
     ['read-without-barrier', 'stopped-clock', '1'], ['sync-from-lower-epoch', 'stale-replica', '14']]
   deep_runs += {'finds ' + plant[0]: ['--sync', '--plant', plant[0], '--only', plant[1], '--seed',

@@ -45,6 +45,23 @@ static unsigned count_candidates(const struct sim *sim, const struct metadata *m
     return count;
 }
 
+/* Where zones and hosts leave the choice, no replica votes in place of an owner. */
+static bool primaries_vote_first(struct sim *sim, const struct group_view *view)
+{
+    const struct sim_options *options = &sim->options;
+    if (options->zones > 0 || options->nodes_per_host > 1 || options->reshapes) return true;
+    if (sim->members_may_change || sim->nodes[0].options.prefers_replica_voters) return true;
+    bool has_replica = false, lacks_owner = false;
+    for (uint32_t i = 0; i < sim->member_count; i++) {
+        bool votes = false;
+        for (unsigned j = 0; j < view->voter_count; j++)
+            votes |= node_id_equal(&view->voters[j].id, &sim->nodes[i].id);
+        has_replica |= votes && sim->nodes[i].data.follows_ip != NOBODY;
+        lacks_owner |= !votes && sim_is_primary(sim, i);
+    }
+    return !has_replica || !lacks_owner;
+}
+
 static bool has_final_value(struct sim *sim, struct sim_node *node, const struct group_view *view)
 {
     if (!view->is_member) return complain(sim, node, "it is no member");
@@ -58,9 +75,11 @@ static bool has_final_value(struct sim *sim, struct sim_node *node, const struct
     for (size_t i = 0; i < view->metadata->shard_count && !sim->members_may_change; i++)
         if (view->metadata->shards[i].state == SHARD_FENCING)
             return complain(sim, node, "a fence is not complete");
-    /* Three voters come at once, and more when nothing has changed for a minute. */
+    /* Three voters come at once, and the final ones when nothing has changed for a minute. */
     bool is_settled =
         sim->now_us - sim->group.committed_us > (VOTER_IMPROVEMENT_WAIT_MS + 9000) * MS;
+    if (is_settled && !primaries_vote_first(sim, view))
+        return complain(sim, node, "a replica votes in place of a primary");
     unsigned candidates = sim->member_count;
     for (size_t i = 0; i < view->metadata->member_count && candidates > 1; i++)
         candidates -= view->metadata->members[i].is_draining;

@@ -1,8 +1,8 @@
 /* Scenarios of in-sync sets: who is promoted, what heals by itself, and what is refused. */
-#include "cluster/group/state.h"
 #include "sim/group/story_test.h"
 
 #include "cluster/group/group.h"
+#include "cluster/group/state.h"
 
 #define ALL_NODES UINT64_MAX
 
@@ -203,10 +203,19 @@ START_TEST(a_clean_stop_of_all_heals_by_itself)
 }
 END_TEST
 
+/* Consent is taken only where no other node has more. */
+static void cut_power_of_equal_copies(struct sim *sim)
+{
+    sim->options.no_writes = true;
+    sim_run(sim, 3000);
+    cut_power(sim);
+    sim->options.no_writes = false;
+}
+
 START_TEST(a_power_cut_that_may_have_taken_writes_waits_for_consent)
 {
     struct sim *sim = one_shard(2, 0, 0);
-    cut_power(sim);
+    cut_power_of_equal_copies(sim);
     start_all(sim);
     expect_throughout(sim, writer_of(sim, 0) == NOBODY, 10000);
     for (unsigned i = 0; i < 3; i++) ck_assert(asks_for_consent(sim, i));
@@ -224,7 +233,7 @@ END_TEST
 START_TEST(consent_at_every_node_promotes_only_one)
 {
     struct sim *sim = one_shard(2, 0, 0);
-    cut_power(sim);
+    cut_power_of_equal_copies(sim);
     start_all(sim);
     sim_run(sim, 10000);
     for (unsigned i = 0; i < 3; i++)

@@ -92,8 +92,17 @@ static void note_allowed(struct outage *outage, struct outage_shard *shard, bool
     }
 }
 
-static bool was_heard_in_time(const struct outage_node *node, const struct outage_node *winner)
+static bool was_heard_in_time(struct outage *outage, const struct outage_node *node,
+                              const struct outage_node *winner)
 {
+    /* A replica that ignores a restarted node misses its question or its FAIL, and an eligible
+     * sibling does not wait for that. */
+    NODES_EACH(outage, other)
+    {
+        bool was_ignored =
+            other->doubted_until_ms > MAX(other->heard_ms, winner->process.allowed_ms);
+        if (other->is_heard && was_ignored && winner->process.tenure != 0) return false;
+    }
     bool was_awaited = winner->process.allowed_row == TABLE_ALL_HEARD;
     time_ms heard_ms = node->heard_ms;
     if (node->was_struck && !was_awaited)
@@ -120,7 +129,7 @@ static void check_winner(struct outage *outage, struct outage_node *winner)
             outage_fail(outage, "waits-for-data",
                         "row %u: node %u serves after %lld ms, and gives up node %u",
                         shard->due.row, winner->who, (long long)shard->waited_ms, node->who);
-        else if (node != server && was_heard_in_time(node, winner))
+        else if (node != server && was_heard_in_time(outage, node, winner))
             outage_fail(outage, "best-copy-serves", "row %u: node %u serves, but node %u has more",
                         shard->due.row, winner->who, node->who);
     }
@@ -197,6 +206,7 @@ void outage_act(struct outage *outage, struct outage_node *node, enum outage_act
     outage->changed_ms = outage->now_ms;
     outage->result.has_only_stops &= action == OUTAGE_STOP || action == OUTAGE_START;
     node->was_struck = true;
+    node->is_powered_off = action == OUTAGE_POWER_OFF;
     node->hangs = action == OUTAGE_HANG;
     node->process.is_stopping |= action == OUTAGE_STOP;
     node->has_crashed |= action == OUTAGE_CRASH;

@@ -30,7 +30,7 @@ struct outage_node {
     struct outage_shard *shard; /* borrowed; NULL: it is in none that has slots */
     struct outage_copy copy;
     bool is_placed; /* by its own view too; a successor is so only after its admission */
-    bool hangs, is_heard, serves, was_struck;
+    bool hangs, is_powered_off, is_heard, serves, was_struck;
     time_ms heard_ms; /* since when */
     /* After a power loss, others may take it for a copy of its last process until then. */
     time_ms doubted_until_ms;

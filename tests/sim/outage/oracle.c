@@ -32,7 +32,9 @@ static time_ms wait_ms_of(const struct outage_settings *settings, const struct o
         return settings->keeps_files || refuses ? TIME_NEVER : 0;
     if (row < TABLE_RECENT) return 0;
     if (shard->has_loading || !shard->has_heard) return TIME_NEVER;
-    if (refuses && !shard->has_eligible) return TIME_NEVER;
+    bool is_failover =
+        shard->primary == ORACLE_HEARD ? shard->is_best_eligible : shard->has_eligible;
+    if (refuses && !is_failover) return TIME_NEVER;
     if (row == TABLE_RECENT) return settings->node_timeout_ms;
     if (row == TABLE_OLD) return is_cache ? settings->node_timeout_ms : ORACLE_MINUTE_MS;
     return is_cache ? ORACLE_MINUTE_MS : TIME_NEVER;

@@ -7,7 +7,12 @@
 
 #define ORACLE_MINUTE_MS 60000
 
-enum oracle_presence { ORACLE_UNHEARD, ORACLE_HEARD, ORACLE_GONE };
+enum oracle_presence {
+    ORACLE_UNHEARD,
+    ORACLE_REFUSES, /* unheard too, but its host shows that the process has ended */
+    ORACLE_HEARD,
+    ORACLE_GONE
+};
 
 /* A shard that nobody serves. All facts but the first three are about nodes that are heard. */
 struct oracle_shard {
@@ -18,6 +23,7 @@ struct oracle_shard {
     bool is_primary_complete;
     bool has_primary_aof;
     bool has_eligible, has_up_to_date;
+    bool is_best_eligible; /* no node that has restarted has as much */
     struct {
         bool exists, has_process, has_unheard, has_complete;
     } in_sync;

@@ -32,12 +32,14 @@ static void draw_wave(struct outage *outage, struct prng *prng, bool only_stops,
     static const unsigned sixths[] = { 0, 0, 0, 1, 3, 6 };
     unsigned others = sixths[prng_below(prng, COUNT_OF(sixths))];
     enum outage_action cause = prng_chance(prng, 1, 2) ? OUTAGE_POWER_OFF : OUTAGE_CRASH;
+    unsigned replicas = others == 6 ? 6 : (unsigned)prng_between(prng, 3, 6);
     bool is_sudden = prng_chance(prng, 1, 2);
     NODES_EACH(outage, node)
     {
         struct fate *fate = &fates[node->who];
         *fate = (struct fate){ OUTAGE_STOP, OUTAGE_START, TIME_NEVER, TIME_NEVER };
-        if (!prng_chance(prng, node->shard == focus ? MAX(others, 5u) : others, 6)) continue;
+        unsigned share = node->serves ? MAX(replicas, 5u) : replicas;
+        if (!prng_chance(prng, node->shard == focus ? share : others, 6)) continue;
         fate->fails_ms = outage->now_ms + (is_sudden ? 0 : draw_delay(outage, prng));
         if (prng_chance(prng, node->serves ? 5 : 4, 6))
             fate->returns_ms = fate->fails_ms + draw_delay(outage, prng);

@@ -226,7 +226,7 @@ static void add_replica(struct outage *outage, const struct outage_node *node, b
     const struct outage_shard *shard = node->shard;
     if (!node->copy.exists || !node->process.has_streamed) return;
     if (at_best) {
-        facts->has_eligible = true;
+        facts->has_eligible = facts->is_best_eligible = true;
         facts->has_up_to_date |= !truth_has_more(&shard->earlier[1], &node->copy);
         return;
     }
@@ -236,10 +236,21 @@ static void add_replica(struct outage *outage, const struct outage_node *node, b
     if (node->process.tenure != shard->tenure) return;
     if (!node_id_equal(&shard->primary, &shard->server_id)) return;
     facts->has_eligible = true;
+    bool is_best = true;
+    NODES_EACH(outage, other)
+    {
+        if (other->shard == shard && other->is_heard && !other->process.has_streamed)
+            is_best &= truth_has_more(&node->copy, &other->copy);
+    }
+    facts->is_best_eligible |= is_best;
     /* A voter that has restarted has forgotten the primary's offset. */
     bool is_offset_known = !node->was_struck;
     NODES_EACH(outage, other) is_offset_known &= other->shard == shard || !other->was_struck;
-    facts->has_up_to_date |= is_offset_known && node->copy.offset >= shard->served.offset;
+    /* Without an AOF, heartbeats name an offset that a replica without a fault has. */
+    bool may_lag = outage->settings->silence_timeout_ms > 0 && !outage->settings->has_aof &&
+                   shard->tenure == 1;
+    facts->has_up_to_date |=
+        is_offset_known && (may_lag || node->copy.offset >= shard->served.offset);
 }
 
 static void add_in_sync(const struct outage *outage, const struct outage_node *node,
@@ -263,6 +274,8 @@ struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_sh
         if (node->shard != shard) continue;
         bool is_primary = node_id_equal(&node->id, &shard->primary);
         if (is_primary) facts.primary = node->is_heard ? ORACLE_HEARD : ORACLE_UNHEARD;
+        if (is_primary && node->core == NULL && !node->is_powered_off)
+            facts.primary = ORACLE_REFUSES;
         if (node->in_sync_incarnation != 0) add_in_sync(outage, node, &facts);
         facts.has_unheard |= !node->is_heard;
         facts.has_loading |= !node->is_heard && outage_node_runs(node);
