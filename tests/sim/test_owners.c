@@ -134,6 +134,19 @@ START_TEST(a_replica_with_a_slow_disk_takes_over_all_the_same)
 }
 END_TEST
 
+START_TEST(a_replica_takes_over_when_all_disks_are_slow)
+{
+    struct sim *sim = healthy_world((struct sim_options){
+        .primaries = 3, .replicas = 1, .seed = (uint64_t)_i, .node_timeout_ms = 15000 });
+    sim_set_disk(sim, REPLICA(0, 0), false, 300 * _i);
+    sim_set_disk(sim, PRIMARY(1), false, 300 * _i);
+    sim_set_disk(sim, PRIMARY(2), false, 300 * _i);
+    sim_crash(sim, PRIMARY(0));
+    wait_for(sim, first_shard_has_a_new_primary, 10000, REPLICA(0, 0));
+    sim_destroy(sim);
+}
+END_TEST
+
 /* --- by force --- */
 
 START_TEST(a_forced_failover_has_no_two_owners_that_write)
@@ -219,6 +232,7 @@ int main(void)
     tcase_add_loop_test(
         tcase, a_winner_that_a_dead_one_may_overrule_waits_for_it_or_for_an_operator, 1, 11);
     tcase_add_loop_test(tcase, a_replica_with_a_slow_disk_takes_over_all_the_same, 1, 11);
+    tcase_add_loop_test(tcase, a_replica_takes_over_when_all_disks_are_slow, 1, 4);
     tcase_add_loop_test(tcase, a_forced_failover_has_no_two_owners_that_write, 1, 11);
     tcase_add_loop_test(
         tcase, a_forced_failover_waits_until_a_primary_that_cannot_hear_of_it_has_stopped, 1, 11);

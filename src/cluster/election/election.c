@@ -397,6 +397,9 @@ static void begin_attempt(struct cluster *cluster)
     struct election *election = &cluster->election;
     bool is_slow = needs_classic_voters(cluster);
     time_ms attempt_ms = is_slow ? classic_attempt_ms(cluster) : ATTEMPT_MS;
+    /* A voter saves too, and may first have to finish another save. */
+    attempt_ms = MAX(attempt_ms, MIN(3 * (cluster->now_ms - election->asked_ms),
+                                     classic_attempt_ms(cluster)));
     ensure(election->is_saving);
     election->is_saving = false;
     election->due_ms = MIN(cluster->now_ms + attempt_ms, election->until_ms);
