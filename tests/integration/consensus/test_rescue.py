@@ -68,7 +68,7 @@ class KnownLoss(NamesCase):
         cluster = self.form_named(3, 2, save="3600 1")
         shard = shard_of(cluster, 0)
         for node in shard:
-            node.options["cluster-accept-loss"] = "yes"  # only the founder's file counts
+            node.options["cluster-accept-loss"] = "yes"  # the files of a minority do not count
         restart_without_disks(shard)
         node = wait_known_loss(shard)
         self.assertIn("CLUSTERDOWN " + LOST, str(node.client().ask("SET", voters.KEY, "early")))
@@ -85,7 +85,7 @@ class KnownLoss(NamesCase):
         self.expect_empty_shard(cluster)
 
     def test_named_nodes_that_restart_without_data_wait_until_they_are_called_a_cache(self):
-        cluster = self.form_named(1, 3, save="3600 1")
+        cluster = self.form_named(1, 3, cluster_accept_loss="no")
         for node in cluster.nodes:
             node.kill()
         for node in cluster.nodes:
