@@ -29,8 +29,14 @@ static bool has_ended_here(const struct cluster *cluster, const struct peer *pee
 
 void ending_on_status(struct cluster *cluster, const struct peer *sender)
 {
-    if (!has_ended_here(cluster, sender)) return;
     enum group_standing its = sender->group.status.standing;
+    /* Voters that an operator has given up may return together, with a quorum of their own. */
+    if (sender->is_member && its == STANDING_IN &&
+        sender->group.status_number > cluster->group->number) {
+        switch_leave(cluster, STANDING_OFF, "it has ended while this node was away");
+        return;
+    }
+    if (!has_ended_here(cluster, sender)) return;
     if (its == STANDING_CANCELLED && cluster->group->standing == STANDING_PREPARED)
         switch_leave(cluster, STANDING_CANCELLED, "not every node has agreed");
     /* A newer value of the sender is fetched first. */

@@ -289,7 +289,10 @@ void group_on_message(struct cluster *cluster, struct peer *sender, struct bytes
         return;
     }
     if (!group_is_active(group)) return;
-    if (!is_same && message.type == GROUP_STATUS) invite(cluster, sender);
+    if (!is_same && message.type == GROUP_STATUS) {
+        invite(cluster, sender);
+        ending_on_status(cluster, sender);
+    }
     if (!is_same) return;
     if (is_newer && group->accepted.value != NULL) group_review_soon(cluster); /* for a fence */
     on_message_of_group(cluster, sender, &message);

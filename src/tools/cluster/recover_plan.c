@@ -83,6 +83,7 @@ static void find_quorum(struct recover_plan *plan, const struct cluster *cluster
         owner_count++;
         running_count += node->answers || node->is_heard;
     }
+    NODES_EACH(cluster, node) plan->has_quorum &= !node->is_forked;
     if (!plan->is_in_consensus) plan->has_quorum = 2 * running_count > owner_count;
     if (owner_count == 0) block(plan, RECOVER_NO_CLUSTER, NULL);
 }

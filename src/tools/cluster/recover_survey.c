@@ -64,6 +64,8 @@ static bool read_cluster_info(struct recover_survey *survey, struct recover_node
     node->is_in_consensus = bytes_equal(info_field(info, "\neir_consensus:"), BYTES("on"));
     node->has_quorum =
         info_number(info, "\neir_voters_reachable:") > info_number(info, "\neir_voters:") / 2;
+    node->is_forked = bytes_starts_with(info_field(info, "\neir_not_serving_because:"),
+                                        BYTES("This node has seen two different metadata"));
     node->has_sync_copies = info_number(info, "\neir_sync_copies:") > 0;
     if (!node->is_in_consensus && node->member.slots.count > 0)
         (void)bytes_to_text(info_field(info, "\neir_consensus_reason:"), survey->classic_reason,

@@ -116,9 +116,11 @@ class WithoutQuorum(RecoverCase):
         self.expect(recover(entry, *as_stopped(gone)), 0, "serves again")
         self.assertTrue(voters.is_on(voters.wait_writer(cluster.running())))
         self.expect_healed(cluster)
-        for node in gone:
+        voters.write_everywhere(cluster, "after")
+        for node in gone:  # a majority of the former voters
             node.start()
-        self.settle(cluster)
+        cluster.wait_ok()
+        self.assertEqual(voters.read_everywhere(cluster), {b"after"})
 
     @eirtest.long
     def test_so_it_does_in_classic_mode(self):
