@@ -95,6 +95,11 @@ class StaysDown(Judged):
         self.expect(self.down(*hits, shards=3, voters=primaries + replicas[:4]), "all replicas")
         self.expect(self.down(*hits, shards=3, voters=primaries[:2] + replicas[:3]), None)
 
+    def test_most_voters(self):
+        voters = [Role(0, 0), Role(1, 1), Role(2, 1), Role(1, 0), Role(2, 0)]
+        self.expect(self.down(*map(gone, voters[:3]), shards=3, voters=voters), "most primaries")
+        self.expect(self.down(*map(gone, voters[:2]), shards=3, voters=voters), None)
+
     def test_restarted_replicas(self):
         hits = gone(PRIMARY), Hit(FIRST, POWER, 20, 30)
         self.expect(self.down(*hits, Hit(SECOND, CRASH, 20, 30)), "have restarted")

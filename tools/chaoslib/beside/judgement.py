@@ -1,4 +1,4 @@
-"""Where Eir did worse than Valkey in a round, and whether the manual names that as a price.
+"""Where Eir did worse than Valkey in a round, and whether docs/recovery.md names the price.
 
 A price is recognised by the faults and by what clients saw, never by the reason that Eir gives: a
 server must not excuse itself. Whatever no row explains is a violation."""
@@ -76,6 +76,13 @@ def all_replicas_lost(case: Case) -> bool:
             and len(lost) == case.shards * case.replicas and lost.isdisjoint(case.last_primaries()))
 
 
+def most_voters_lost(case: Case) -> bool:
+    """It is no price if a primary was left without a vote."""
+    primaries = {Role(shard, 0) for shard in range(case.shards)}
+    return (case.lacks_quorum() and primaries.issubset(case.eir.voters)
+            and 2 * len(primaries & case.lost_nodes()) < case.shards)
+
+
 def has_no_live_replica(case: Case, primary: Role) -> bool:
     """Whether each has lost its process, and had no time to sync before the primary's fault."""
     failure = case.hit_of(primary)
@@ -101,6 +108,7 @@ DOWN_PRICES: dict[str, Callable[[Case], bool]] = {
     "two nodes of three are lost": two_of_three_lost,
     "the primary is lost after a hand-over": sole_voter_lost,
     "all replicas are lost, and they were most voters": all_replicas_lost,
+    "most voters are lost, but most primaries run": most_voters_lost,
     "the primary is absent, and its replicas have restarted": only_restarted_replicas,
     "the primary has lost its files, and its replicas their processes": files_lost,
 }
