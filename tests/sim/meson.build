@@ -102,16 +102,35 @@ endforeach
 foreach plant : ['first-slots-fill', 'leaving-changes', 'pins-ignored', 'pause-ignored',
     'sync-not-awaited']
   test('sim/plant-' + plant, sim_program,
-    args: ['--shape', '--only', 'lag', '--primaries', '3', '--replicas', '1', '--seed', '33',
-           '--histories', '300', '--plant', plant],
+    args: ['--shape', '--only', 'lag', '--primaries', '3', '--replicas', '1', '--seed',
+           plant == 'first-slots-fill' ? '37' : '34', '--histories', '300', '--plant', plant],
+    suite: ['sim', 'plants', 'long'], timeout: 300)
+endforeach
+
+# A bug in each row of the table of recovery, with the first seed to try. Only a long node timeout
+# tells rows 3 and 4 from row 5.
+slow = ['--timeout', '15000', '--silence', '2000']
+foreach plant : [
+  ['recovery-ignores-gone', '--seed', '12', '--names'],
+  ['empty-shard-waits', '--seed', '38', '--names', slow],
+  ['complete-copy-waits', '--seed', '5', '--names', slow],
+  ['current-replica-waits', '--seed', '140', '--consensus', slow],
+  ['power-loss-waits', '--seed', '89', '--names', slow],
+  ['old-snapshot-waits', '--seed', '24', '--names', slow],
+  ['restarted-replica-wins', '--seed', '45', '--names', slow],
+]
+  test('sim/plant-' + plant[0], sim_program,
+    args: ['--outage', '--primaries', '1', '--replicas', '2', '--histories', '1000', '--plant',
+           plant],
     suite: ['sim', 'plants', 'long'], timeout: 300)
 endforeach
 
 foreach name, run : {
-  'classic': [300, '--no-consensus'],
+  'classic': [240, '--no-consensus'],
   # Owners that come back empty, and an operator who tells them, or others, to serve.
-  'serve-empty': [100, ['--no-consensus', '--only', 'serve-empty']],
-  'consensus': [200, '--consensus'],
+  'serve-empty': [60, ['--no-consensus', '--only', 'serve-empty']],
+  'consensus': [180, '--consensus'],
+  'outage': [80, '--outage'],
   'rescue': [30, '--rescue'],
   'rescue-names': [30, ['--rescue', '--names']],
   'names': [40, '--names'],

@@ -364,6 +364,35 @@ START_TEST(formation_spreads_each_shard_and_the_primaries_over_zones)
 }
 END_TEST
 
+/* In both modes. The replica hangs before it has read the request, or just after. */
+START_TEST(a_replica_that_was_asked_and_then_given_up_does_not_depose_its_primary)
+{
+    struct sim *sim = sim_create(&(struct sim_options){ .primaries = 3,
+                                                        .replicas = 1,
+                                                        .seed = 1,
+                                                        .node_timeout_ms = 1000,
+                                                        .has_consensus = _i / 2,
+                                                        .files = SIM_FILES_NONE,
+                                                        .accept_loss = LOSS_YES });
+    sim_run(sim, 4000);
+    sim_share_option(sim, 0, SHARED_ACCEPT_LOSS, "yes");
+    sim_run(sim, 1000);
+    sim_who replica = REPLICA(1, 0), teller = _i % 2 ? replica : PRIMARY(1);
+    sim_mark(sim);
+    sim_restart(sim, PRIMARY(1), RESTART_EMPTY);
+    for (int ms = 0; ms < 2000 && sim_trace_lacks(sim, teller, "to take over"); ms++)
+        sim_run(sim, 1);
+    sim_expect_trace(sim, teller, "to take over");
+    sim_freeze(sim, replica, 4500);
+    sim_restart(sim, PRIMARY(1), RESTART_EMPTY);
+    expect_within(sim, writer_of(sim, SLOT_COUNT / 2) != NOBODY, 15000);
+    unsigned writer = writer_of(sim, SLOT_COUNT / 2);
+    ck_assert(writer == PRIMARY(1) || _i == 1); /* classic voters have voted for the replica */
+    expect_throughout(sim, sim_is_primary(sim, writer), 6000);
+    heal_and_finish(sim, sim_is_healthy);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tcase = tcase_create("group names");
@@ -386,6 +415,8 @@ int main(void)
     tcase_add_loop_test(tcase, a_dead_member_is_removed_and_sets_its_data_aside_when_it_joins_again,
                         1, 3);
     tcase_add_loop_test(tcase, a_node_that_was_given_up_sets_its_data_aside_before_it_syncs, 0, 4);
+    tcase_add_loop_test(
+        tcase, a_replica_that_was_asked_and_then_given_up_does_not_depose_its_primary, 0, 4);
     tcase_add_loop_test(tcase, the_dead_nodes_of_a_shard_without_a_primary_stay, 1, 2);
     tcase_add_loop_test(tcase, a_cluster_that_was_built_by_hand_keeps_its_dead_members, 1, 2);
     tcase_add_loop_test(tcase, named_nodes_form_no_second_cluster_while_a_seed_is_down, 0, 2);

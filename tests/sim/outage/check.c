@@ -211,7 +211,8 @@ void outage_act(struct outage *outage, struct outage_node *node, enum outage_act
     node->process.is_stopping |= action == OUTAGE_STOP;
     node->has_crashed |= action == OUTAGE_CRASH;
     node->has_lost_power |= action == OUTAGE_POWER_OFF;
-    if (action == OUTAGE_POWER_OFF)
+    bool starts = action >= OUTAGE_START && action <= OUTAGE_START_WIPED;
+    if (action == OUTAGE_POWER_OFF || (starts && outage->now_ms < node->doubted_until_ms))
         node->doubted_until_ms = outage->now_ms + outage->settings->node_timeout_ms * 5 / 4;
     if (action == OUTAGE_START_EMPTY || action == OUTAGE_START_WIPED) {
         node->has_lost_files = true;

@@ -180,17 +180,19 @@ bool truth_has_quorum(struct outage *outage)
         }
         return count > outage->shard_count / 2;
     }
-    /* A proposal cannot be withdrawn, so the voters that it names are needed too. */
+    /* The voters of the newest value that a running node holds are needed too: a proposal cannot
+     * be withdrawn, and a sole voter's last commit may have reached nobody. */
+    const struct consensus_value *newest = NULL;
     NODES_EACH(outage, node)
     {
         struct group_view view = { 0 };
         if (outage_node_runs(node)) cluster_group_view(node->core, &view);
         const struct consensus_value *value = view.store != NULL ? view.store->accepted : NULL;
-        if (value != NULL && value->stamp.version > outage->version &&
-            !has_majority(outage, &value->config))
-            return false;
+        if (value != NULL && stamp_compare(value->stamp, consensus_value_stamp(newest)) > 0)
+            newest = value;
     }
-    return has_majority(outage, &outage->voters);
+    return newest != NULL && has_majority(outage, &newest->config) &&
+           has_majority(outage, &outage->voters);
 }
 
 bool truth_allows_rescue(struct outage *outage)
