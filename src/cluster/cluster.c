@@ -85,7 +85,6 @@ static void rules_init(struct cluster *cluster)
     successor_init(cluster);
     election_init(cluster);
     vote_init(cluster);
-    manual_init(cluster);
     migration_init(cluster);
     transfer_init(cluster);
     lineage_init(cluster);
@@ -127,9 +126,7 @@ void cluster_destroy(struct cluster *cluster)
     order_queue_destroy(cluster);
     group_destroy(cluster);
     formation_fini(cluster);
-    manual_fini(cluster);
     vote_fini(cluster);
-    election_fini(cluster);
     position_reports_clear(cluster);
     heap_fini(&cluster->deadlines); /* it still knows its nodes: before the peers go */
     links_fini(cluster);
@@ -274,10 +271,10 @@ static void on_facts(struct cluster *cluster, const struct cluster_event *event)
 /* Nobody answers a process that stands still: silence is counted from now on. */
 static void on_suspended(struct cluster *cluster, const struct cluster_event *event)
 {
-    bool has_lease = peer_is_owner(cluster->me) && lease_guarantee(cluster) == GUARANTEE_LEASE;
+    bool has_lease = peer_is_owner(cluster->me) && cluster->lease.guarantee == GUARANTEE_LEASE;
     cluster_emit(cluster, has_lease ? EVENT_PAUSED_LEASE_LOST : EVENT_PAUSED,
                  .duration_ms = event->gap_ms);
-    lease_on_suspended(cluster, event->gap_ms);
+    lease_on_suspended(cluster);
     election_on_suspended(cluster);
     PEERS_EACH(cluster, peer)
     {

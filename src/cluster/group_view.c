@@ -47,8 +47,8 @@ static bool is_voter_gone(const struct cluster *cluster, const struct voter_iden
 {
     const struct metadata_member *member =
         metadata_find_member(cluster->group->committed.metadata, &voter->node);
-    return member == NULL || member->identity.store_id != voter->store_id ||
-           group_member_is_gone(cluster, member);
+    return member == NULL || member->identity.store_id != voter->store_id || member->is_succeeded ||
+           group_find_successor(cluster, member) != NULL;
 }
 
 void cluster_group_view(const struct cluster *cluster, struct group_view *view)

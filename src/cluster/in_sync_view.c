@@ -21,7 +21,7 @@ void cluster_in_sync_view(const struct cluster *cluster, struct in_sync_view *vi
 
 struct process cluster_process(const struct cluster *cluster)
 {
-    return in_sync_own_process(cluster);
+    return (struct process){ cluster->me->id, cluster->incarnation };
 }
 
 bool cluster_vouches_for_aof(const struct cluster *cluster)

@@ -67,7 +67,7 @@ static void on_peer_failed(struct cluster *cluster, struct peer *peer)
 {
     if (peer->is_removed || !peer_is_failed(peer)) return;
     ensure(peer != cluster->me);
-    vote_on_peer_failed(cluster, peer);
+    vote_on_peer_failed(cluster);
     group_review_soon(cluster);
     if (peer == cluster->me->primary) election_on_primary_failed(cluster);
 }
@@ -115,7 +115,7 @@ static void on_peer_removed(struct cluster *cluster, struct peer *peer)
     position_report_remove(cluster, peer);
     heartbeats_forget(cluster, peer);
     promise_close_grant(cluster, peer);
-    lease_on_peer_removed(cluster, peer);
+    lease_on_voters_changed(cluster);
     formation_on_peer_removed(cluster, peer);
     group_on_peer_removed(peer);
     migration_on_peer_removed(cluster, peer);

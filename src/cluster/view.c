@@ -208,9 +208,9 @@ void cluster_status(const struct cluster *cluster, struct cluster_status *status
         .is_primary = peer_is_primary(me),
         .is_owner = peer_is_owner(me),
         .lease_until_ms = lease_until_ms(cluster),
-        .guarantee = lease_guarantee(cluster),
+        .guarantee = cluster->lease.guarantee,
         .reads_need_lease =
-            lease_guarantee(cluster) == GUARANTEE_LEASE && lease_may_be_succeeded(cluster),
+            cluster->lease.guarantee == GUARANTEE_LEASE && lease_may_be_succeeded(cluster),
         .current_epoch = cluster->current_epoch,
         .config_epoch = me->primary != NULL ? me->primary->config_epoch : me->config_epoch,
         .last_vote_epoch = cluster->last_vote_epoch,

@@ -203,7 +203,6 @@ static unsigned my_rank(const struct cluster *cluster)
             rank++;
         }
     }
-    ensure(rank < cluster->peer_count);
     return rank;
 }
 
@@ -215,7 +214,7 @@ static unsigned primary_rank(const struct cluster *cluster)
     const struct cluster_options *options = &cluster->options;
     time_ms old_ms = options->node_timeout_ms * options->replica_validity_factor;
     VOTERS_EACH(cluster, peer) {
-        if (!peer_is_voter(peer) || !peer_is_failed(peer) || peer->replica_count == 0) continue;
+        if (!peer_is_failed(peer) || peer->replica_count == 0) continue;
         if (peer == cluster->me->primary) continue;
         ensure(peer->failed_ms <= cluster->now_ms);
         if (old_ms > 0 && cluster->now_ms - peer->failed_ms > old_ms) continue;
@@ -232,11 +231,10 @@ static bool needs_classic_voters(const struct cluster *cluster)
     unsigned eir_voters = 0;
     unsigned classic_voters = 0;
     VOTERS_EACH(cluster, peer) {
-        if (peer == cluster->me || !peer_is_voter(peer) || peer_is_failed(peer)) continue;
+        if (peer == cluster->me || peer_is_failed(peer)) continue;
         if (peer->is_eir) eir_voters++;
         else classic_voters++;
     }
-    ensure(eir_voters + classic_voters <= cluster->peer_count);
     return eir_voters < lease_quorum(cluster) && classic_voters > 0;
 }
 
@@ -259,7 +257,6 @@ static time_ms classic_delay_ms(struct cluster *cluster, unsigned rank, unsigned
 {
     if (rank == 0 && shard_rank == 0 && all_see_the_failure(cluster)) return 0;
     time_ms unit_ms = MIN(cluster->options.node_timeout_ms / 30, 500);
-    ensure(unit_ms >= 0);
     return unit_ms + (time_ms)prng_below(&cluster->prng, (uint64_t)unit_ms + 1) +
            2 * unit_ms * rank + unit_ms * shard_rank;
 }
@@ -280,7 +277,6 @@ static time_ms retry_high_ms(const struct cluster *cluster)
     time_ms high_ms = RETRY_HIGH_MS;
     for (unsigned i = 5; i < cluster->election.attempts && high_ms < RETRY_MAX_MS; i++)
         high_ms *= 2;
-    ensure(high_ms >= RETRY_LOW_MS);
     return MIN(high_ms, RETRY_MAX_MS);
 }
 
@@ -292,7 +288,6 @@ static time_ms retry_rank_ms(const struct cluster *cluster)
 static time_ms retry_delay_ms(struct cluster *cluster)
 {
     time_ms delay_ms = prng_between(&cluster->prng, RETRY_LOW_MS, retry_high_ms(cluster));
-    ensure(delay_ms >= RETRY_LOW_MS);
     return delay_ms + retry_rank_ms(cluster);
 }
 
@@ -310,10 +305,9 @@ static unsigned votes_counted(const struct cluster *cluster)
 {
     unsigned votes = 0;
     VOTERS_EACH(cluster, peer) {
-        if (peer == cluster->me || !peer_is_voter(peer)) continue;
+        if (peer == cluster->me) continue;
         if (peer->election.vote_epoch == cluster->election.epoch) votes++;
     }
-    ensure(votes <= cluster->peer_count);
     return votes;
 }
 
@@ -323,7 +317,7 @@ static unsigned votes_possible(const struct cluster *cluster)
     unsigned possible = 0;
     ensure(cluster->election.epoch != 0);
     VOTERS_EACH(cluster, peer) {
-        if (peer == cluster->me || !peer_is_voter(peer) || peer_is_failed(peer)) continue;
+        if (peer == cluster->me || peer_is_failed(peer)) continue;
         if (peer->election.nack_epoch != cluster->election.epoch) possible++;
     }
     return possible;
@@ -351,14 +345,6 @@ static void win(struct cluster *cluster, unsigned votes)
     }
     vote_inherit(cluster, epoch_won);
     role_promote(cluster, epoch, role_takeover_cause(reason));
-}
-
-static void count_votes(struct cluster *cluster)
-{
-    if (cluster->election.state != ELECTION_STANDING) return;
-    unsigned votes = votes_counted(cluster);
-    ensure(lease_quorum(cluster) > 0);
-    if (votes >= lease_quorum(cluster)) win(cluster, votes);
 }
 
 /* FAIL goes before the request on each link, so that no voter has to be asked twice. But nobody is
@@ -429,10 +415,9 @@ static bool sees_quorum(const struct cluster *cluster)
     unsigned seen = 0;
     VOTERS_EACH(cluster, peer)
     {
-        if (peer == cluster->me || !peer_is_voter(peer)) continue;
+        if (peer == cluster->me) continue;
         if (peer_is_connected(peer) && !peer_is_failed(peer)) seen++;
     }
-    ensure(seen <= cluster->peer_count);
     return seen >= lease_quorum(cluster);
 }
 
@@ -557,8 +542,7 @@ static void tell_sibling(struct cluster *cluster, struct peer *sibling)
     struct eir_offset final = { .primary = cluster->me->primary->id,
                                 .offset = position_offset_shown(cluster),
                                 .is_eligible = is_eligible };
-    struct buffer payload;
-    buffer_init(&payload);
+    struct buffer payload = { 0 };
     eir_offset_write(&final, &payload);
     send_eir(cluster, sibling, EIR_OFFSET, buffer_bytes(&payload));
     buffer_fini(&payload);
@@ -578,7 +562,6 @@ static void collect(struct cluster *cluster)
     time_ms drained_ms = MAX(cluster->now_ms, cluster->election.due_ms);
     move_to(cluster, ELECTION_COLLECTING, drained_ms + COLLECT_MS);
     PEERS_EACH(cluster, peer) if (is_sibling(cluster, peer)) tell_sibling(cluster, peer);
-    ensure(cluster->election.epoch == 0);
     if (all_have_told(cluster)) line_up(cluster);
 }
 
@@ -596,19 +579,11 @@ static void drain(struct cluster *cluster)
 void election_init(struct cluster *cluster)
 {
     cluster->election = (struct election){ .due_ms = TIME_NEVER, .until_ms = TIME_NEVER };
-    cluster->shown.is_candidate = false;
-    ensure(cluster->election.state == ELECTION_IDLE);
     /* nodes.conf may say that my primary has failed: nobody says it again. */
     struct peer *primary = cluster->me->primary;
     if (primary != NULL && peer_is_failed(primary)) {
         cluster_notice(cluster, NOTICE_PEER_FAILED, primary);
     }
-}
-
-void election_fini(struct cluster *cluster)
-{
-    ensure(cluster->election.state < ELECTION_STATE_COUNT);
-    cluster->election = (struct election){ 0 };
 }
 
 void election_on_primary_failed(struct cluster *cluster)
@@ -651,7 +626,6 @@ void election_start_manual(struct cluster *cluster, enum election_kind kind,
     ensure(cluster->me->primary != NULL);
     if (cluster->election.state != ELECTION_IDLE) give_up(cluster);
     cluster->election = (struct election){ .kind = kind, .reason = reason, .until_ms = until_ms };
-    cluster->election.due_ms = TIME_NEVER;
     cluster->election.primary = cluster->me->primary->id;
     if (kind == ELECTION_FORCED) role_note_takeover(cluster, false);
     cluster_emit(cluster, EVENT_ELECTION_REQUESTED, .epoch = epochs_highest(cluster) + 1,
@@ -717,7 +691,8 @@ void election_on_vote(struct cluster *cluster, struct peer *voter,
     /* A vote shows the epoch that it was cast in: an older attempt's counts no more. */
     if (message->current_epoch < election->epoch) return;
     voter->election.vote_epoch = election->epoch; /* by id: twice is once */
-    count_votes(cluster);
+    unsigned votes = votes_counted(cluster);
+    if (votes >= lease_quorum(cluster)) win(cluster, votes);
 }
 
 static void on_nack(struct cluster *cluster, struct peer *sender,
@@ -731,7 +706,6 @@ static void on_nack(struct cluster *cluster, struct peer *sender,
     cluster_emit(cluster, EVENT_VOTE_REFUSED_BY, .node = event_peer(sender), .epoch = nack.epoch,
                  .cause = vote_text((enum vote)nack.reason));
 
-    ensure(lease_quorum(cluster) > 0);
     if (votes_possible(cluster) >= lease_quorum(cluster)) return; /* others can still make it */
     time_ms delay_ms = retry_delay_ms(cluster);
     /* A promise that binds a voter for longer makes asking again useless before; but evidence
@@ -835,7 +809,6 @@ void election_on_facts(struct cluster *cluster, const struct cluster_facts *befo
         cluster_emit(cluster, EVENT_ELECTION_CANCELLED);
         give_up(cluster);
     }
-    ensure(election->state < ELECTION_STATE_COUNT);
 }
 
 /* The voters have judged the slots that the request named. The winner would take these too, and
@@ -869,7 +842,6 @@ void election_on_mode_changed(struct cluster *cluster)
 void election_on_suspended(struct cluster *cluster)
 {
     struct election *election = &cluster->election;
-    ensure(election->state < ELECTION_STATE_COUNT);
     if (election->state != ELECTION_STANDING) return;
     wait_for_retry(cluster, retry_delay_ms(cluster), "this process was paused");
 }

@@ -70,7 +70,6 @@ struct candidate {
 const char *election_why_not(const struct candidate *candidate);
 
 void election_init(struct cluster *cluster);
-void election_fini(struct cluster *cluster);
 /* DEADLINE_ELECTION is due (set it with cluster_deadline_set). */
 void election_on_deadline(struct cluster *cluster);
 /* My primary was just marked FAIL, or turned out FAIL when I became its replica. */

@@ -46,7 +46,6 @@ static struct lineage_record data_at_hand(const struct cluster *cluster)
     data.epoch.config_epoch = cluster->facts.epoch.config_epoch;
     data.epoch.restart_ms = cluster->facts.epoch.restart_ms;
     memcpy(data.replication_id, cluster->facts.replication_id, sizeof(data.replication_id));
-    ensure(cluster->magic == CLUSTER_MAGIC);
     return data;
 }
 
@@ -67,7 +66,6 @@ static bool record_is_wrong(const struct lineage_record *record, const struct li
     if (record->has_keys != data->has_keys) return true;
     if (record->offset > data->offset) return true;
     if (!data_epoch_equal(&record->epoch, &data->epoch)) return true;
-    ensure(sizeof(record->replication_id) == 40);
     return memcmp(record->replication_id, data->replication_id, 40) != 0;
 }
 
@@ -80,12 +78,10 @@ static void keep_record(struct cluster *cluster)
     bool is_wrong = record_is_wrong(&lineage->record, &data);
     if (!is_wrong && data.offset == lineage->record.offset) return;
     time_ms due_ms = lineage->recorded_ms + (is_wrong ? WRONG_MS : RECORD_MS);
-    if (due_ms <= cluster->now_ms) {
+    if (due_ms <= cluster->now_ms)
         record(cluster);
-        return;
-    }
-    ensure(due_ms > cluster->now_ms);
-    cluster_deadline_set(cluster, DEADLINE_LINEAGE, due_ms);
+    else
+        cluster_deadline_set(cluster, DEADLINE_LINEAGE, due_ms);
 }
 
 /* --- the check --- */
@@ -208,12 +204,10 @@ void lineage_init(struct cluster *cluster)
     /* Even without a record: the first writes may be on the replicas and nowhere else. */
     cluster->shown.is_data_checked = !peer_is_owner(cluster->me) || IS_CLASSIC(cluster);
     lineage->recorded_ms = cluster->now_ms - WRONG_MS; /* the first keys are recorded at once */
-    cluster->shown.is_data_lost = cluster->shown.is_mute = false;
 }
 
 void lineage_on_facts(struct cluster *cluster, const struct cluster_facts *before)
 {
-    ensure(before != NULL);
     if (IS_CLASSIC(cluster)) return;
     if (!cluster->shown.is_data_checked && !cluster->facts.is_loading) check(cluster);
     /* From now on the snapshot is behind the record, and a restart from it waits for replicas. */
@@ -267,7 +261,6 @@ void lineage_on_request(struct cluster *cluster, struct peer *sender,
 void lineage_on_role_changed(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;
-    ensure(cluster->me != NULL);
     if (!IS_CLASSIC(cluster)) cluster_deadline_set(cluster, DEADLINE_GROUP, cluster->now_ms);
     bool is_check_due = cluster->shown.is_data_lost || !cluster->shown.is_data_checked;
     if (is_check_due && peer_is_owner(cluster->me)) return;
@@ -359,7 +352,6 @@ void lineage_write_record(const struct cluster *cluster, struct buffer *into)
     char id[40];
     memset(id, '0', sizeof(id));
     if (!id_is_none(record->replication_id)) memcpy(id, record->replication_id, sizeof(id));
-    ensure(id[0] != 0);
     buffer_printf(into, "%.40s:%llu:%d", id, (unsigned long long)record->offset,
                   record->has_keys ? 1 : 0);
 }

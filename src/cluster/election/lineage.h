@@ -12,7 +12,6 @@
 struct cluster;
 struct peer;
 struct cluster_facts;
-struct buffer;
 
 /* What nodes.conf says about the data of this node. */
 struct lineage_record {

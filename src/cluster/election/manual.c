@@ -14,8 +14,6 @@
  * count, and a voter that has voted gives none. */
 #include "cluster/state/rules.h"
 
-#include <stdio.h>
-
 #define HAND_OVER_MS 1000 /* a stopping primary waits no longer */
 
 static const unsigned state_may_become[MANUAL_STATE_COUNT] = {
@@ -46,12 +44,10 @@ static void forget(struct cluster *cluster)
     cluster->manual.is_successor = false;
     cluster->manual.target = 0;
     cluster->manual.partner = (struct node_id){ { 0 } };
-    ensure(!manual_is_running(cluster));
 }
 
 bool manual_is_running(const struct cluster *cluster)
 {
-    ensure(cluster->manual.state < MANUAL_STATE_COUNT);
     return cluster->manual.state != MANUAL_IDLE;
 }
 
@@ -78,13 +74,6 @@ static void catch_up(struct cluster *cluster, uint64_t target)
     ensure(manual->until_ms > cluster->now_ms);
     move_to(cluster, MANUAL_CATCHES, manual->until_ms);
     stand_when_caught_up(cluster);
-}
-
-static void answer_error(struct cluster_answer *answer, const char *text)
-{
-    answer->is_error = true;
-    bool is_whole = bytes_to_text(bytes_text(text), answer->text, sizeof(answer->text));
-    ensure(is_whole);
 }
 
 static void take_over(struct cluster *cluster)
@@ -129,14 +118,11 @@ static bool is_hopeless(const struct cluster *cluster, enum failover_kind kind,
     const char *obstacle =
         election_obstacle(cluster, kind == FAILOVER_FORCE ? ELECTION_FORCED : ELECTION_PAUSED);
     if (obstacle == NULL) return false;
-    answer->is_error = true;
     const char *advice = kind == FAILOVER_FORCE && !cluster->facts.is_stopping
                              ? ". As a last resort, CLUSTER FAILOVER TAKEOVER skips the election, "
                                "but can lose writes"
                              : "";
-    int size = snprintf(answer->text, sizeof(answer->text), "ERR Failover is not possible: %s%s",
-                        obstacle, advice);
-    ensure(size > 0);
+    order_refuse(answer, "ERR Failover is not possible: %s%s", obstacle, advice);
     return true;
 }
 
@@ -146,16 +132,16 @@ void manual_on_order(struct cluster *cluster, const struct cluster_order *order,
     ensure(order->type == ORDER_FAILOVER);
     struct peer *primary = cluster->me->primary;
     if (!peer_is_replica(cluster->me)) {
-        answer_error(answer, "ERR You should send CLUSTER FAILOVER to a replica");
+        order_refuse(answer, "ERR You should send CLUSTER FAILOVER to a replica");
         return;
     }
     if (primary == NULL) {
-        answer_error(answer, "ERR I'm a replica but my master is unknown to me");
+        order_refuse(answer, "ERR I'm a replica but my master is unknown to me");
         return;
     }
     bool is_down = peer_is_failed(primary) || !peer_is_connected(primary);
     if (order->failover == FAILOVER_PLAIN && is_down) {
-        answer_error(answer, "ERR Master is down or failed, please use CLUSTER FAILOVER FORCE");
+        order_refuse(answer, "ERR Master is down or failed, please use CLUSTER FAILOVER FORCE");
         return;
     }
     if (is_hopeless(cluster, order->failover, answer)) return;
@@ -166,29 +152,21 @@ void manual_on_order(struct cluster *cluster, const struct cluster_order *order,
     else start_plain(cluster, primary);
 }
 
-static void on_hand_over(struct cluster *cluster, struct peer *sender,
-                         const struct eir_offset *offer)
+void manual_on_eir(struct cluster *cluster, struct peer *sender,
+                   const struct cluster_message *message)
 {
-    if (sender != cluster->me->primary || !node_id_equal(&offer->primary, &sender->id)) return;
+    ensure(message->eir_type == EIR_HAND_OVER);
+    struct eir_offset offer;
+    if (eir_offset_read(message->payload, &offer)) return;
+    if (sender != cluster->me->primary || !node_id_equal(&offer.primary, &sender->id)) return;
     if (manual_is_running(cluster) || !election_is_eligible(cluster)) return;
     if (cluster->facts.disk_alarms > 0) return; /* it would only hand the slots back */
-    ensure(cluster->manual.state == MANUAL_IDLE);
     move_to(cluster, MANUAL_ASKED, cluster->now_ms + HAND_OVER_MS);
     cluster->manual.partner = sender->id;
     cluster->manual.is_successor = true;
     cluster_emit(cluster, EVENT_PLANNED_FAILOVER_ACCEPTED, .node = event_peer(sender),
-                 .offset = (int64_t)offer->offset);
-    catch_up(cluster, offer->offset);
-}
-
-void manual_on_eir(struct cluster *cluster, struct peer *sender,
-                   const struct cluster_message *message)
-{
-    ensure(message->type == MESSAGE_EIR);
-    struct eir_offset offer;
-    if (message->eir_type != EIR_HAND_OVER) return;
-    if (eir_offset_read(message->payload, &offer)) return;
-    on_hand_over(cluster, sender, &offer);
+                 .offset = (int64_t)offer.offset);
+    catch_up(cluster, offer.offset);
 }
 
 void manual_on_header(struct cluster *cluster, struct peer *sender,
@@ -212,7 +190,7 @@ static void show_pause(struct cluster *cluster, struct peer *replica)
         return;
     }
     VOTERS_EACH(cluster, peer) {
-        if (peer == cluster->me || !peer_is_voter(peer) || !peer_is_connected(peer)) continue;
+        if (peer == cluster->me || !peer_is_connected(peer)) continue;
         if (peer->is_eir) peer_ping_soon(cluster, peer);
     }
 }
@@ -316,7 +294,7 @@ static struct peer *find_heir(const struct cluster *cluster)
 static void hand_over(struct cluster *cluster, struct peer *heir)
 {
     struct eir_offset offer = { .primary = cluster->me->id, .offset = cluster->facts.offset };
-    struct buffer payload;
+    struct buffer payload = { 0 };
     if (cluster->manual.state == MANUAL_PAUSED) forget(cluster);
     cluster->manual.is_handing_over = true;
     const char *cause = "a script is being undone";
@@ -325,8 +303,6 @@ static void hand_over(struct cluster *cluster, struct peer *heir)
     cluster_emit(cluster, EVENT_PLANNED_FAILOVER_STARTED, .cause = cause, .node = event_peer(heir),
                  .offset = (int64_t)offer.offset);
     pause_for(cluster, heir, HAND_OVER_MS);
-    ensure(manual_is_paused(cluster));
-    buffer_init(&payload);
     eir_offset_write(&offer, &payload);
     send_eir(cluster, heir, EIR_HAND_OVER, buffer_bytes(&payload));
     buffer_fini(&payload);
@@ -363,11 +339,11 @@ static void on_stop_cancelled(struct cluster *cluster)
         move_to(cluster, MANUAL_PAUSED, cluster->now_ms + HAND_OVER_MS);
 }
 
-/* --- a long script --- */
+/* --- a long script, or a failing disk --- */
 
+/* The same way as for a stop, but the node stays: as a replica, if somebody takes over. */
 static void on_successor_wanted(struct cluster *cluster)
 {
-    ensure(cluster->facts.wants_successor);
     if (!peer_is_owner(cluster->me) || manual_is_running(cluster)) return;
     struct peer *heir = find_heir(cluster);
     if (heir != NULL) hand_over(cluster, heir);
@@ -383,38 +359,15 @@ static void on_offset_final(struct cluster *cluster)
     if (asker != NULL) manual_on_start(cluster, asker);
 }
 
-/* The same way as for a stop, but the node stays: as a replica, if somebody takes over. */
-static void on_disk_alarm(struct cluster *cluster)
-{
-    ensure(cluster->facts.disk_alarms > 0);
-    if (cluster->facts.is_stopping || !peer_is_owner(cluster->me) || manual_is_running(cluster))
-        return;
-    struct peer *heir = find_heir(cluster);
-    if (heir != NULL) hand_over(cluster, heir);
-}
-
 /* --- hooks --- */
-
-void manual_init(struct cluster *cluster)
-{
-    cluster->manual = (struct manual_failover){ .state = MANUAL_IDLE };
-    cluster->shown.is_paused = false;
-    ensure(!manual_is_running(cluster));
-}
-
-void manual_fini(struct cluster *cluster)
-{
-    ensure(cluster->manual.state < MANUAL_STATE_COUNT);
-    cluster->manual = (struct manual_failover){ 0 };
-}
 
 void manual_on_facts(struct cluster *cluster, const struct cluster_facts *before)
 {
-    ensure(cluster->manual.state < MANUAL_STATE_COUNT);
     stand_when_caught_up(cluster);
     if (!before->is_stopping && cluster->facts.is_stopping) on_stopping(cluster);
     if (before->is_stopping && !cluster->facts.is_stopping) on_stop_cancelled(cluster);
-    if (cluster->facts.disk_alarms > before->disk_alarms) on_disk_alarm(cluster);
+    if (cluster->facts.disk_alarms > before->disk_alarms && !cluster->facts.is_stopping)
+        on_successor_wanted(cluster);
     if (!before->wants_successor && cluster->facts.wants_successor) on_successor_wanted(cluster);
     if (!offset_is_final(before) && offset_is_final(&cluster->facts)) on_offset_final(cluster);
 }
@@ -448,7 +401,6 @@ void manual_on_deadline(struct cluster *cluster)
         on_timeout(cluster);
         return;
     }
-    ensure(manual->until_ms > cluster->now_ms);
     time_ms due_ms = manual->until_ms;
     if (manual->state == MANUAL_PAUSED) {
         struct peer *replica = peers_find(cluster, &manual->partner);
@@ -466,7 +418,6 @@ void manual_on_role_changed(struct cluster *cluster)
         forget(cluster);
         if (was_paused) effects_add(cluster, CLUSTER_RESUME_WRITES);
     }
-    ensure(!manual_is_running(cluster));
     if (!cluster->facts.is_stopping) return;
     /* Handed over; or promoted while stopping, which goes round once more. */
     if (peer_is_owner(cluster->me) && !manual->is_handed_over) on_stopping(cluster);

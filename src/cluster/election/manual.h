@@ -32,8 +32,6 @@ struct manual_failover {
     time_ms asker_until_ms; /* as long as it waits itself; 0: none does */
 };
 
-void manual_init(struct cluster *cluster);
-void manual_fini(struct cluster *cluster);
 /* ORDER_FAILOVER. */
 void manual_on_order(struct cluster *cluster, const struct cluster_order *order,
                      struct cluster_answer *answer);

@@ -141,7 +141,7 @@ static bool has_successor(const struct cluster *cluster, const struct vote_cast 
 {
     VOTERS_EACH(cluster, peer)
     {
-        if (!peer_is_voter(peer) || peer->config_epoch < cast->epoch) continue;
+        if (peer->config_epoch < cast->epoch) continue;
         ensure(peer->slot_count > 0);
         if (peer == candidate) return true;
         if (peers_share_shard(peer, candidate) && !node_id_equal(&peer->id, &cast->primary))
@@ -303,10 +303,8 @@ static void tell_casts(struct cluster *cluster, struct peer *candidate)
         if (node_id_equal(&cast->primary, &candidate->primary->id)) continue;
         casts[count++] = (struct eir_cast){ cast->candidate, cast->primary, cast->epoch };
     }
-    ensure(count <= voting->cast_count);
     if (count == 0) return;
-    struct buffer payload;
-    buffer_init(&payload);
+    struct buffer payload = { 0 };
     eir_casts_write(casts, count, &payload);
     send_eir(cluster, candidate, EIR_CASTS, buffer_bytes(&payload));
     buffer_fini(&payload);
@@ -349,8 +347,7 @@ static void refuse(struct cluster *cluster, struct peer *candidate,
         time_ms wait_ms = promise_end_ms(candidate->primary) - cluster->now_ms;
         nack.wait_ms = wait_ms > 0 ? (uint32_t)MIN(wait_ms, 60000) : 0;
     }
-    struct buffer payload;
-    buffer_init(&payload);
+    struct buffer payload = { 0 };
     eir_nack_write(&nack, &payload);
     send_eir(cluster, candidate, EIR_NACK, buffer_bytes(&payload));
     buffer_fini(&payload);
@@ -447,7 +444,6 @@ void vote_fini(struct cluster *cluster)
     memory_free(voting->parked);
     memory_free(voting->casts);
     memory_free(voting->offered);
-    *voting = (struct voting){ 0 };
 }
 
 void vote_on_request(struct cluster *cluster, struct peer *sender,
@@ -513,8 +509,8 @@ void vote_on_eir(struct cluster *cluster, struct peer *sender,
     struct voting *voting = &cluster->voting;
     struct eir_cast *casts;
     uint32_t count;
-    ensure(message->type == MESSAGE_EIR);
-    if (message->eir_type != EIR_CASTS || !peer_is_voter(sender)) return;
+    ensure(message->eir_type == EIR_CASTS);
+    if (!peer_is_voter(sender)) return;
     if (!election_is_standing(cluster)) return;
     if (eir_casts_read(message->payload, &casts, &count)) return;
     if (voting->offered_epoch != cluster->election.epoch) voting->offered_count = 0;
@@ -567,9 +563,8 @@ void vote_on_role_changed(struct cluster *cluster)
     cluster->voting.has_inherited = false;
 }
 
-void vote_on_peer_failed(struct cluster *cluster, struct peer *failed)
+void vote_on_peer_failed(struct cluster *cluster)
 {
-    ensure(failed != cluster->me);
     if (cluster->voting.parked_count > 0) review(cluster);
 }
 

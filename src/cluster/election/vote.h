@@ -93,8 +93,8 @@ void vote_on_request(struct cluster *cluster, struct peer *sender,
  * election is over, or release a promise. */
 void vote_on_header(struct cluster *cluster, struct peer *sender,
                     const struct cluster_message *message);
-/* The node was just marked FAIL, here or by a FAIL message: parked requests may be granted. */
-void vote_on_peer_failed(struct cluster *cluster, struct peer *failed);
+/* A node was just marked FAIL, here or by a FAIL message: parked requests may be granted. */
+void vote_on_peer_failed(struct cluster *cluster);
 /* A vote for me, before it is counted. */
 void vote_on_ack(struct cluster *cluster, const struct cluster_message *message);
 /* EIR_CASTS from a known Eir node. */

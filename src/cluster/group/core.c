@@ -45,7 +45,6 @@ void core_destroy(struct cluster *cluster)
     if (group->core != NULL) consensus_destroy(group->core);
     group->core = NULL;
     group->saves_unwanted = group->saves_running;
-    group->known_leader = (struct voter_identity){ 0 };
     group->config_id = (struct stamp){ 0 };
     known_value_fini(&group->accepted);
     known_value_fini(&group->committed);

@@ -6,11 +6,6 @@
  * the processes of both sets. */
 #include "cluster/group/internal.h"
 
-struct process in_sync_own_process(const struct cluster *cluster)
-{
-    return (struct process){ cluster->me->id, cluster->incarnation };
-}
-
 unsigned in_sync_copies(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;

@@ -16,7 +16,7 @@
  *   recovery.h   names the files for a shard that has lost its primary's process
  *   durability.c whether the files hold what earlier processes have acknowledged
  *   in_sync.c    changing and leaving the in-sync set
- *   minority.c   a primary that hears no majority is marked FAIL
+ *   minority.c   a primary that hears no majority counts as silent
  *   tenure.c     leases;  fence.c: confirming that none runs any more
  *   requests.c   sending requests, and keeping those of others
  *   names.c      members' names, and who is gone
@@ -132,14 +132,12 @@ const char *group_peer_name(const struct cluster *cluster, const struct peer *pe
 struct metadata_member *names_find_holder(const struct metadata *metadata, const char *name);
 /* Gives it that name; none, if another member holds it. True if this has changed its name. */
 bool names_give(struct metadata *metadata, struct metadata_member *member, const char *name);
-/* Whether this identity will never run again, as this node sees it: a fresh node with its name is
- * heard while it is not, or it has returned in this group with another store. Needs no quorum. */
-bool group_member_is_gone(const struct cluster *cluster, const struct metadata_member *member);
-/* It is gone, and no process with its node id runs any more. */
-bool names_member_has_vanished(const struct cluster *cluster, const struct metadata_member *member);
-/* That fresh node, or the member's own peer with its new store; NULL if it is not gone. */
+/* A member is gone, as this node sees it, if a fresh node with its name is heard while it is not,
+ * or it has returned in this group with another store. Returns that node, or NULL. */
 struct peer *group_find_successor(const struct cluster *cluster,
                                   const struct metadata_member *member);
+/* It is gone, and no process with its node id runs any more. Needs no quorum. */
+bool names_member_has_vanished(const struct cluster *cluster, const struct metadata_member *member);
 
 /* --- requests.c --- */
 struct shard_revision request_name(const struct metadata_shard *shard); /* may be NULL */
@@ -157,7 +155,8 @@ void requests_on_commit(struct cluster *cluster);
 void requests_review(struct cluster *cluster);
 void requests_clear(struct cluster *cluster);
 
-/* --- tenure.c and fence.c --- */
+/* --- minority.c, tenure.c and fence.c --- */
+void minority_review(struct cluster *cluster);
 uint64_t tenure_config_token(const struct cluster *cluster, const struct voter_config *config);
 void tenure_on_accepted(struct cluster *cluster);
 void tenure_on_committed(struct cluster *cluster);
@@ -196,7 +195,6 @@ void joining_follow(struct cluster *cluster, struct peer *primary, enum event_ki
 void joining_review(struct cluster *cluster);
 
 /* --- in_sync.c and durability.c --- */
-struct process in_sync_own_process(const struct cluster *cluster);
 unsigned in_sync_copies(const struct cluster *cluster); /* as committed; 0 in classic mode */
 bool in_sync_is_changing(const struct cluster *cluster);
 bool in_sync_may_add(const struct cluster *cluster, const struct process *process);
@@ -262,10 +260,6 @@ void leading_review(struct cluster *cluster);
 void member_reports_on_commit(struct cluster *cluster);
 void member_reports_on_facts(struct cluster *cluster);
 void member_reports_review(struct cluster *cluster);
-
-/* --- minority.c --- */
-
-void minority_review(struct cluster *cluster);
 void member_reports_clear(struct cluster *cluster);
 /* For a draft that has no change yet. */
 void planning_review(struct cluster *cluster, struct draft *draft);

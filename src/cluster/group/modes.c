@@ -6,14 +6,7 @@
 static bool admits_all(struct cluster *cluster, const struct cluster_message *message,
                        bool is_ordered)
 {
-    ensure(cluster->me != NULL && message != NULL);
-    (void)is_ordered;
     return true;
-}
-
-static bool always(const struct cluster *cluster)
-{
-    return cluster != NULL;
 }
 
 static void exit_at_once(struct cluster *cluster)
@@ -57,7 +50,6 @@ static void renew_both_leases(struct cluster *cluster)
 static const char *is_switching(const struct cluster *cluster, bool is_automatic)
 {
     ensure(cluster->group->standing == STANDING_PREPARED);
-    (void)is_automatic;
     return "the cluster is switching to consensus mode";
 }
 
@@ -91,7 +83,6 @@ static const struct mode rows[] = {
         .renew_lease = lease_renew_by_promises,
         .election_obstacle = election_obstacle_to_votes,
         .stand = election_ask_for_votes,
-        .can_resume = always,
         .on_handed_over = exit_at_once,
         .follow = follow_unless_applying,
         .begin_transfer = transfer_on_order,
@@ -106,7 +97,6 @@ static const struct mode rows[] = {
         .on_heartbeat = lease_on_heartbeat,
         .renew_lease = renew_both_leases,
         .election_obstacle = is_switching,
-        .can_resume = group_has_quorum,
         .on_handed_over = exit_at_once,
         .follow = joining_follow,
         .begin_transfer = moves_begin,
@@ -121,7 +111,7 @@ static const struct mode rows[] = {
         .renew_lease = renew_tenure_lease,
         .election_obstacle = promotion_obstacle,
         .stand = election_request_promotion,
-        .can_resume = group_has_quorum,
+        .has_quorum = group_has_quorum,
         .on_handed_over = stopping_begin,
         .follow = joining_follow,
         .begin_transfer = moves_begin,

@@ -99,11 +99,6 @@ struct peer *group_find_successor(const struct cluster *cluster,
     return has_another_store(cluster, peer, member) ? peer : NULL;
 }
 
-bool group_member_is_gone(const struct cluster *cluster, const struct metadata_member *member)
-{
-    return member->is_succeeded || group_find_successor(cluster, member) != NULL;
-}
-
 bool names_has_predecessor(const struct cluster *cluster)
 {
     const struct metadata *metadata = cluster->group->committed.metadata;

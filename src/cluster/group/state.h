@@ -185,7 +185,7 @@ struct group {
     time_ms fetched_ms; /* when it last asked for a newer value than this one */
     uint64_t fetched_version;
     struct consensus_value *previous; /* owned; committed before `committed`, or NULL */
-    struct voter_identity suspects[VOTERS_MAX], known_leader;
+    struct voter_identity suspects[VOTERS_MAX];
     unsigned suspect_count;
     time_ms quorum_ms; /* when there was last a quorum */
     time_ms looked_ms; /* when ending.c last walked over the nodes */

@@ -77,12 +77,8 @@ void evidence_on_link_down(struct cluster *cluster, struct peer *peer, enum clos
 
 static bool is_complete(const struct cluster *cluster, const struct peer *peer)
 {
-    const struct evidence *evidence = &peer->evidence;
-    if (evidence->incarnation == 0 || evidence->closed_ms == 0) return false;
-    if (evidence->refused_first_ms == 0) return false;
-    if (cluster->now_ms - evidence->refused_first_ms < REFUSED_APART_MS) return false;
-    if (peer->outbound != NULL && peer->outbound->state == LINK_READY) return false;
-    return peer->inbound == NULL;
+    if (cluster->now_ms - peer->evidence.refused_first_ms < REFUSED_APART_MS) return false;
+    return !peer_is_connected(peer) && peer->inbound == NULL;
 }
 
 void evidence_on_refused(struct cluster *cluster, struct peer *peer, enum close_cause cause)

@@ -39,7 +39,6 @@ bool failure_hears_majority(const struct cluster *cluster, time_ms within_ms)
         bool is_heard = peer == cluster->me || asked_ms == 0 || silent_ms <= within_ms;
         if (is_heard && peer_is_healthy(peer)) heard++;
     }
-    ensure(heard <= cluster_voter_count(cluster));
     return heard >= cluster_quorum(cluster);
 }
 
@@ -87,7 +86,7 @@ static unsigned pick_collectors(const struct cluster *cluster, const struct peer
     VOTERS_EACH(cluster, peer)
     {
         if (peer == cluster->me || peer == subject || !peer->is_eir) continue;
-        if (!peer_is_voter(peer) || !peer_is_healthy(peer) || !peer_is_connected(peer)) continue;
+        if (!peer_is_healthy(peer) || !peer_is_connected(peer)) continue;
         unsigned at = count < COLLECTORS_MAX ? count++ : COLLECTORS_MAX;
         while (at > 0 && node_id_compare(&peer->id, &picked[at - 1]->id) < 0) {
             if (at < COLLECTORS_MAX) picked[at] = picked[at - 1];
@@ -95,7 +94,6 @@ static unsigned pick_collectors(const struct cluster *cluster, const struct peer
         }
         if (at < COLLECTORS_MAX) picked[at] = peer;
     }
-    ensure(count <= COLLECTORS_MAX);
     return count;
 }
 
@@ -265,7 +263,6 @@ static void clear_failed(struct cluster *cluster, struct peer *peer)
 static bool is_acquitted(const struct cluster *cluster, const struct peer *peer)
 {
     unsigned needed = MIN(cluster_quorum(cluster), REPORTS_OF_FAILED_MAX);
-    ensure(needed > 0);
     if (peer == cluster->me->primary && peer->cluster_is_down_there) return false;
     return reports_count(cluster, peer) < needed;
 }
@@ -332,7 +329,6 @@ static void withdraw(struct cluster *cluster, struct peer *peer)
 {
     if (!peer_is_suspect(peer)) return;
     peer_set_health(cluster, peer, 0);
-    ensure(peer_is_healthy(peer));
     cluster_emit(cluster, EVENT_NODE_SUSPICION_CLEARED, .node = event_peer(peer));
     tell_voters(cluster, peer, SUSPECT_WITHDRAWN);
 }
@@ -367,7 +363,6 @@ void failure_on_life(struct cluster *cluster, struct peer *peer)
     if (!peer->evidence.is_hard) return;
     peer->evidence.is_hard = false;
     withdraw(cluster, peer);
-    ensure(!peer_is_suspect(peer));
 }
 
 /* --- what others say --- */

@@ -38,7 +38,6 @@ unsigned lease_needed(unsigned voters)
 {
     if (voters == 0) return 0;
     unsigned quorum = voters / 2 + 1;
-    ensure(voters >= quorum);
     return voters - quorum;
 }
 
@@ -73,7 +72,7 @@ static struct lease_facts gather_facts(const struct cluster *cluster)
     struct lease_facts facts = { .voters = peer_is_voter(cluster->me) ? 1 : 0 };
     VOTERS_EACH(cluster, peer)
     {
-        if (peer == cluster->me || !peer_is_voter(peer)) continue;
+        if (peer == cluster->me) continue;
         facts.voters++;
         if (has_link(peer)) facts.connected_voters++;
         /* A voter that has not spoken in this run may be either: it promises nothing yet. */
@@ -98,7 +97,6 @@ static void count_voters(struct cluster *cluster, struct lease_facts *facts)
 unsigned lease_quorum(const struct cluster *cluster)
 {
     unsigned classic = cluster_quorum(cluster);
-    ensure(classic > 0);
     if (!cluster->mode->has_classic_voters) return classic;
     return IS_CLASSIC(cluster) ? classic : MAX(classic, cluster->lease.voters / 2 + 1);
 }
@@ -133,7 +131,7 @@ static time_ms bound_until_ms(struct cluster *cluster, unsigned needed)
     cluster->lease.shortest_ms = 0;
     VOTERS_EACH(cluster, peer)
     {
-        if (peer == cluster->me || !peer_is_voter(peer)) continue;
+        if (peer == cluster->me) continue;
         time_ms until_ms = bound_ms(cluster, peer);
         if (until_ms > 0) bounds[count++] = until_ms;
         if (promise_is_short(cluster, peer)) continue; /* heartbeat.c asks it */
@@ -268,7 +266,7 @@ static void ping_voters(struct cluster *cluster)
     cluster->lease.pinged_ms = cluster->now_ms;
     VOTERS_EACH(cluster, peer)
     {
-        if (peer == cluster->me || !peer_is_voter(peer)) continue;
+        if (peer == cluster->me) continue;
         ensure(!(peer->flags & NODE_HANDSHAKE));
         if (!promise_is_short(cluster, peer)) ask_inbound(cluster, peer);
         if (!peer_is_connected(peer)) continue;
@@ -318,7 +316,6 @@ void lease_init(struct cluster *cluster)
     cluster->lease = (struct lease){ .is_dirty = true, .floor_ms = 1, .resumed_ms = 1 };
     cluster->lease.pinged_ms = cluster->now_ms - RETRY_MS;
     cluster->lease.guarantee = GUARANTEE_NONE;
-    ensure(cluster->lease.until_ms == 0); /* empty at start */
 }
 
 static void take_answer(struct cluster *cluster, struct peer *peer, time_ms ping_sent_ms,
@@ -400,17 +397,9 @@ void lease_restart(struct cluster *cluster)
     make_void(cluster);
 }
 
-void lease_on_suspended(struct cluster *cluster, time_ms gap_ms)
+void lease_on_suspended(struct cluster *cluster)
 {
-    ensure(gap_ms >= 0);
-    if (!peer_is_owner(cluster->me)) return;
-    make_void(cluster);
-}
-
-void lease_on_peer_removed(struct cluster *cluster, struct peer *peer)
-{
-    ensure(peer->is_removed);
-    cluster->lease.is_dirty = true;
+    if (peer_is_owner(cluster->me)) make_void(cluster);
 }
 
 void lease_on_new_incarnation(struct cluster *cluster, struct peer *peer)
@@ -436,7 +425,6 @@ void lease_on_deadline(struct cluster *cluster)
 
 void lease_on_voters_changed(struct cluster *cluster)
 {
-    ensure(cluster->me != NULL);
     cluster->lease.is_dirty = true;
 }
 
@@ -449,7 +437,6 @@ void lease_refresh(struct cluster *cluster)
 bool lease_holds(struct cluster *cluster)
 {
     lease_refresh(cluster);
-    ensure(!cluster->lease.is_dirty);
     return holds(cluster);
 }
 
@@ -478,12 +465,6 @@ void cluster_lease_view(const struct cluster *cluster, struct lease_view *view)
             view->by_ping++;
         view->busy += peer->heartbeat.is_busy;
     }
-}
-
-enum cluster_guarantee lease_guarantee(const struct cluster *cluster)
-{
-    ensure(cluster->magic == CLUSTER_MAGIC);
-    return cluster->lease.guarantee;
 }
 
 bool epochs_may_rise(struct cluster *cluster)

@@ -68,11 +68,10 @@ bool lease_is_renewable(const struct cluster *cluster, const struct peer *peer);
 /* Asks on the ordinary link, unless a question waits there; if that is late, on the link that
  * `peer` has opened to me. */
 void lease_ask(struct cluster *cluster, struct peer *peer);
-/* CLUSTER_SUSPENDED: the process stood still for `gap_ms`. */
-void lease_on_suspended(struct cluster *cluster, time_ms gap_ms);
+/* CLUSTER_SUSPENDED: the process stood still. */
+void lease_on_suspended(struct cluster *cluster);
 /* Writes were stopped for a hand-over that did not come: only promises from now on count. */
 void lease_restart(struct cluster *cluster);
-void lease_on_peer_removed(struct cluster *cluster, struct peer *peer);
 /* A node restarted under the same id: its promises died with the old process. */
 void lease_on_new_incarnation(struct cluster *cluster, struct peer *peer);
 void lease_on_deadline(struct cluster *cluster); /* DEADLINE_LEASE is due */
@@ -90,8 +89,7 @@ bool lease_may_be_succeeded(const struct cluster *cluster);
 bool epochs_may_rise(struct cluster *cluster);
 /* Votes that elect, by the number of voters that the lease reckons with. */
 unsigned lease_quorum(const struct cluster *cluster);
-/* For cluster_status: until when writes may run, and which guarantee is in force. */
+/* For cluster_status: until when writes may run. */
 time_ms lease_until_ms(const struct cluster *cluster);
-enum cluster_guarantee lease_guarantee(const struct cluster *cluster);
 
 #endif

@@ -55,7 +55,6 @@ static time_ms silence_wanted_ms(const struct cluster *cluster)
         bool has_spoken = peer->is_eir || peer->answered_ms > 0;
         if (peer != cluster->me && has_spoken && !can_heartbeat(peer)) slow++;
     }
-    ensure(slow <= cluster_voter_count(cluster));
     if (slow > 0 && cluster_voter_count(cluster) - slow <= cluster_quorum(cluster)) return 0;
     return MIN(cluster->options.silence_timeout_ms, long_ms(cluster));
 }

@@ -15,8 +15,7 @@ static void send_light(struct cluster *cluster, struct link *link,
 {
     struct cluster_message *message = message_create(MESSAGE_RENEWAL);
     message->is_light = true;
-    struct buffer payload;
-    buffer_init(&payload);
+    struct buffer payload = { 0 };
     eir_renewal_write(renewal, &payload);
     message_set_body(message, BYTES_EMPTY, buffer_bytes(&payload));
     buffer_fini(&payload);

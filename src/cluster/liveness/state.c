@@ -10,7 +10,6 @@ static unsigned reachable_voters(const struct cluster *cluster)
 {
     unsigned count = 0;
     VOTERS_EACH(cluster, peer) if (peer_is_healthy(peer)) count++;
-    ensure(count <= cluster_voter_count(cluster));
     return count;
 }
 
@@ -34,12 +33,11 @@ static time_ms ok_from_ms(struct cluster *cluster)
         from_ms = cluster->state_started_ms + START_DELAY_MS;
     /* Who holds a lease has heard it: a majority would not promise anything to a former owner. */
     bool is_sure = !IS_CLASSIC(cluster) && lease_holds(cluster) &&
-                   lease_guarantee(cluster) == GUARANTEE_LEASE;
+                   cluster->lease.guarantee == GUARANTEE_LEASE;
     if (cluster->minority_ms != 0 && !is_sure) {
         time_ms delay_ms = MAX(cluster->options.node_timeout_ms, REJOIN_MIN_MS);
         from_ms = MAX(from_ms, cluster->minority_ms + MIN(delay_ms, REJOIN_MAX_MS));
     }
-    ensure(from_ms >= 0);
     return from_ms;
 }
 
@@ -47,7 +45,6 @@ static void state_set(struct cluster *cluster, bool is_ok, const char *why)
 {
     if (cluster->is_ok == is_ok) return;
     cluster->is_ok = is_ok;
-    ensure(why != NULL);
     /* The change itself is an event of the node, emitted when clients begin to see it. */
     if (!is_ok) cluster_emit(cluster, EVENT_CLUSTER_DOWN, .cause = why);
     cluster_changed(cluster);
@@ -90,7 +87,6 @@ void state_update(struct cluster *cluster)
     } else if (cluster->is_ok || cluster->now_ms >= from_ms) {
         state_set(cluster, true, "ok");
     } else {
-        ensure(from_ms > cluster->now_ms);
         cluster_deadline_set(cluster, DEADLINE_STATE, from_ms);
     }
 }

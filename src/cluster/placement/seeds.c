@@ -132,7 +132,7 @@ static bool member_needs_seeds(struct cluster *cluster)
         seeds->search_until_ms = cluster->now_ms + SEARCH_MS;
     seeds->addressless_count = addressless;
     bool lacks_quorum =
-        cluster->mode->kind == MODE_CONSENSUS && !cluster->mode->can_resume(cluster);
+        cluster->mode->kind == MODE_CONSENSUS && !cluster->mode->has_quorum(cluster);
     return !has_company || lacks_quorum || cluster->now_ms < seeds->search_until_ms;
 }
 

@@ -34,8 +34,7 @@ struct mode {
     /* Why this replica cannot take over now, however fit it is; NULL: it can try. */
     const char *(*election_obstacle)(const struct cluster *cluster, bool is_automatic);
     void (*stand)(struct cluster *cluster);
-    /* Whether a restarted primary could serve as soon as it decides to. */
-    bool (*can_resume)(const struct cluster *cluster);
+    bool (*has_quorum)(const struct cluster *cluster); /* only in consensus mode */
     /* This node is shutting down, and has no slots to hand over any more. */
     void (*on_handed_over)(struct cluster *cluster);
     /* A spare or a surplus replica moves to this primary. */
