@@ -172,6 +172,12 @@ static bool may_stand(const struct cluster *cluster, const struct peer *sibling)
            (cluster->positions.is_age_waived || position_compare(&final->position, &mine) > 0);
 }
 
+/* A quarter more than their length: clocks, and the answer that tells of a voter's restart. */
+static bool may_promises_bind(const struct cluster *cluster)
+{
+    return cluster->now_ms - cluster->election.bound_ms < cluster->options.node_timeout_ms * 5 / 4;
+}
+
 /* A rank is a head start of a quarter of a second, which a slow disk uses up. That costs the last
  * writes if both replicas were attached. If I was not, it may cost everything since the last
  * failover: so a sibling that was attached gets as long as promises may keep it from winning. So
@@ -180,8 +186,7 @@ static bool leaves_it_to_sibling(const struct cluster *cluster)
 {
     if (IS_CLASSIC(cluster) || IS_PLANTED(cluster, PLANT_RANK_IGNORED)) return false;
     if (position_is_attached(cluster) && !cluster->facts.has_diverged) return false;
-    if (cluster->now_ms - cluster->election.bound_ms >= cluster->options.node_timeout_ms * 5 / 4)
-        return false;
+    if (!may_promises_bind(cluster)) return false;
     PEERS_EACH(cluster, peer) {
         if (peer == cluster->me || peer == cluster->me->primary) continue;
         if (!peer_is_connected(peer) || !peer_is_healthy(peer)) {
@@ -236,11 +241,6 @@ static bool needs_classic_voters(const struct cluster *cluster)
         else classic_voters++;
     }
     return eir_voters < lease_quorum(cluster) && classic_voters > 0;
-}
-
-static time_ms classic_attempt_ms(const struct cluster *cluster)
-{
-    return MAX(2 * cluster->options.node_timeout_ms, 2000);
 }
 
 static bool all_see_the_failure(const struct cluster *cluster)
@@ -347,17 +347,13 @@ static void win(struct cluster *cluster, unsigned votes)
     role_promote(cluster, epoch, role_takeover_cause(reason));
 }
 
-/* FAIL goes before the request on each link, so that no voter has to be asked twice. But nobody is
- * told that a node has failed by one who hears it: two candidates that tell each other again what
- * the other has just forgotten would keep their primary dead for ever. Nor is an old FAIL passed
- * on: while it is true the voters know it, and this node may have been away when it ended. */
+/* FAIL goes before the request on each link, so that no voter has to be asked twice. */
 static void send_fail(struct cluster *cluster)
 {
     const struct peer *primary = cluster->me->primary;
     if (cluster->election.kind != ELECTION_FAILURE) return;
     ensure(primary != NULL);
-    bool is_old = cluster->now_ms - primary->failed_ms > cluster->options.node_timeout_ms / 2;
-    if (peer_is_failed(primary) && (is_old || failure_is_answered(primary))) return;
+    if (peer_is_failed(primary) && !failure_is_news(cluster, primary)) return;
     struct cluster_message *message = message_start(cluster, MESSAGE_FAIL);
     message->subject = primary->id;
     send_to_all(cluster, message);
@@ -382,10 +378,10 @@ static void begin_attempt(struct cluster *cluster)
 {
     struct election *election = &cluster->election;
     bool is_slow = needs_classic_voters(cluster);
-    time_ms attempt_ms = is_slow ? classic_attempt_ms(cluster) : ATTEMPT_MS;
+    time_ms attempt_ms = is_slow ? vote_classic_ms(cluster) : ATTEMPT_MS;
     /* A voter saves too, and may first have to finish another save. */
     attempt_ms = MAX(attempt_ms, MIN(3 * (cluster->now_ms - election->asked_ms),
-                                     classic_attempt_ms(cluster)));
+                                     vote_classic_ms(cluster)));
     ensure(election->is_saving);
     election->is_saving = false;
     election->due_ms = MIN(cluster->now_ms + attempt_ms, election->until_ms);
@@ -673,7 +669,7 @@ void election_on_deadline(struct cluster *cluster)
             begin_attempt(cluster);
         else if (needs_classic_voters(cluster)) {
             /* Spec 15: a new attempt when the previous one is older than two time-outs. */
-            wait_for_retry(cluster, classic_attempt_ms(cluster), "too few votes arrived");
+            wait_for_retry(cluster, vote_classic_ms(cluster), "too few votes arrived");
         } else {
             wait_for_retry(cluster, retry_delay_ms(cluster), "too few votes arrived");
         }
@@ -769,9 +765,7 @@ static void yield_to(struct cluster *cluster, const struct peer *sibling)
     struct election *election = &cluster->election;
     ensure(election->state == ELECTION_WAITING);
     if (!sibling->is_eir || !may_stand(cluster, sibling) || !is_better(cluster, sibling)) return;
-    /* A quarter more: clocks, and the answer that tells of the restart. */
-    time_ms bound_ms = cluster->options.node_timeout_ms * 5 / 4;
-    if (cluster->now_ms - election->bound_ms >= bound_ms) return;
+    if (!may_promises_bind(cluster)) return;
     election->attempts++;
     time_ms due_ms = cluster->now_ms + ATTEMPT_MS + retry_rank_ms(cluster);
     if (due_ms > election->due_ms) move_to(cluster, ELECTION_WAITING, due_ms);

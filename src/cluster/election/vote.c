@@ -19,6 +19,7 @@
  * of its own may still win (EIR_CASTS, in front of the vote). Any two quorums share a voter, so
  * the successor hears of every election that may have been won before its own. */
 #include "base/number.h"
+#include "cluster/codec/conf.h"
 #include "cluster/gossip/rules.h"
 
 #define PARKED_MS    500 /* evidence that comes later than this belongs to another attempt */
@@ -129,8 +130,7 @@ static void cast_add(struct cluster *cluster, const struct node_id *candidate,
     casts_changed(cluster);
 }
 
-/* How long a Valkey candidate counts votes. */
-static time_ms classic_attempt_ms(const struct cluster *cluster)
+time_ms vote_classic_ms(const struct cluster *cluster)
 {
     return MAX(2 * cluster->options.node_timeout_ms, 2000);
 }
@@ -163,7 +163,7 @@ static bool cast_is_over(const struct cluster *cluster, const struct vote_cast *
 
     /* A Valkey candidate, or one that has not spoken in this run. What it said may have been on
      * its way for a node timeout, then the link would have been dropped. */
-    time_ms over_ms = cast->cast_ms + classic_attempt_ms(cluster) +
+    time_ms over_ms = cast->cast_ms + vote_classic_ms(cluster) +
                       2 * cluster->options.node_timeout_ms;
     return candidate->incarnation == 0 && cluster->now_ms > over_ms &&
            candidate->pong_received_ms > over_ms;
@@ -319,7 +319,7 @@ static void grant(struct cluster *cluster, struct peer *candidate, uint64_t epoc
     tell_casts(cluster, candidate); /* in front of the vote, on the same link */
     cluster->last_vote_epoch = epoch;
     cast_add(cluster, &candidate->id, &primary->id, epoch);
-    time_ms over_ms = cluster->now_ms + (is_classic ? classic_attempt_ms(cluster) : STANDING_MS);
+    time_ms over_ms = cluster->now_ms + (is_classic ? vote_classic_ms(cluster) : STANDING_MS);
     primary->voted_against_until_ms = MAX(primary->voted_against_until_ms, over_ms);
     if (!IS_PLANTED(cluster, PLANT_VOTE_NOT_SYNCED)) cluster_save_first(cluster);
     struct cluster_message *ack = message_start(cluster, MESSAGE_AUTH_ACK);
@@ -360,6 +360,12 @@ static void parked_remove(struct voting *voting, uint32_t index)
     ensure(index < voting->parked_count);
     message_destroy(voting->parked[index].message);
     voting->parked[index] = voting->parked[--voting->parked_count];
+}
+
+static void parked_drop(struct voting *voting, const struct peer *candidate)
+{
+    for (uint32_t i = voting->parked_count; i-- > 0;)
+        if (node_id_equal(&voting->parked[i].candidate, &candidate->id)) parked_remove(voting, i);
 }
 
 static void parked_put(struct cluster *cluster, const struct peer *candidate,
@@ -450,12 +456,7 @@ void vote_on_request(struct cluster *cluster, struct peer *sender,
                      const struct cluster_message *message)
 {
     ensure(message->type == MESSAGE_AUTH_REQUEST);
-    struct voting *voting = &cluster->voting;
-    for (uint32_t i = 0; i < voting->parked_count; i++) {
-        if (!node_id_equal(&voting->parked[i].candidate, &sender->id)) continue;
-        parked_remove(voting, i); /* its older request is given up */
-        break;
-    }
+    parked_drop(&cluster->voting, sender); /* its older request is given up */
     if (!peer_is_voter(cluster->me)) return; /* it asks everybody; only voters answer */
     if (message->current_epoch > cluster->current_epoch) return; /* header not applied: stranger */
     enum vote vote = decide(cluster, sender, message);
@@ -577,10 +578,7 @@ void vote_on_deadline(struct cluster *cluster)
 void vote_on_peer_removed(struct cluster *cluster, struct peer *peer)
 {
     struct voting *voting = &cluster->voting;
-    for (uint32_t i = voting->parked_count; i > 0; i--) {
-        bool is_its = node_id_equal(&voting->parked[i - 1].candidate, &peer->id);
-        if (is_its) parked_remove(voting, i - 1);
-    }
+    parked_drop(voting, peer);
     for (uint32_t i = voting->cast_count; i > 0; i--) {
         const struct vote_cast *cast = &voting->casts[i - 1];
         bool is_of_it = node_id_equal(&cast->candidate, &peer->id) ||
@@ -606,13 +604,9 @@ void vote_write_casts(const struct cluster *cluster, struct buffer *into)
 
 static bool read_cast(struct bytes text, struct vote_cast *cast)
 {
-    ptrdiff_t colon = bytes_index_of(text, ':');
-    if (colon < 0 || text.size != (size_t)colon + 2 + 2 * NODE_ID_SIZE) return false;
-    if (!number_parse_unsigned(bytes_of(text.data, (size_t)colon), &cast->epoch)) return false;
-    struct bytes ids = bytes_from(text, (size_t)colon + 1);
-    return node_id_parse(bytes_of(ids.data, NODE_ID_SIZE), &cast->candidate) &&
-           ids.data[NODE_ID_SIZE] == ':' &&
-           node_id_parse(bytes_from(ids, NODE_ID_SIZE + 1), &cast->primary);
+    return number_parse_unsigned(conf_take_field(&text, ':'), &cast->epoch) &&
+           node_id_parse(conf_take_field(&text, ':'), &cast->candidate) &&
+           node_id_parse(text, &cast->primary);
 }
 
 bool vote_read_casts(struct cluster *cluster, struct bytes text)
@@ -620,11 +614,8 @@ bool vote_read_casts(struct cluster *cluster, struct bytes text)
     struct voting *voting = &cluster->voting;
     ensure(voting->cast_count == 0);
     while (text.size > 0) {
-        ptrdiff_t comma = bytes_index_of(text, ',');
-        struct bytes part = comma < 0 ? text : bytes_of(text.data, (size_t)comma);
-        text = comma < 0 ? BYTES_EMPTY : bytes_from(text, (size_t)comma + 1);
         struct vote_cast cast = { 0 };
-        if (!read_cast(part, &cast)) return false;
+        if (!read_cast(conf_take_field(&text, ','), &cast)) return false;
         voting->cast_count++;
         voting->casts = memory_realloc(voting->casts,
                                        voting->cast_count * sizeof(*voting->casts));

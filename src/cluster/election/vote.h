@@ -49,6 +49,8 @@ struct vote_request {
 };
 /* An operator wants this election, whatever the primary is like. */
 bool vote_is_ordered(const struct cluster *cluster, const struct cluster_message *message);
+/* How long a Valkey candidate counts votes. */
+time_ms vote_classic_ms(const struct cluster *cluster);
 /* Decides and changes nothing. */
 enum vote vote_decide(const struct voter *voter, const struct vote_request *request);
 /* Evidence may still come: the request is worth keeping for a while. */

@@ -37,24 +37,25 @@ static time_ms confirmable_ms(const struct cluster *cluster, const struct metada
 
 /* --- the leader --- */
 
-static void keep_confirmation(struct cluster *cluster,
-                              const struct fence_confirmation *confirmation)
+static void keep_confirmation(struct cluster *cluster, const struct peer *voter,
+                              const struct group_message *message)
 {
+    struct fence_confirmation fresh = { message->shard.id, voter->id, message->shard.revision,
+                                        message->token };
     struct group *group = cluster->group;
-    if (group->accepted.value == NULL) return;
     const struct metadata *metadata = group->accepted.metadata;
     size_t kept = 0;
     for (size_t i = 0; i < group->confirmation_count; i++) {
         const struct fence_confirmation *old = &group->confirmations[i];
-        bool is_replaced = node_id_equal(&old->shard, &confirmation->shard) &&
-                           node_id_equal(&old->voter, &confirmation->voter);
-        if (!is_replaced && old->token == confirmation->token) group->confirmations[kept++] = *old;
+        bool is_replaced =
+            node_id_equal(&old->shard, &fresh.shard) && node_id_equal(&old->voter, &fresh.voter);
+        if (!is_replaced && old->token == fresh.token) group->confirmations[kept++] = *old;
     }
     group->confirmation_count = kept;
-    if (metadata_find_shard(metadata, &confirmation->shard) == NULL) return;
+    if (metadata_find_shard(metadata, &fresh.shard) == NULL) return;
     group->confirmations =
         memory_realloc(group->confirmations, (kept + 1) * sizeof(*group->confirmations));
-    group->confirmations[group->confirmation_count++] = *confirmation;
+    group->confirmations[group->confirmation_count++] = fresh;
 }
 
 void fence_on_message(struct cluster *cluster, const struct peer *sender,
@@ -63,9 +64,7 @@ void fence_on_message(struct cluster *cluster, const struct peer *sender,
     const struct consensus_value *accepted = cluster->group->accepted.value;
     if (accepted == NULL || message->token != tenure_config_token(cluster, &accepted->config))
         return;
-    keep_confirmation(cluster,
-                      &(struct fence_confirmation){ message->shard.id, sender->id,
-                                                    message->shard.revision, message->token });
+    keep_confirmation(cluster, sender, message);
     group_review_soon(cluster);
 }
 
@@ -95,9 +94,7 @@ static void confirm(struct cluster *cluster, const struct metadata_shard *shard,
                                      .shard = { shard->id, shard->primary.version },
                                      .token = tenure_config_token(cluster, group_config(cluster)) };
     if (leader == cluster->me)
-        keep_confirmation(cluster,
-                          &(struct fence_confirmation){ shard->id, cluster->me->id,
-                                                        shard->primary.version, message.token });
+        keep_confirmation(cluster, cluster->me, &message);
     else
         group_send(cluster, leader, &message);
 }

@@ -37,6 +37,8 @@
 #define REPEAT_MS      25  /* of a message whose answer something waits for */
 #define RELAY_PAUSE_MS 200 /* between two whole values to one node that has not asked */
 
+#define REFUSE(answer, ...) (order_refuse(answer, __VA_ARGS__), ORDER_IS_DONE)
+
 /* A proposal in the making. */
 struct draft {
     const struct metadata *base; /* accepted */
@@ -85,6 +87,7 @@ time_ms group_peer_absent_ms(const struct cluster *cluster, const struct peer *p
 bool group_peer_is_dead(const struct cluster *cluster, const struct peer *peer, time_ms for_ms);
 /* The process that has the voter's store; NULL if there is none, as far as is known. */
 struct peer *group_find_voter(const struct cluster *cluster, const struct voter_identity *voter);
+bool group_names_voter(const struct known_value *known, const struct node_id *node); /* any store */
 bool group_peer_is_incapable(const struct cluster *cluster, const struct peer *peer);
 bool group_peer_says(const struct cluster *cluster, const struct peer *peer, enum group_flag flag);
 struct peer *group_find_saying(const struct cluster *cluster, enum group_flag flag);
@@ -144,6 +147,10 @@ struct shard_revision request_name(const struct metadata_shard *shard); /* may b
 /* Sends it until it is settled, or replaced by another one of that purpose. */
 void request_submit(struct cluster *cluster, enum request_purpose purpose,
                     const struct metadata_request *request);
+/* The same for an order, which then waits. */
+enum order_progress request_for_order(struct cluster *cluster, struct group_order *pending,
+                                      const struct metadata_request *request);
+void request_join(struct cluster *cluster, const struct metadata_shard *target);
 void request_cancel(struct cluster *cluster, const struct metadata_shard *shard);
 /* Sends it no more. A copy may still be committed. */
 void request_withdraw(struct cluster *cluster, enum request_purpose purpose);

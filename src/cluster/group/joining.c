@@ -101,11 +101,7 @@ static void review_place(struct cluster *cluster)
         group->place_until_ms = 0;
         return;
     }
-    request_submit(cluster, PURPOSE_PLACE,
-                   &(struct metadata_request){ .type = REQUEST_JOIN_SHARD,
-                                               .shard = request_name(mine),
-                                               .target = request_name(target),
-                                               .node = cluster->me->id });
+    request_join(cluster, target);
 }
 
 void joining_review(struct cluster *cluster)

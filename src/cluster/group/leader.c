@@ -45,19 +45,13 @@ static struct failover_verdict verdict_on(const struct cluster *cluster, const s
     return failover_decide(&facts);
 }
 
-static bool is_voter(const struct cluster *cluster, const struct node_id *node)
-{
-    const struct voter_config *config = &cluster->group->accepted.value->config;
-    for (unsigned i = 0; i < config->count; i++)
-        if (node_id_equal(&config->voters[i].node, node)) return true;
-    return false;
-}
-
 /* What the revisions do not decide: why a request has to wait, or NULL. "" is not logged. */
 static const char *obstacle_to(const struct cluster *cluster, const struct metadata *metadata,
                                const struct metadata_request *request)
 {
-    if (request->type == REQUEST_REMOVE_MEMBER && is_voter(cluster, &request->node)) return "";
+    if (request->type == REQUEST_REMOVE_MEMBER &&
+        group_names_voter(&cluster->group->accepted, &request->node))
+        return "";
     if (request->type != REQUEST_PROMOTE && request->type != REQUEST_END_TENURE) return NULL;
     const struct metadata_shard *shard = metadata_find_shard(metadata, &request->shard.id);
     if (shard == NULL) return "";

@@ -8,16 +8,6 @@
 #define NO_QUORUM_MS 2000
 #define NEWEST_MS    200 /* a refusal waits so long to hear whether there are newer metadata */
 
-static enum order_progress submit(struct cluster *cluster, struct group_order *pending,
-                                  const struct metadata_request *request)
-{
-    pending->has_acted = true;
-    request_submit(cluster, PURPOSE_ORDER, request);
-    return ORDER_WAITS;
-}
-
-#define REFUSE(answer, ...) (order_refuse(answer, __VA_ARGS__), ORDER_IS_DONE)
-
 #define TOO_FEW_COPIES                                                                             \
     "ERR The shard would have fewer in-sync copies than cluster-sync-copies. Add a replica "       \
     "first, "                                                                                      \
@@ -28,7 +18,7 @@ static enum order_progress await_vacancy(struct cluster *cluster, struct group_o
                                          const struct metadata_shard *shard)
 {
     if (shard->state != SHARD_SERVING) return ORDER_WAITS;
-    return submit(
+    return request_for_order(
         cluster, pending,
         &(struct metadata_request){ .type = REQUEST_END_TENURE, .shard = request_name(shard) });
 }
@@ -64,11 +54,12 @@ static enum order_progress forget(struct cluster *cluster, struct group_order *p
     if (peer != NULL && !peer_is_failed(peer) && peer_is_in_sync(cluster, peer) &&
         !group_peer_is_silent(cluster, peer) && !in_sync_set_can_spare(metadata, id))
         return REFUSE(answer, TOO_FEW_COPIES);
-    return submit(cluster, pending,
-                  &(struct metadata_request){ .type = REQUEST_REMOVE_MEMBER,
-                                              .shard = request_name(shard),
-                                              .members_revision = metadata->members_revision,
-                                              .node = *id });
+    return request_for_order(
+        cluster, pending,
+        &(struct metadata_request){ .type = REQUEST_REMOVE_MEMBER,
+                                    .shard = request_name(shard),
+                                    .members_revision = metadata->members_revision,
+                                    .node = *id });
 }
 
 static enum order_progress detach(struct cluster *cluster, struct group_order *pending,
@@ -78,12 +69,13 @@ static enum order_progress detach(struct cluster *cluster, struct group_order *p
     if (!in_sync_set_can_spare(group_metadata(cluster), &cluster->me->id))
         return REFUSE(answer, TOO_FEW_COPIES);
     if (!pending->has_acted) prng_hex(&cluster->prng, pending->new_shard.hex, NODE_ID_SIZE);
-    return submit(cluster, pending,
-                  &(struct metadata_request){ .type = REQUEST_NEW_SHARD,
-                                              .shard = request_name(group_my_shard(cluster)),
-                                              .node = cluster->me->id,
-                                              .incarnation = cluster->incarnation,
-                                              .new_shard = pending->new_shard });
+    return request_for_order(
+        cluster, pending,
+        &(struct metadata_request){ .type = REQUEST_NEW_SHARD,
+                                    .shard = request_name(group_my_shard(cluster)),
+                                    .node = cluster->me->id,
+                                    .incarnation = cluster->incarnation,
+                                    .new_shard = pending->new_shard });
 }
 
 static enum order_progress replicate(struct cluster *cluster, struct group_order *pending,
@@ -108,11 +100,7 @@ static enum order_progress replicate(struct cluster *cluster, struct group_order
     if (!in_sync_set_can_spare(group_metadata(cluster), &me->id))
         return REFUSE(answer, TOO_FEW_COPIES);
     pending->has_acted = true;
-    request_submit(cluster, PURPOSE_PLACE,
-                   &(struct metadata_request){ .type = REQUEST_JOIN_SHARD,
-                                               .shard = request_name(mine),
-                                               .target = request_name(target),
-                                               .node = me->id });
+    request_join(cluster, target);
     return ORDER_WAITS;
 }
 
@@ -156,7 +144,7 @@ static enum order_progress bump_epoch(struct cluster *cluster, struct group_orde
     bool is_highest = epoch != 0 && epoch >= epochs_highest(cluster);
     if (!pending->has_acted) pending->old_epoch = epoch;
     if (epoch == pending->old_epoch && !is_highest && mine != NULL && peer_is_primary(cluster->me))
-        return submit(
+        return request_for_order(
             cluster, pending,
             &(struct metadata_request){ .type = REQUEST_RAISE_EPOCH, .shard = request_name(mine) });
     order_confirm(answer, "%s %llu", epoch != pending->old_epoch ? "BUMPED" : "STILL",
@@ -218,12 +206,12 @@ static enum order_progress move_slots(struct cluster *cluster, struct group_orde
                       source == group_my_shard(cluster) ? "I still hold" : "its owner holds");
     if (target->state != SHARD_SERVING) return ORDER_WAITS;
     request.shard = request_name(source);
-    if (source == NULL) return submit(cluster, pending, &request);
+    if (source == NULL) return request_for_order(cluster, pending, &request);
     struct peer *owner = peers_find(cluster, &source->primary.node);
     if (owner == NULL || peer_is_failed(owner) || source->state != SHARD_SERVING) {
         if (has_replica_with_data(cluster, source))
             return await_successor(cluster, pending, first, answer);
-        if (source->state == SHARD_VACANT) return submit(cluster, pending, &request);
+        if (source->state == SHARD_VACANT) return request_for_order(cluster, pending, &request);
         return await_vacancy(cluster, pending, source);
     }
     if (!in_sync_set_allows_move(metadata, source, target))

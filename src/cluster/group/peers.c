@@ -211,6 +211,13 @@ struct peer *group_find_voter(const struct cluster *cluster, const struct voter_
     return is_other ? NULL : peer;
 }
 
+bool group_names_voter(const struct known_value *known, const struct node_id *node)
+{
+    for (unsigned i = 0; i < known->value->config.count; i++)
+        if (node_id_equal(&known->value->config.voters[i].node, node)) return true;
+    return false;
+}
+
 static unsigned count_heard(const struct cluster *cluster, const struct voter_config *config)
 {
     unsigned heard = 0;

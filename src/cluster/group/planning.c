@@ -171,36 +171,22 @@ static bool is_step_due(struct cluster *cluster, const struct plan_step *step)
 
 static void emit_step(struct cluster *cluster, const struct plan_step *step)
 {
-    struct event_node node = event_peer(peers_find(cluster, &step->node));
-    struct event_node other = event_peer(peers_find(cluster, &step->target));
-    const char *cause = step_reason_text(step);
-    switch (step->action) {
-    case STEP_ADD_SHARD:
-        cluster_emit(cluster, EVENT_PLAN_ADDS_SHARD, .node = node, .cause = cause);
-        break;
-    case STEP_REMOVE_SHARD:
-        cluster_emit(cluster, EVENT_PLAN_REMOVES_SHARD, .node = node, .cause = cause);
-        break;
-    case STEP_UNMARK_SHARD:
-        cluster_emit(cluster, EVENT_PLAN_FINISHES_SHARD, .node = node, .cause = cause);
-        break;
-    case STEP_ADD_REPLICA:
-        cluster_emit(cluster, EVENT_PLAN_ADDS_REPLICA, .node = node, .other = other,
-                     .cause = cause);
-        break;
-    case STEP_REMOVE_REPLICA:
-        cluster_emit(cluster, EVENT_PLAN_REMOVES_REPLICA, .node = node, .other = other,
-                     .cause = cause);
-        break;
-    case STEP_FAILOVER:
-        cluster_emit(cluster, EVENT_PLAN_FAILS_OVER, .node = node, .other = other, .cause = cause);
-        break;
-    case STEP_MOVE_SLOTS:
-        cluster_emit(cluster, EVENT_PLAN_MOVES_SLOTS, .node = node, .other = other,
-                     .slots = event_slot_set(&step->slots), .cause = cause);
-        break;
-    case STEP_ACTION_COUNT: ensure_unreachable();
-    }
+    static const enum event_kind kinds[STEP_ACTION_COUNT] = {
+        [STEP_ADD_SHARD] = EVENT_PLAN_ADDS_SHARD,
+        [STEP_REMOVE_SHARD] = EVENT_PLAN_REMOVES_SHARD,
+        [STEP_UNMARK_SHARD] = EVENT_PLAN_FINISHES_SHARD,
+        [STEP_ADD_REPLICA] = EVENT_PLAN_ADDS_REPLICA,
+        [STEP_REMOVE_REPLICA] = EVENT_PLAN_REMOVES_REPLICA,
+        [STEP_FAILOVER] = EVENT_PLAN_FAILS_OVER,
+        [STEP_MOVE_SLOTS] = EVENT_PLAN_MOVES_SLOTS,
+    };
+    ensure(step->action < STEP_ACTION_COUNT);
+    struct event event = { .kind = kinds[step->action],
+                           .node = event_peer(peers_find(cluster, &step->node)),
+                           .cause = step_reason_text(step) };
+    if (!step_is_mark(step->action)) event.other = event_peer(peers_find(cluster, &step->target));
+    if (step->action == STEP_MOVE_SLOTS) event.slots = event_slot_set(&step->slots);
+    cluster_emit_event(cluster, &event);
 }
 
 /* Once for each state that lasts. "Changing" is told by its steps. */

@@ -136,6 +136,23 @@ void request_submit(struct cluster *cluster, enum request_purpose purpose,
     ensure(!request_is_settled(group_metadata(cluster), own->request));
 }
 
+enum order_progress request_for_order(struct cluster *cluster, struct group_order *pending,
+                                      const struct metadata_request *request)
+{
+    pending->has_acted = true;
+    request_submit(cluster, PURPOSE_ORDER, request);
+    return ORDER_WAITS;
+}
+
+void request_join(struct cluster *cluster, const struct metadata_shard *target)
+{
+    request_submit(cluster, PURPOSE_PLACE,
+                   &(struct metadata_request){ .type = REQUEST_JOIN_SHARD,
+                                               .shard = request_name(group_my_shard(cluster)),
+                                               .target = request_name(target),
+                                               .node = cluster->me->id });
+}
+
 void request_cancel(struct cluster *cluster, const struct metadata_shard *shard)
 {
     request_submit(

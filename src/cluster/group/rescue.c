@@ -91,9 +91,7 @@ static bool is_needed(const struct cluster *cluster, const struct metadata_membe
     if (peer == cluster->me || names_member_has_vanished(cluster, member)) return false;
     if (is_still_applying(cluster, peer)) return false;
     if (IS_PLANTED(cluster, PLANT_RESCUE_BY_SOME)) return !group_peer_is_silent(cluster, peer);
-    const struct voter_config *config = &cluster->group->rescue.base.value->config;
-    for (unsigned i = 0; i < config->count; i++)
-        if (node_id_equal(&config->voters[i].node, &member->identity.node)) return true;
+    if (group_names_voter(&cluster->group->rescue.base, &member->identity.node)) return true;
     return peer == NULL || group_loss_policy(cluster) != LOSS_YES ||
            !group_peer_is_dead(cluster, peer, LOSS_PATIENCE_MS);
 }

@@ -6,8 +6,6 @@
 
 #define SURVEY_MS 1000
 
-#define REFUSE(answer, ...) (order_refuse(answer, __VA_ARGS__), ORDER_IS_DONE)
-
 bool shape_is_order(const struct cluster_order *order)
 {
     return order->type >= ORDER_SCALE && order->type <= ORDER_SURVEY;
@@ -80,7 +78,5 @@ enum order_progress shape_order_step(struct cluster *cluster, struct group_order
                          .total = request.reshape.size.replicas, .cause = "CLUSTER SCALE was run");
         return ORDER_IS_DONE;
     }
-    pending->has_acted = true;
-    request_submit(cluster, PURPOSE_ORDER, &request);
-    return ORDER_WAITS;
+    return request_for_order(cluster, pending, &request);
 }

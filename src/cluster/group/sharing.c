@@ -26,15 +26,6 @@ static bool do_members_know(struct cluster *cluster, struct group_order *pending
     return do_all_know || cluster->now_ms - pending->committed_ms >= MEMBERS_MS;
 }
 
-static enum order_progress submit(struct cluster *cluster, struct group_order *pending,
-                                  struct metadata_request request)
-{
-    request.change = pending->order.change;
-    pending->has_acted = true;
-    request_submit(cluster, PURPOSE_ORDER, &request);
-    return ORDER_WAITS;
-}
-
 static bool begins_copies(const struct metadata *metadata, struct bytes change)
 {
     struct cursor cursor = { .left = change };
@@ -76,10 +67,11 @@ static enum order_progress change(struct cluster *cluster, struct group_order *p
         !are_slots_closed(cluster, pending, answer))
         return answer->is_error ? ORDER_IS_DONE : ORDER_WAITS;
     if (outcome == SHARED_OPEN)
-        return submit(cluster, pending,
-                      (struct metadata_request){ .type = REQUEST_SHARE,
-                                                 .shared_base = order->revision,
-                                                 .change_id = order->change_id });
+        return request_for_order(cluster, pending,
+                                 &(struct metadata_request){ .type = REQUEST_SHARE,
+                                                             .change = order->change,
+                                                             .shared_base = order->revision,
+                                                             .change_id = order->change_id });
     if (outcome == SHARED_APPLIED || pending->committed_version != 0)
         return do_members_know(cluster, pending) ? ORDER_IS_DONE : ORDER_WAITS;
     if (outcome == SHARED_OVERTAKEN || !pending->has_acted)
@@ -95,10 +87,11 @@ static enum order_progress note(struct cluster *cluster, struct group_order *pen
     struct bytes noted = shared_note_of(metadata, &cluster->me->id);
     if (metadata_find_member(metadata, &cluster->me->id) == NULL) return ORDER_IS_DONE;
     if (shared_digest(noted) == shared_digest(pending->order.change)) return ORDER_IS_DONE;
-    return submit(cluster, pending,
-                  (struct metadata_request){ .type = REQUEST_NOTE_FILES,
-                                             .node = cluster->me->id,
-                                             .shared_base = shared_digest(noted) });
+    return request_for_order(cluster, pending,
+                             &(struct metadata_request){ .type = REQUEST_NOTE_FILES,
+                                                         .change = pending->order.change,
+                                                         .node = cluster->me->id,
+                                                         .shared_base = shared_digest(noted) });
 }
 
 enum order_progress sharing_order_step(struct cluster *cluster, struct group_order *pending,

@@ -28,11 +28,7 @@ static void join(struct cluster *cluster, const struct step_message *step)
     const struct metadata_shard *target = metadata_shard_of(group_metadata(cluster), &step->target);
     cluster->group->place = step->target;
     cluster->group->place_cause = EVENT_FOLLOWS_BY_PLAN;
-    request_submit(cluster, PURPOSE_PLACE,
-                   &(struct metadata_request){ .type = REQUEST_JOIN_SHARD,
-                                               .shard = request_name(group_my_shard(cluster)),
-                                               .target = request_name(target),
-                                               .node = me->id });
+    request_join(cluster, target);
 }
 
 static void leave(struct cluster *cluster, const struct step_message *step)

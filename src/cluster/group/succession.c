@@ -93,9 +93,7 @@ static bool has_expired(const struct cluster *cluster, const struct metadata *me
 static bool is_needed(const struct cluster *cluster, const struct metadata *metadata,
                       const struct metadata_member *member)
 {
-    const struct voter_config *config = &cluster->group->accepted.value->config;
-    for (unsigned i = 0; i < config->count; i++)
-        if (node_id_equal(&config->voters[i].node, &member->identity.node)) return true;
+    if (group_names_voter(&cluster->group->accepted, &member->identity.node)) return true;
     if (member->is_witness || is_spare(metadata, member)) return false;
     return node_id_equal(&metadata->shards[member->shard].primary.node, &member->identity.node);
 }

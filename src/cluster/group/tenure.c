@@ -10,8 +10,6 @@
  * also asks the voters' event loops, on the ordinary links. */
 #include "cluster/group/internal.h"
 
-#include <stdlib.h>
-
 #define ASK_AGAIN_MS 10
 
 uint64_t tenure_config_token(const struct cluster *cluster, const struct voter_config *config)
@@ -121,12 +119,6 @@ void tenure_on_message(struct cluster *cluster, struct peer *sender,
     if (cluster->group->standing == STANDING_PREPARED) group_review_soon(cluster);
 }
 
-static int compare_latest_first(const void *a, const void *b)
-{
-    time_ms left = *(const time_ms *)a, right = *(const time_ms *)b;
-    return left > right ? -1 : left < right;
-}
-
 time_ms tenure_lease_until_ms(struct cluster *cluster)
 {
     struct tenure_lease *lease = &cluster->group->lease;
@@ -149,9 +141,8 @@ time_ms tenure_lease_until_ms(struct cluster *cluster)
         linked += voter != NULL &&
                   (voter == cluster->me || voter->inbound != NULL || peer_is_connected(voter));
     }
-    qsort(bounds, config->count, sizeof(*bounds), compare_latest_first);
     unsigned majority = voter_config_majority(config);
-    lease->until_ms = MAX(lease->until_ms, bounds[majority - 1]);
+    lease->until_ms = MAX(lease->until_ms, lease_nth_latest_ms(bounds, config->count, majority));
     /* Voters without any link to this node may come to hold hard evidence against it. */
     if (linked < majority) return 0;
     return config->count == 1 && grants_itself ? TIME_NEVER : lease->until_ms;

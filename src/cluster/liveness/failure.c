@@ -165,13 +165,20 @@ void failure_tell_replica(struct cluster *cluster, struct peer *replica, uint16_
         send_to_peer(cluster, replica, fail_message(cluster, primary));
 }
 
+/* Nobody is told that a node has failed by one who hears it: two candidates that tell each other
+ * again what the other has just forgotten would keep their primary dead for ever. Nor is an old
+ * FAIL passed on: while it is true the voters know it, and this node may have missed its end. */
+bool failure_is_news(const struct cluster *cluster, const struct peer *peer)
+{
+    bool is_old = cluster->now_ms - peer->failed_ms > cluster->options.node_timeout_ms / 2;
+    return !is_old && !failure_is_answered(peer);
+}
+
 void failure_pass_on(struct cluster *cluster, struct peer *leader, const struct peer *candidate)
 {
     const struct peer *primary = candidate != NULL ? candidate->primary : NULL;
     if (primary == NULL || leader == cluster->me || !peer_is_failed(primary)) return;
-    /* The same limits as for the candidate's own FAIL (election.c). */
-    bool is_old = cluster->now_ms - primary->failed_ms > cluster->options.node_timeout_ms / 2;
-    if (!is_old && !failure_is_answered(primary))
+    if (failure_is_news(cluster, primary))
         send_to_peer(cluster, leader, fail_message(cluster, primary));
 }
 

@@ -67,6 +67,13 @@ static int compare_latest_first(const void *a, const void *b)
     return left > right ? -1 : left < right;
 }
 
+time_ms lease_nth_latest_ms(time_ms *ends, unsigned count, unsigned needed)
+{
+    if (count < needed) return 0;
+    qsort(ends, count, sizeof(*ends), compare_latest_first);
+    return ends[needed - 1];
+}
+
 static struct lease_facts gather_facts(const struct cluster *cluster)
 {
     struct lease_facts facts = { .voters = peer_is_voter(cluster->me) ? 1 : 0 };
@@ -140,12 +147,8 @@ static time_ms bound_until_ms(struct cluster *cluster, unsigned needed)
         bool is_shorter = promise_ms > 0 && (shortest_ms == 0 || promise_ms < shortest_ms);
         if (is_shorter) cluster->lease.shortest_ms = promise_ms;
     }
-    time_ms until_ms = 0;
     cluster->lease.missing = count < needed ? needed - count : 0;
-    if (count >= needed) {
-        qsort(bounds, count, sizeof(*bounds), compare_latest_first);
-        until_ms = bounds[needed - 1];
-    }
+    time_ms until_ms = lease_nth_latest_ms(bounds, count, needed);
     memory_free(bounds);
     return until_ms;
 }

@@ -52,6 +52,8 @@ struct lease_facts {
 };
 /* How many other voters must have promised: voters - quorum. */
 unsigned lease_needed(unsigned voters);
+/* Until when `needed` of these grants run; 0: there are too few. Sorts them. */
+time_ms lease_nth_latest_ms(time_ms *ends, unsigned count, unsigned needed);
 enum cluster_guarantee lease_guarantee_of(const struct lease_facts *facts);
 
 void lease_init(struct cluster *cluster);

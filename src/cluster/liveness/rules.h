@@ -11,6 +11,7 @@
 bool failure_hears_majority(const struct cluster *cluster, time_ms within_ms);
 /* The peer is marked FAIL but has answered since: only the timer keeps the mark. */
 bool failure_is_answered(const struct peer *peer);
+bool failure_is_news(const struct cluster *cluster, const struct peer *peer); /* of a failed peer */
 /* A voter reports `subject` as failing. */
 void failure_on_report(struct cluster *cluster, struct peer *subject, struct peer *reporter);
 /* A node withdraws that report. */
