@@ -271,6 +271,7 @@ static void on_facts(struct cluster *cluster, const struct cluster_event *event)
 /* Nobody answers a process that stands still: silence is counted from now on. */
 static void on_suspended(struct cluster *cluster, const struct cluster_event *event)
 {
+    ensure(event->gap_ms >= 0);
     bool has_lease = peer_is_owner(cluster->me) && cluster->lease.guarantee == GUARANTEE_LEASE;
     cluster_emit(cluster, has_lease ? EVENT_PAUSED_LEASE_LOST : EVENT_PAUSED,
                  .duration_ms = event->gap_ms);

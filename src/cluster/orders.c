@@ -448,7 +448,7 @@ static void order_for_planner(struct cluster *cluster, const struct cluster_orde
 static void order_transfer(struct cluster *cluster, const struct cluster_order *order,
                            struct cluster_answer *answer)
 {
-    cluster->mode->begin_transfer(cluster, order, answer);
+    cluster->mode->begin_transfer(cluster, order);
 }
 
 static void order_share(struct cluster *cluster, const struct cluster_order *order,

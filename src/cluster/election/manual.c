@@ -246,10 +246,11 @@ void manual_on_request(struct cluster *cluster, struct peer *sender,
     pause_for(cluster, sender, cluster->options.manual_failover_timeout_ms);
 }
 
-static void resume(struct cluster *cluster)
+static void call_off(struct cluster *cluster)
 {
-    ensure(cluster->manual.state == MANUAL_PAUSED);
+    bool was_paused = cluster->manual.state == MANUAL_PAUSED;
     forget(cluster);
+    if (!was_paused) return;
     effects_add(cluster, CLUSTER_RESUME_WRITES);
     lease_restart(cluster);
 }
@@ -375,7 +376,6 @@ void manual_on_facts(struct cluster *cluster, const struct cluster_facts *before
 static void on_timeout(struct cluster *cluster)
 {
     struct manual_failover *manual = &cluster->manual;
-    bool was_paused = manual->state == MANUAL_PAUSED;
     ensure(manual_is_running(cluster));
     if (manual->is_handing_over && cluster->facts.is_stopping) {
         handed_over(cluster, "no replica took over in time");
@@ -389,8 +389,7 @@ static void on_timeout(struct cluster *cluster)
         [MANUAL_PAUSED] = "no replica took over",
     };
     cluster_emit(cluster, EVENT_MANUAL_FAILOVER_TIMED_OUT, .cause = reasons[manual->state]);
-    if (was_paused) resume(cluster);
-    else forget(cluster);
+    call_off(cluster);
 }
 
 void manual_on_deadline(struct cluster *cluster)
@@ -431,6 +430,5 @@ void manual_on_peer_removed(struct cluster *cluster, struct peer *peer)
     if (!manual_is_running(cluster) || !node_id_equal(&manual->partner, &peer->id)) return;
     if (manual->is_handing_over && cluster->facts.is_stopping)
         handed_over(cluster, "the chosen replica was removed from the cluster");
-    if (manual->state == MANUAL_PAUSED) resume(cluster);
-    else forget(cluster);
+    call_off(cluster);
 }

@@ -379,11 +379,10 @@ void transfer_init(struct cluster *cluster)
         cluster_deadline_set(cluster, DEADLINE_TRANSFER, cluster->now_ms);
 }
 
-void transfer_on_order(struct cluster *cluster, const struct cluster_order *order,
-                       struct cluster_answer *answer)
+void transfer_on_order(struct cluster *cluster, const struct cluster_order *order)
 {
     struct transfer *transfer = &cluster->transfer;
-    ensure(transfer->role == TRANSFER_NONE && !answer->is_error);
+    ensure(transfer->role == TRANSFER_NONE);
     ensure(peer_is_primary(cluster->me) && !slot_set_is_empty(order->slots));
     bool is_source = order->type == ORDER_GRANT_SLOTS;
     transfer_forget(cluster); /* an epoch for a collision would claim the slots back */

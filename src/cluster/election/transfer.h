@@ -20,8 +20,7 @@ struct transfer_peer {
 
 void transfer_init(struct cluster *cluster);
 /* ORDER_GRANT_SLOTS and ORDER_CLAIM_SLOTS. */
-void transfer_on_order(struct cluster *cluster, const struct cluster_order *order,
-                       struct cluster_answer *answer);
+void transfer_on_order(struct cluster *cluster, const struct cluster_order *order);
 void transfer_on_eir(struct cluster *cluster, struct peer *sender,
                      const struct cluster_message *message);
 /* DEADLINE_TRANSFER is due. Rules below this one set it when they have changed something. */

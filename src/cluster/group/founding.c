@@ -7,8 +7,6 @@
 #include "cluster/group/internal.h"
 
 #define UNCHANGED_MS 1000
-#define INCAPABLE_MS 10000
-#define EXCUSE_MS    600000 /* for a failed node that could not or would not take part */
 #define ASK_MS       10
 
 /* --- the founder --- */
@@ -47,7 +45,7 @@ static const char *why_not(struct cluster *cluster)
         const char *objection = objection_of(cluster, peer);
         bool is_excused = status_is_excused(peer);
         if (is_excused && objection != NULL && peer_is_failed(peer))
-            is_excused = cluster->now_ms - peer->failed_ms >= EXCUSE_MS;
+            is_excused = cluster->now_ms - peer->failed_ms >= DEAD_MS;
         if (is_excused) continue;
         if (objection != NULL) return objection;
         count++;
@@ -182,7 +180,7 @@ void founding_review(struct cluster *cluster)
     struct group *group = cluster->group;
     group->reason = why_not(cluster);
     if (group->reason == is_incapable)
-        group->founding_ms = MAX(group->founding_ms, cluster->now_ms + INCAPABLE_MS);
+        group->founding_ms = MAX(group->founding_ms, cluster->now_ms + FOUNDING_PAUSE_MAX_MS);
     bool is_awaited = cluster->now_ms < group->awaited_until_ms && group->reason != says_no &&
                       group->reason != is_incapable && cluster->peer_count > 1;
     if (!is_awaited && group->awaited_until_ms != 0) {

@@ -34,8 +34,11 @@
 #include "cluster/group/group.h"
 #include "cluster/group/state.h"
 
-#define REPEAT_MS      25  /* of a message whose answer something waits for */
-#define RELAY_PAUSE_MS 200 /* between two whole values to one node that has not asked */
+#define REPEAT_MS             25   /* of a message whose answer something waits for */
+#define RELAY_PAUSE_MS        200  /* between two whole values to one node that has not asked */
+#define MEMBERS_MS            1000 /* an order waits so long for the answers of connected members */
+#define FOUNDING_PAUSE_MAX_MS 10000  /* before the next attempt to found a group */
+#define DEAD_MS               600000 /* a failed node is no longer expected back */
 
 #define REFUSE(answer, ...) (order_refuse(answer, __VA_ARGS__), ORDER_IS_DONE)
 
@@ -181,8 +184,7 @@ bool fence_is_complete(const struct cluster *cluster, const struct metadata_shar
 /* --- promotion.c, moves.c, stopping.c, joining.c --- */
 const char *promotion_obstacle(const struct cluster *cluster, bool is_automatic);
 void promotion_review(struct cluster *cluster);
-void moves_begin(struct cluster *cluster, const struct cluster_order *order,
-                 struct cluster_answer *answer);
+void moves_begin(struct cluster *cluster, const struct cluster_order *order);
 /* Gives slots of this primary to the shard of `target`, or to none. With an `asker` (it may be this
  * node) they must have no keys. Does nothing while other slots are held. */
 void moves_release(struct cluster *cluster, const struct slot_set *slots,

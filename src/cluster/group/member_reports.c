@@ -8,8 +8,6 @@
 #define REPORT_PERIOD_MS       5000
 #define CROWD_REPORT_PERIOD_MS 30000
 #define ASK_PAUSE_MS           200
-/* A node is replaced when it has been FAIL so long: for four node timeouts, if that is less. */
-#define LOST_MS 60000
 
 static uint32_t hash_text(const char *text)
 {
@@ -356,7 +354,7 @@ static enum planner_health health_of(const struct cluster *cluster, const struct
     bool is_silent = group_peer_is_silent(cluster, peer);
     /* Another node answers at its address: there is no restart to wait for. */
     if (is_silent && peer_is_replica(peer) && (peer->flags & NODE_NOADDR)) return HEALTH_LOST;
-    time_ms lost_ms = MIN(LOST_MS, 4 * cluster->options.node_timeout_ms);
+    time_ms lost_ms = MIN(LOSS_PATIENCE_MS, 4 * cluster->options.node_timeout_ms);
     if (is_silent && since_ms != 0 && cluster->now_ms - since_ms >= lost_ms) return HEALTH_LOST;
     bool is_down =
         is_silent || !peer_is_healthy(peer) || group_peer_says(cluster, peer, GROUP_IS_STOPPING);

@@ -74,10 +74,9 @@ static void finish(struct cluster *cluster)
 
 /* --- how a move begins --- */
 
-void moves_begin(struct cluster *cluster, const struct cluster_order *order,
-                 struct cluster_answer *answer)
+void moves_begin(struct cluster *cluster, const struct cluster_order *order)
 {
-    ensure(!answer->is_error && !slot_set_is_empty(order->slots));
+    ensure(!slot_set_is_empty(order->slots));
     hold(cluster, order->type == ORDER_GRANT_SLOTS ? HOLD_OFFERS : HOLD_CLAIMS, order->slots,
          &order->id);
     cluster->group->move.offset = order->offset != 0 ? order->offset : cluster->facts.offset;

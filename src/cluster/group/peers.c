@@ -2,8 +2,6 @@
  * plain reads of the group's state that all its rules use. */
 #include "cluster/group/internal.h"
 
-#define REMOVAL_MS 600000
-
 /* --- this node --- */
 
 struct voter_identity group_identity(const struct cluster *cluster)
@@ -187,7 +185,7 @@ bool group_peer_is_silent(const struct cluster *cluster, const struct peer *peer
 time_ms group_removal_ms(const struct cluster *cluster)
 {
     time_ms wanted_ms = cluster->options.removal_timeout_ms;
-    return wanted_ms > 0 ? wanted_ms : REMOVAL_MS;
+    return wanted_ms > 0 ? wanted_ms : DEAD_MS;
 }
 
 time_ms group_peer_absent_ms(const struct cluster *cluster, const struct peer *peer)

@@ -4,8 +4,6 @@
  * the later of two commands must win. */
 #include "cluster/group/planning.h"
 
-#define SURVEY_MS 1000
-
 bool shape_is_order(const struct cluster_order *order)
 {
     return order->type >= ORDER_SCALE && order->type <= ORDER_SURVEY;
@@ -16,7 +14,7 @@ static enum order_progress survey(struct cluster *cluster, const struct group_or
     /* Tools ask again and again, and a crowd must not measure all the time. */
     time_ms since_ms = pending->began_ms;
     if (cluster->peer_count > CROWD) since_ms -= member_reports_load_period_ms(cluster);
-    bool is_late = cluster->now_ms - pending->began_ms >= SURVEY_MS;
+    bool is_late = cluster->now_ms - pending->began_ms >= MEMBERS_MS;
     return !is_late && member_reports_ask(cluster, true, since_ms) ? ORDER_WAITS : ORDER_IS_DONE;
 }
 

@@ -2,9 +2,7 @@
 #include "cluster/consensus/shared_files.h"
 #include "cluster/group/planning.h"
 
-/* The answer waits at most so long for members that are connected, but lack the commit. */
-#define MEMBERS_MS 1000
-#define ASK_MS     5 /* the first question may overtake the commit */
+#define ASK_MS 5 /* the first question may overtake the commit */
 
 /* A client that has its answer may go to any node next, and expects the new password there. */
 static bool do_members_know(struct cluster *cluster, struct group_order *pending)

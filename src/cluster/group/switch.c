@@ -5,7 +5,6 @@
 
 /* Before the next attempt to found a group. It doubles with each one that was cancelled. */
 #define FOUNDING_PAUSE_MIN_MS 50
-#define FOUNDING_PAUSE_MAX_MS 10000
 
 /* --- modes --- */
 

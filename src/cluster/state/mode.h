@@ -41,8 +41,7 @@ struct mode {
     void (*follow)(struct cluster *cluster, struct peer *primary, enum event_kind why);
 
     /* ORDER_GRANT_SLOTS and ORDER_CLAIM_SLOTS, and DEADLINE_TRANSFER. */
-    void (*begin_transfer)(struct cluster *cluster, const struct cluster_order *order,
-                           struct cluster_answer *answer);
+    void (*begin_transfer)(struct cluster *cluster, const struct cluster_order *order);
     void (*continue_transfer)(struct cluster *cluster);
 };
 
