@@ -76,7 +76,10 @@ static void keep_record(struct cluster *cluster)
     if (!cluster->shown.is_data_checked || cluster->shown.is_data_lost || cluster->facts.is_loading)
         return;
     bool is_wrong = record_is_wrong(&lineage->record, &data);
-    if (!is_wrong && data.offset == lineage->record.offset) return;
+    /* Replication PINGs move the offset past a snapshot that has every write. */
+    bool is_saved = cluster->options.keeps_files && !cluster->options.has_aof &&
+                    cluster->facts.unsaved_since == 0;
+    if (!is_wrong && (is_saved || data.offset == lineage->record.offset)) return;
     time_ms due_ms = lineage->recorded_ms + (is_wrong ? WRONG_MS : RECORD_MS);
     if (due_ms <= cluster->now_ms)
         record(cluster);
@@ -113,6 +116,13 @@ static bool is_boot_in_doubt(uint64_t boot_id)
 bool lineage_is_complete(const struct cluster *cluster)
 {
     return cluster->lineage.is_unsure && !is_boot_in_doubt(cluster->lineage.boot_id);
+}
+
+void lineage_doubt(struct cluster *cluster)
+{
+    if (is_boot_in_doubt(cluster->lineage.boot_id)) return;
+    cluster->lineage.boot_id = BOOT_IN_DOUBT;
+    cluster_save_later(cluster);
 }
 
 bool lineage_may_be_replaced(const struct cluster *cluster)
@@ -305,7 +315,7 @@ void lineage_check_again(struct cluster *cluster)
 
 void lineage_on_slots_committed(struct cluster *cluster)
 {
-    cluster->lineage.boot_id = BOOT_IN_DOUBT;
+    lineage_doubt(cluster);
     lineage_check_again(cluster);
 }
 

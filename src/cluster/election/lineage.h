@@ -55,6 +55,7 @@ void lineage_check_again(struct cluster *cluster);
 void lineage_on_slots_committed(struct cluster *cluster);
 /* Before the first check: a replica may have been promoted, so the check waits for all of them. */
 void lineage_await_replicas(struct cluster *cluster);
+void lineage_doubt(struct cluster *cluster); /* the copy is not complete after all */
 bool lineage_may_be_replaced(const struct cluster *cluster); /* so no wait may have a bound */
 /* The recovery has decided that this node goes on with its data. */
 void lineage_end_check(struct cluster *cluster, const char *why);

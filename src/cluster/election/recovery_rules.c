@@ -188,6 +188,7 @@ static struct recovery_verdict decide_by_table(const struct recovery_case *shard
     bool has_nothing = winner == NULL || !winner->position.exists || winner->is_below_minimum;
     if (has_nothing && (winner == NULL || compare(shard, census->best, winner) > 0))
         return verdict_of(row, RECOVERY_NO_FAILOVER, census->best);
+    verdict.gives_up |= !winner->is_eligible && compare(shard, census->best, winner) > 0;
     return verdict;
 }
 

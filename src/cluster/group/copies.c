@@ -10,11 +10,6 @@
 /* In the token of GROUP_COPY. */
 enum copy_flag { COPY_IS_COMPLETE = 1, COPY_MAY_STAND = 2 };
 
-bool copies_hears(const struct peer *peer)
-{
-    return peer_is_connected(peer) && peer_is_healthy(peer) && peer->answered_ms > 0;
-}
-
 /* In classic mode this includes a former primary that does not follow yet: it has data. */
 static bool is_in_shard(const struct cluster *cluster, const struct peer *peer)
 {
@@ -127,7 +122,7 @@ static void ask_for_positions(struct cluster *cluster)
             : 0;
     PEERS_EACH(cluster, peer)
     {
-        if (peer == cluster->me || !copies_hears(peer) || !position_is_spoken_by(peer)) continue;
+        if (peer == cluster->me || !peer_is_heard(peer) || !position_is_spoken_by(peer)) continue;
         bool is_replica = peer->primary == cluster->me;
         if (!is_replica && (voters_left == 0 || !peer_is_voter(peer))) continue;
         voters_left -= !is_replica;
@@ -166,7 +161,11 @@ void group_on_position(struct cluster *cluster, struct peer *sender,
     }
     if (told->purpose != POSITION_ANSWER || !cluster->shown.is_data_lost) return;
     recovery->needed_offset = MAX(recovery->needed_offset, told->needed_offset);
-    if (is_of_shard) position_report_put(cluster, sender, told);
+    if (!is_of_shard) return;
+    position_report_put(cluster, sender, told);
+    struct position mine = lineage_position(cluster);
+    if (position_compare(&told->position, &mine) > 0 && told->position.has_keys)
+        lineage_doubt(cluster);
 }
 
 /* Where heartbeats are much faster than the node timeout, the voters wait for the latter only if
@@ -195,7 +194,7 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
                              const struct copy *mine, struct copy *copy)
 {
     const struct recovery *recovery = &cluster->group->recovery;
-    if (copy->is_primary || !copies_hears(peer)) return;
+    if (copy->is_primary || !peer_is_heard(peer)) return;
     const struct position_report *report = position_report_find(cluster, peer);
     if (peer->primary != peer_shard_primary(cluster->me)) { /* it follows soon, or has left */
         time_ms heard_for_ms = cluster->now_ms - peer->outbound->created_ms;
@@ -278,7 +277,7 @@ void copies_note_files(struct cluster *cluster)
         struct election_peer *its = &peer->election;
         others_keep_files |=
             its->files == FILES_UNKNOWN ? lineage->others_keep_files : its->files == FILES_KEPT;
-        if (!copies_hears(peer) || !(peer->eir_capabilities & EIR_CAN_RECOVERY)) continue;
+        if (!peer_is_heard(peer) || !(peer->eir_capabilities & EIR_CAN_RECOVERY)) continue;
         if (its->files_told != mine) position_send(cluster, peer, POSITION_NOTICE, false);
         its->files_told = mine;
     }

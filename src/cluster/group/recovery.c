@@ -33,14 +33,14 @@ static bool lacks_primary(const struct cluster *cluster)
         return !failure_is_answered(primary) || copies_is_gone(cluster, primary);
     bool is_planned =
         cluster->election.state != ELECTION_IDLE && cluster->election.kind == ELECTION_PAUSED;
-    return !copies_hears(primary) && !is_planned;
+    return !peer_is_heard(primary) && !is_planned;
 }
 
 static bool has_quorum(const struct cluster *cluster)
 {
     if (group_is_active(cluster->group)) return group_has_quorum(cluster);
     unsigned heard = 0;
-    VOTERS_EACH(cluster, peer) heard += peer == cluster->me || copies_hears(peer);
+    VOTERS_EACH(cluster, peer) heard += peer == cluster->me || peer_is_heard(peer);
     return heard >= cluster_quorum(cluster) || cluster->shown.is_mute; /* which asks nobody */
 }
 
@@ -51,6 +51,14 @@ static bool is_failure_open(const struct cluster *cluster)
     return primary != NULL && !peer_is_failed(primary) && !peer_needs_in_sync(cluster->me);
 }
 
+/* The replica that was to take over is known to have more, and gets a wait of its own. */
+static bool has_lost_asked(const struct cluster *cluster)
+{
+    const struct process *asked = &cluster->group->recovery.asked;
+    const struct peer *peer = peers_find(cluster, &asked->node);
+    return peer != NULL && (!peer_is_heard(peer) || peer->incarnation != asked->incarnation);
+}
+
 /* A bound runs only with a quorum, and not for the time that this process was paused. */
 static void keep_time(struct cluster *cluster, struct recovery_case *shard)
 {
@@ -58,13 +66,18 @@ static void keep_time(struct cluster *cluster, struct recovery_case *shard)
     if (recovery->since_ms == 0) recovery->since_ms = cluster->now_ms;
     if (recovery->wait.reason != RECOVERY_NONE && recovery->wait.until_ms != TIME_NEVER)
         recovery->waited_ms += MIN(cluster->now_ms - recovery->decided_ms, RECOVERY_GRACE_MS);
-    if (!shard->has_quorum) recovery->waited_ms = 0;
+    if (!shard->has_quorum || has_lost_asked(cluster)) {
+        recovery->waited_ms = 0;
+        recovery->asked = (struct process){ 0 };
+        recovery->passed_over = (struct node_id){ 0 };
+    }
     recovery->decided_ms = cluster->now_ms;
     unsigned heard = 0;
+    bool decides_alone = peer_is_primary(cluster->me) && !shard->has_in_sync_set;
     shard->absent_ms = peer_is_primary(cluster->me) ? recovery->waited_ms : LOSS_PATIENCE_MS;
     for (const struct copy *copy = shard->copies; copy < shard->copies + shard->count; copy++) {
         heard += copy->presence == COPY_HEARD;
-        if (copy->presence != COPY_UNHEARD) continue;
+        if (copy->presence != COPY_UNHEARD || decides_alone) continue;
         time_ms absent_ms = group_peer_absent_ms(cluster, peers_find(cluster, &copy->id));
         shard->absent_ms = MIN(shard->absent_ms, absent_ms);
     }
@@ -152,11 +165,11 @@ static void note_stakes(struct recovery *recovery, const struct recovery_case *s
     }
 }
 
-static void record_loss(struct cluster *cluster)
+static void record_loss(struct cluster *cluster, const struct node_id *winner)
 {
     struct recovery *recovery = &cluster->group->recovery;
-    if (!recovery->is_loss || recovery->is_loss_recorded) return;
-    recovery->is_loss_recorded = true;
+    if (!recovery->is_loss || node_id_equal(&recovery->recorded_for, winner)) return;
+    recovery->recorded_for = *winner;
     losses_record(cluster, recovery->given_up, recovery->given_up_count);
 }
 
@@ -167,8 +180,7 @@ static void ask_to_take_over(struct cluster *cluster, struct peer *replica)
 {
     struct recovery *recovery = &cluster->group->recovery;
     const struct cluster_options *options = &cluster->options;
-    if (!node_id_equal(&recovery->asked.node, &replica->id) ||
-        recovery->asked.incarnation != replica->incarnation) {
+    if (!node_id_equal(&recovery->asked.node, &replica->id)) {
         recovery->asked = (struct process){ replica->id, replica->incarnation };
         recovery->first_asked_ms = cluster->now_ms;
         cluster_emit(cluster, EVENT_RESTART_ASKS_REPLICA, .node = event_peer(replica),
@@ -200,9 +212,10 @@ static void act_as_primary(struct cluster *cluster, const struct recovery_case *
     /* A Valkey replica takes over only from a failed primary. It drops its links meanwhile. */
     cluster->shown.is_mute = is_valkey && (promotes || was_mute);
     if (cluster->shown.is_mute && !was_mute) cluster_emit(cluster, EVENT_RESTART_AWAITS_VALKEY);
-    if (!shard->has_quorum) cluster->group->recovery.asked = (struct process){ 0 };
     if (!promotes) return;
-    record_loss(cluster); /* only this node knows whom it has not heard */
+    note_stakes(&cluster->group->recovery, shard, verdict->node);
+    record_loss(cluster, &verdict->node->id); /* only this node knows whom it has not heard */
+    note_stakes(&cluster->group->recovery, shard, shard->copies); /* for CLUSTER SERVE-EMPTY */
     if (peer == cluster->me)
         lineage_end_check(cluster, why_primary_serves(shard, verdict));
     else if (!is_valkey)
@@ -255,12 +268,14 @@ static void act(struct cluster *cluster, const struct recovery_case *shard,
         want(cluster, mine->is_primary ? PROMOTION_RESTART : PROMOTION_FORCED);
 }
 
-/* What an eligible replica lacks is the loss of an ordinary failover, which is not recorded. */
+/* What an up-to-date replica lacks is the loss of an ordinary failover, which is not recorded. */
 static bool is_loss(const struct cluster *cluster, const struct recovery_verdict *verdict)
 {
     if (verdict->gives_up || verdict->row == ROW_SET_LOST) return true;
-    if (verdict->row > ROW_NO_DATA || verdict->node->is_eligible) return false;
-    if (peer_is_replica(cluster->me)) return verdict->row == ROW_NO_DATA;
+    if (verdict->row > ROW_NO_DATA) return false;
+    if (peer_is_replica(cluster->me))
+        return verdict->row == ROW_NO_DATA && !verdict->node->is_eligible;
+    if (verdict->node->is_up_to_date) return false;
     return lineage_is_ahead_of(cluster, &verdict->node->position);
 }
 
@@ -274,7 +289,7 @@ static void decide(struct cluster *cluster)
     copies_exchange(cluster, copies);
     struct recovery_verdict verdict = recovery_decide(&shard);
     bool promotes = verdict.reason == RECOVERY_PROMOTES;
-    note_stakes(recovery, &shard, promotes && copies->is_primary ? verdict.node : copies);
+    note_stakes(recovery, &shard, copies);
     /* A node that an operator promotes while the shard waits gives up what it waited for. */
     recovery->is_waiting = !promotes && verdict.reason != RECOVERY_NONE &&
                            verdict.row != ROW_CURRENT_REPLICA && verdict.row != ROW_SET_PROCESS;
@@ -290,7 +305,7 @@ static void finish(struct cluster *cluster)
     struct recovery *recovery = &cluster->group->recovery;
     bool was_ordered = cluster->counters.takeovers[TAKEOVER_ORDER] > recovery->orders_before;
     recovery->is_loss |= recovery->is_waiting && was_ordered;
-    if (peer_is_owner(cluster->me)) record_loss(cluster);
+    if (peer_is_owner(cluster->me)) record_loss(cluster, &cluster->me->id);
     if (recovery->wait.reason != RECOVERY_NONE) cluster_changed(cluster);
     election_waive_age(cluster, false);
     memory_free(recovery->reports);

@@ -13,7 +13,6 @@ void copies_exchange(struct cluster *cluster, const struct copy *mine);
 void copies_on_report(struct cluster *cluster, const struct peer *sender,
                       const struct group_message *message); /* GROUP_COPY */
 void copies_note_files(struct cluster *cluster);
-bool copies_hears(const struct peer *peer);
 /* It is forgotten or succeeded. That another node has its address does not count. */
 bool copies_is_gone(const struct cluster *cluster, const struct peer *peer);
 

@@ -156,7 +156,8 @@ struct recovery {
     /* What a promotion gives up. */
     bool is_waiting;        /* for data, so an operator's promotion is a loss */
     uint64_t orders_before; /* such promotions of this node so far */
-    bool is_loss, is_loss_recorded;
+    bool is_loss;
+    struct node_id recorded_for; /* the winner with which it was recorded */
     struct node_id given_up[16];
     size_t given_up_count;
 };

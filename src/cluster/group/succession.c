@@ -164,8 +164,7 @@ static void replace_empty_primary(struct cluster *cluster, const struct peer *pr
     if (cluster->terms.may_be_promoted || !group_has_quorum(cluster)) return;
     time_ms waited_ms = cluster->now_ms - primary->failed_ms;
     if (!position_exists(cluster) && waited_ms < cluster->options.node_timeout_ms) return;
-    election_start_manual(cluster, ELECTION_FORCED, TAKEOVER_LOST_DATA,
-                          cluster->now_ms + cluster->options.manual_failover_timeout_ms);
+    election_start_recovery(cluster, primary->config_epoch);
 }
 
 /* Gossip may bring an id back after its removal, and an applicant may die before its admission. */

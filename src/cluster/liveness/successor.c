@@ -44,6 +44,8 @@ bool successor_review(struct cluster *cluster)
     if (facts->is_stopping) offset = facts->offset;
     ensure(offset != HEARTBEAT_NO_SUCCESSOR);
     successor->offset = has_one ? offset : HEARTBEAT_NO_SUCCESSOR;
+    /* Voters of release 0.3 judge replicas by the offset in the last header. */
+    if (had_one && !has_one) cluster->pong_to_voters = true;
     return has_one != had_one;
 }
 

@@ -257,6 +257,11 @@ static inline bool peer_is_connected(const struct peer *peer)
     return peer->outbound != NULL && peer->outbound->state == LINK_READY;
 }
 
+static inline bool peer_is_heard(const struct peer *peer)
+{
+    return peer_is_connected(peer) && peer_is_healthy(peer) && peer->answered_ms > 0;
+}
+
 /* --- slots in motion --- */
 
 struct slot_move {

@@ -4,7 +4,6 @@
 
 #include "cluster/codec/message.h"
 
-/* The numbers are on the wire. */
 enum recovery_reason {
     RECOVERY_NONE,           /* the primary serves, or an ordinary election replaces it */
     RECOVERY_NEEDS_QUORUM,   /* no bound runs without a majority of the voters */

@@ -305,8 +305,8 @@ void options_apply(struct node *node, uint32_t areas)
     if (areas & CONFIG_AREA_CLUSTER) apply_slot_stats(node);
     services_configure(node, CONFIG_STAGE_APPLY, areas);
     if (areas & (CONFIG_AREA_CLUSTER | CONFIG_AREA_ANNOUNCE | CONFIG_AREA_REPLICATION |
-                 CONFIG_AREA_SNAPSHOT |
-                 CONFIG_AREA_LISTEN | CONFIG_AREA_SECRET | CONFIG_AREA_APPENDLOG))
+                 CONFIG_AREA_LISTEN | CONFIG_AREA_SECRET | CONFIG_AREA_APPENDLOG |
+                 CONFIG_AREA_SNAPSHOT))
         apply_cluster(node);
     node->permit_is_stale = true;
 }

@@ -1,5 +1,6 @@
 /* Lineage: an owner that starts without its data leaves the shard to those who have them. */
 #include "cluster/election/lineage.h"
+#include "cluster/loss_view.h"
 #include "unit/cluster/toy_story.h"
 
 static struct lineage_record record_of(const char *id, uint64_t offset, bool has_keys)
@@ -90,6 +91,49 @@ START_TEST(the_replica_with_most_is_asked_and_the_next_one_if_it_does_not_act)
     toy_watch(toy, 400);
     ck_assert(toy_trace_has(toy, 6, "restarted without its latest data"));
     ck_assert_int_ge(toy_await(toy, 3, 0, 8000), 0);
+    toy_destroy(toy);
+}
+END_TEST
+
+START_TEST(a_replica_that_fails_when_it_is_asked_gets_a_wait_of_its_own)
+{
+    struct toy *toy = with_data(9, 3, 2);
+    struct toy_node *node = &toy->nodes[0];
+    toy_set_offset(toy, 6, 500);
+    toy_run(toy, 2000);
+    toy_crash(toy, 3);
+    toy_crash(toy, 0);
+    node->options.has_aof = node->options.keeps_files = true;
+    node->facts.offset = 400;
+    toy_restart(toy, 0);
+    for (int ms = 0; cluster_loss_count(node->core) == 0; ms++) { /* node 3 is given up */
+        ck_assert_int_lt(ms, 20000);
+        toy_run(toy, 1);
+    }
+    toy_crash(toy, 6);
+    ck_assert_int_ge(toy_await(toy, 0, 0, 20000), node->options.node_timeout_ms);
+    ck_assert_uint_eq(cluster_loss_count(node->core), 2);
+    toy_destroy(toy);
+}
+END_TEST
+
+START_TEST(pings_do_not_put_a_snapshot_behind_the_record)
+{
+    struct toy *toy = with_data(3, 3, 3);
+    struct toy_node *node = &toy->nodes[0];
+    node->options.keeps_files = true;
+    toy_crash(toy, 0);
+    toy_restart(toy, 0);
+    toy_run(toy, 3000);
+    node->facts.offset += 14;
+    node->facts.unsaved_since = (uint64_t)_i; /* 1: it was a write */
+    toy_facts(toy, 0);
+    toy_run(toy, 40000);
+    toy_crash(toy, 0);
+    node->facts.offset -= 14;
+    toy_restart(toy, 0);
+    toy_run(toy, 1000);
+    ck_assert_uint_eq(cluster_loss_count(node->core), _i);
     toy_destroy(toy);
 }
 END_TEST
@@ -248,6 +292,8 @@ int main(void)
     tcase_add_test(tests, an_owner_that_comes_back_empty_makes_its_replica_take_over);
     tcase_add_test(tests, a_replica_on_which_everything_was_deleted_takes_over_all_the_same);
     tcase_add_test(tests, the_replica_with_most_is_asked_and_the_next_one_if_it_does_not_act);
+    tcase_add_test(tests, a_replica_that_fails_when_it_is_asked_gets_a_wait_of_its_own);
+    tcase_add_loop_test(tests, pings_do_not_put_a_snapshot_behind_the_record, 0, 2);
     tcase_add_test(tests, without_replicas_it_serves_empty);
     tcase_add_test(tests, it_waits_for_a_replica_that_is_away_until_an_operator_decides);
     tcase_add_test(tests, the_replica_that_was_away_takes_over_when_it_returns);

@@ -31,7 +31,7 @@ static const struct {
     { "0 5e 7",     "q",   ROW_ALL_HEARD, RECOVERY_NEEDS_QUORUM, -1, NEVER },
     { "X 5 X",      "fN",  ROW_ALL_HEARD, SERVES, 1, NEVER },
     { "X 5n 0",     "Y",   ROW_ALL_HEARD, RECOVERY_NO_FAILOVER, 1, NEVER },
-    { "0 7n 5",     "",    ROW_ALL_HEARD, SERVES, 2, NEVER },
+    { "0 7n 5",     "",    ROW_ALL_HEARD, SERVES, 2, NEVER, 0, true },
     { "0 7n",       "",    ROW_ALL_HEARD, SERVES, 1, NEVER },
     { "5 7n",       "",    ROW_ALL_HEARD, SERVES, 1, 120000 + 3 * TIMEOUT_MS, 0, true },
 

@@ -168,6 +168,7 @@ START_TEST(stored_records_are_read_again)
     ck_assert_uint_eq(loss->given_up_count, 2);
     ck_assert_uint_eq(loss->offset, 5000);
     ck_assert_uint_eq(loss->returned, 2);
+    ck_assert(toy->nodes[0].core->lineage.others_keep_files);
     toy_destroy(toy);
 }
 END_TEST
