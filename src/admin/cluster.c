@@ -306,6 +306,15 @@ static void run_acknowledge_loss(struct call *call)
     give_order(call, &order);
 }
 
+static void run_recover(struct call *call)
+{
+    struct cluster_order order = order_of(call, ORDER_RECOVER);
+    if (node_id_parse(call_arg(call, 2), &order.id))
+        give_order(call, &order);
+    else
+        refuse_node(call, 2);
+}
+
 static void run_abandon(struct call *call)
 {
     struct cluster_order order = order_of(call, ORDER_ABANDON);
@@ -470,6 +479,8 @@ static const char *const help_lines[] = {
     "    Return whether the cluster serves, and each problem with its reason and remedy.",
     "ACKNOWLEDGE-LOSS",
     "    Remove the losses of data so far from CLUSTER HEALTH, on all nodes.",
+    "RECOVER <primary-id>",
+    "    Give up the absent nodes of a shard. For eir-cli --cluster recover: use that instead.",
     "EVENTS [<count>]",
     "    Return this node's last events, oldest first: failovers, syncs, moves, stalls, limits.",
     "FAILOVER [FORCE|TAKEOVER]",
@@ -745,6 +756,10 @@ static const struct command cluster_commands[] = {
       .flags = ORDER_FLAGS, .group = GROUP_CLUSTER,
       .since = "9.1.0", .complexity = "O(N) where N is the total number of Cluster nodes",
       .summary = "Removes the losses of data so far from the health of the cluster." },
+    { .name = "recover", .run = run_recover, .arity = 3,
+      .flags = ORDER_FLAGS, .group = GROUP_CLUSTER, .args = "primary-id",
+      .since = "9.1.0", .complexity = "O(N) where N is the total number of hash slots",
+      .summary = "Gives up the absent nodes of a shard, as a step of a recovery by hand." },
     { .name = "events", .run = cluster_run_events, .arity = -2,
       .flags = CMD_ADMIN | CMD_LOADING | CMD_STALE, .group = GROUP_CLUSTER,
       .args = "[count:integer]", .since = "9.1.0",

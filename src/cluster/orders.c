@@ -493,6 +493,7 @@ static void (*const handlers[])(struct cluster *, const struct cluster_order *,
     [ORDER_NOTE_FILES] = order_share,
     [ORDER_SET_IN_SYNC] = group_on_in_sync_order,
     [ORDER_ACKNOWLEDGE_LOSS] = order_acknowledge_loss,
+    [ORDER_RECOVER] = order_recover,
 };
 
 /* A reshard tells every node of every slot, one after the other. Only the two primaries that it

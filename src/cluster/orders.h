@@ -10,5 +10,8 @@ void local_order(struct cluster *cluster, const struct cluster_order *order,
                  struct cluster_answer *answer);
 /* Its answer need not wait until nodes.conf is saved. */
 bool order_is_mere_news(const struct cluster *cluster, const struct cluster_order *order);
+/* recover_order.c */
+void order_recover(struct cluster *cluster, const struct cluster_order *order,
+                   struct cluster_answer *answer);
 
 #endif

@@ -122,6 +122,12 @@ static void act(void *context, unsigned who, enum outage_action action)
     case OUTAGE_SERVE_EMPTY: order(sim, who, ORDER_SERVE_EMPTY); break;
     case OUTAGE_TAKEOVER: sim_failover(sim, who, FAILOVER_TAKEOVER); break;
     case OUTAGE_FORCE: sim_failover(sim, who, FAILOVER_FORCE); break;
+    case OUTAGE_RECOVER: {
+        struct cluster_order recover = { .type = ORDER_RECOVER,
+                                         .id = *outage_primary_id(node->core) };
+        sim_order(sim, who, &recover, NULL);
+        break;
+    }
     case OUTAGE_ACTION_COUNT: ensure_unreachable();
     }
 }

@@ -181,6 +181,7 @@ bool sim_order(struct sim *sim, sim_who who, struct cluster_order *order, char *
     struct cluster_answer answer = { .is_error = true };
     sim_disturb(sim, node);
     bool is_takeover = order->type == ORDER_FAILOVER && order->failover == FAILOVER_TAKEOVER;
+    is_takeover |= order->type == ORDER_RECOVER;
     struct in_sync_view sync = { 0 };
     if (node->core != NULL) cluster_in_sync_view(node->core, &sync);
     if (order->type == ORDER_ABANDON || (is_takeover && sync.copies == 0))

@@ -182,14 +182,16 @@ void losses_on_eir(struct cluster *cluster, struct link *link,
 
 /* --- changes that this node makes --- */
 
-void losses_record(struct cluster *cluster, const struct node_id *given_up, size_t count)
+void losses_record_shard(struct cluster *cluster, struct peer *primary,
+                         const struct node_id *given_up, size_t count, bool is_acknowledged)
 {
     ensure(count <= LOSS_NODES_MAX);
-    ensure(peer_is_primary(cluster->me));
+    ensure(peer_is_primary(primary));
     const struct cluster_facts *facts = &cluster->facts;
-    struct loss_record record = { .shard_id = cluster->me->shard_id,
+    struct loss_record record = { .shard_id = primary->shard_id,
+                                  .is_acknowledged = is_acknowledged,
                                   .wall_ms = cluster->wall_ms,
-                                  .slots = *peer_slots(cluster, cluster->me),
+                                  .slots = *peer_slots(cluster, primary),
                                   .given_up_count = (uint32_t)count };
     for (size_t i = 0; i < count; i++) record.given_up[i] = given_up[i];
     struct bytes history_id = bytes_of(facts->history_id, sizeof(facts->history_id));
@@ -197,12 +199,17 @@ void losses_record(struct cluster *cluster, const struct node_id *given_up, size
         node_id_parse(history_id, &record.history_id))
         record.offset = facts->offset;
     merge(cluster, &record);
-    emit(cluster, &record);
+    if (!is_acknowledged) emit(cluster, &record);
     note_change(cluster);
     /* After a crash the new writes would make this node's data the newest, and nobody would know
      * that another node has something to save. */
     if (count > 0) cluster_save_first(cluster);
     broadcast(cluster);
+}
+
+void losses_record(struct cluster *cluster, const struct node_id *given_up, size_t count)
+{
+    losses_record_shard(cluster, cluster->me, given_up, count, false);
 }
 
 void losses_acknowledge(struct cluster *cluster)

@@ -21,6 +21,9 @@ struct losses {
  * `given_up` have may be lost, of which there are at most LOSS_NODES_MAX. With a count of 0, data
  * are known to be lost. */
 void losses_record(struct cluster *cluster, const struct node_id *given_up, size_t count);
+/* The same for the shard of `primary`, whose slots this node is about to serve. */
+void losses_record_shard(struct cluster *cluster, struct peer *primary,
+                         const struct node_id *given_up, size_t count, bool is_acknowledged);
 /* For all nodes: an operator has seen the losses that this one knows. */
 void losses_acknowledge(struct cluster *cluster);
 /* Nobody has acknowledged it, and it is less than a day old. */

@@ -36,6 +36,7 @@ enum cluster_order_type {
     ORDER_SET_IN_SYNC, /* in_sync: by the node itself, see in_sync_view.h */
 
     ORDER_ACKNOWLEDGE_LOSS, /* all that loss_view.h shows; it needs no quorum */
+    ORDER_RECOVER,          /* id: a primary whose slots this node serves, without absent nodes */
     ORDER_TYPE_COUNT
 };
 

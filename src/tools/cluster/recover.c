@@ -80,10 +80,37 @@ static void forget(struct recover *recover, const struct recover_survey *survey,
             STEP(recover, &survey->nodes[i], "CLUSTER", "FORGET", absent->member.id);
 }
 
+/* Without a quorum the absent nodes may know later config epochs, which only CLUSTER RECOVER
+ * outbids. False if it is not needed, or the node is too old for it. */
+static bool outbid(struct recover *recover, const struct recover_node *node,
+                   const struct recover_node *primary)
+{
+    struct recover_node *before = recover_survey_find(&recover->approved, node->member.id);
+    if (recover->approved.plan.has_quorum || node->position.is_offset_only || before == NULL)
+        return false;
+    STEP(recover, node, "CLUSTER", "RECOVER", primary->member.id);
+    before->was_recovered = true;
+    return true;
+}
+
+/* Even a primary that has kept running may have been replaced by the absent nodes. */
+static void outbid_at_all_primaries(struct recover *recover, const struct recover_survey *survey)
+{
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct recover_node *node = &survey->nodes[i];
+        const struct recover_node *before =
+            recover_survey_find(&recover->approved, node->member.id);
+        if (node->answers && node->member.slots.count > 0 && before != NULL &&
+            !before->was_recovered)
+            outbid(recover, node, node);
+    }
+}
+
 static void promote(struct recover *recover, const struct recover_plan *plan,
                     const struct recover_shard *shard)
 {
     const struct recover_node *best = shard->best;
+    if (!plan->is_in_consensus && outbid(recover, best, shard->primary)) return;
     if (best == shard->primary) {
         STEP(recover, best, "CLUSTER", "SERVE-EMPTY");
         return;
@@ -123,11 +150,15 @@ static bool assign(struct recover *recover, const struct recover_survey *survey,
     return true;
 }
 
-/* Other absent nodes stay known, so that they learn of the recovery when they return, and save what
- * it has given up. */
+/* In classic mode its nodes stay known: forgotten ones would return as a second cluster. In
+ * consensus mode they find no quorum, and CLUSTER RECOVER only records the loss. */
 static void remove_shard(struct recover *recover, const struct recover_survey *survey,
                          const struct recover_node *primary)
 {
+    if (!survey->plan.taker->position.is_offset_only) {
+        STEP(recover, survey->plan.taker, "CLUSTER", "RECOVER", primary->member.id);
+        if (!survey->plan.is_in_consensus) return;
+    }
     for (size_t i = 0; i < survey->count; i++)
         if (&survey->nodes[i] != primary && recover_is_in_shard(&survey->nodes[i], primary))
             forget(recover, survey, &survey->nodes[i]);
@@ -169,7 +200,8 @@ static bool restore_mode(struct recover *recover, const struct recover_survey *s
     }
     if (classic_count > 0 && running_count == 1)
         console_print(recover->console, CONSOLE_WARNING,
-                      "Consensus mode begins again when a second node has joined.\n");
+                      "Consensus mode, which synchronous commands need, begins again when a second "
+                      "node has joined.\n");
     if (strstr(survey->classic_reason, "no node has cluster-consensus yes") != NULL)
         STEP(recover, survey->nodes, "CONFIG", "SET", "cluster-consensus", "yes");
     return classic_count == 0 || running_count == 1;
@@ -209,7 +241,9 @@ static bool carry_out(struct recover *recover)
         struct recover_survey survey;
         goes_on = recover_survey_init(&survey, recover->run);
         if (goes_on && survey.plan.serves) {
+            outbid_at_all_primaries(recover, &survey);
             is_done = restore_mode(recover, &survey);
+            if (is_done) recover_print_warnings(recover->console, &survey);
             goes_on = !is_done;
         } else if (goes_on && survey.plan.obstacle == RECOVER_POSSIBLE) {
             goes_on = has_consent(recover, &survey) && take_steps(recover, &survey);
@@ -253,6 +287,7 @@ static const char *decide_and_act(struct recover *recover)
     struct buffer *error = &recover->error;
     recover_print_plan(recover->console, survey);
     if (survey->plan.serves) {
+        recover_print_warnings(recover->console, survey);
         console_print(recover->console, CONSOLE_GOOD, "[OK] The cluster serves. Nothing to do.\n");
         return "serving";
     }

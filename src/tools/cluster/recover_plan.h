@@ -19,9 +19,10 @@ struct recover_node {
     struct member member;
     char address[MEMBER_HOST_MAX + 8];
     bool answers;
-    bool is_heard;   /* by a node that answers; or it runs, and refuses this tool */
-    bool is_missed;  /* by a node that answers */
-    bool is_stopped; /* says the operator */
+    bool is_heard;      /* by a node that answers; or it runs, and refuses this tool */
+    bool is_missed;     /* by a node that answers */
+    bool is_stopped;    /* says the operator */
+    bool was_recovered; /* it was sent CLUSTER RECOVER for its own shard */
 
     /* The rest holds only if it answers. */
     struct server *server; /* owned */

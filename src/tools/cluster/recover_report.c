@@ -68,6 +68,20 @@ void recover_print_plan(struct console *console, const struct recover_survey *su
         print_slots(console, &plan->unassigned, "have no owner, and would be served empty");
 }
 
+void recover_print_warnings(struct console *console, const struct recover_survey *survey)
+{
+    if (survey->refusal[0] != 0)
+        console_print(console, CONSOLE_WARNING, "[WARNING] %s. Giving up data would not help.\n",
+                      survey->refusal);
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct recover_node *node = &survey->nodes[i];
+        if (!node->answers || !node->is_in_consensus || node->has_quorum) continue;
+        console_print(console, CONSOLE_WARNING,
+                      "[WARNING] Node %s reaches no quorum: it is cut off, or was removed.\n",
+                      node->address);
+    }
+}
+
 static void write_shard(struct json *json, const struct recover_survey *survey,
                         const struct recover_shard *shard)
 {

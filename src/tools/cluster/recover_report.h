@@ -6,7 +6,9 @@
 #include "tools/cluster/recover_survey.h"
 
 void recover_print_plan(struct console *console, const struct recover_survey *survey);
-/* The same as fields of an open object. */
+/* What is still refused, although the cluster serves. */
+void recover_print_warnings(struct console *console, const struct recover_survey *survey);
+/* The plan as fields of an open object. */
 void recover_write_plan(struct json *json, const struct recover_survey *survey);
 /* Appends a sentence about the plan's obstacle. */
 void recover_explain(const struct recover_survey *survey, struct buffer *into);

@@ -98,6 +98,9 @@ static void read_health(struct recover_survey *survey, struct recover_node *node
     for (size_t i = 0; problems != NULL && i < problems->count; i++) {
         const char *kind = field_text(&problems->items[i], "kind");
         if (strcmp(kind, "no-quorum") == 0) node->has_quorum = false;
+        if (strcmp(kind, "refuses-writes") == 0)
+            (void)snprintf(survey->refusal, sizeof(survey->refusal), "%s",
+                           field_text(&problems->items[i], "reason"));
         if (field_integer(&problems->items[i], "refuses") && strcmp(kind, "unassigned") != 0)
             node->is_ok = false;
     }

@@ -10,6 +10,7 @@ struct recover_survey {
     size_t count;
     struct recover_plan plan;
     char summary[512];       /* of the health verdict; empty if no node gives one */
+    char refusal[512];       /* why a node refuses writes; or empty */
     char classic_reason[80]; /* why consensus mode is off */
     struct console muted;    /* for the connections: an absent node is no error */
 };

@@ -122,6 +122,24 @@ class WithoutQuorum(RecoverCase):
         cluster.wait_ok()
         self.assertEqual(voters.read_everywhere(cluster), {b"after"})
 
+    def test_nodes_that_return_with_later_epochs_follow_and_save_their_data(self):
+        cluster = self.form(2, 2, **OPTIONS)
+        survivor, heir = shard_of(cluster)
+        survivor.kill()
+        wait_until(lambda: voters.wait_writer(cluster.running()) is heir)
+        voters.write_everywhere(cluster, "given up")
+        gone = cluster.running()
+        lose_power(cluster, *gone)
+        self.expect(recover(survivor, *as_stopped(gone)), 0, "serves again")
+        self.assertIn("given-up", str(survivor.call("CLUSTER", "HEALTH")))
+        voters.write_everywhere(cluster, "after")
+        for node in gone:
+            node.start()
+        for node in gone:
+            voters.wait_follows(node, survivor)
+            self.assertEqual(len(set_aside(node)), 1)
+        self.assertEqual(voters.read_everywhere(cluster), {b"after"})
+
     @eirtest.long
     def test_so_it_does_in_classic_mode(self):
         cluster = self.new_cluster(3, 2, cluster_consensus="no", **OPTIONS).start()

@@ -64,6 +64,10 @@ static void act(void *context, unsigned who, enum outage_action action)
     case OUTAGE_SERVE_EMPTY: operator_ask(deep, who, "CLUSTER SERVE-EMPTY"); break;
     case OUTAGE_TAKEOVER: operator_ask(deep, who, "CLUSTER FAILOVER TAKEOVER"); break;
     case OUTAGE_FORCE: operator_ask(deep, who, "CLUSTER FAILOVER FORCE"); break;
+    case OUTAGE_RECOVER:
+        operator_ask(deep, who, "CLUSTER RECOVER %.40s",
+                     outage_primary_id(look(deep, who).core)->hex);
+        break;
     case OUTAGE_ACTION_COUNT: ensure_unreachable();
     }
     if (action <= OUTAGE_HANG) ledger_excuse(deep, NODE_BIT(who));

@@ -195,8 +195,8 @@ void outage_step(struct outage *outage)
 void outage_act(struct outage *outage, struct outage_node *node, enum outage_action action)
 {
     static const char *const names[OUTAGE_ACTION_COUNT] = {
-        "crash",       "power off",   "stop",    "hang",        "resume",   "start",
-        "start empty", "start wiped", "ABANDON", "SERVE-EMPTY", "TAKEOVER", "FORCE",
+        "crash",       "power off", "stop",        "hang",     "resume", "start",   "start empty",
+        "start wiped", "ABANDON",   "SERVE-EMPTY", "TAKEOVER", "FORCE",  "RECOVER",
     };
     char text[64];
     snprintf(text, sizeof(text), "node %u: %s", node->who, names[action]);

@@ -50,8 +50,12 @@ enum outage_action {
     OUTAGE_SERVE_EMPTY,
     OUTAGE_TAKEOVER,
     OUTAGE_FORCE,
+    OUTAGE_RECOVER, /* for the node's own shard */
     OUTAGE_ACTION_COUNT
 };
+
+/* The argument of OUTAGE_RECOVER. */
+const struct node_id *outage_primary_id(const struct cluster *core);
 
 struct outage_process {
     const struct cluster *core; /* borrowed; NULL: the node is down */

@@ -50,6 +50,11 @@ static struct outage_node *find_best(struct outage *outage, const struct outage_
     return best;
 }
 
+const struct node_id *outage_primary_id(const struct cluster *core)
+{
+    return cluster_peer_id(core, (size_t)MAX(cluster_peer_primary(core, 0), 0));
+}
+
 static void promote_best_copies(struct outage *outage)
 {
     bool can_vote = is_classic(outage) && truth_has_quorum(outage);
@@ -57,7 +62,9 @@ static void promote_best_copies(struct outage *outage)
     {
         struct outage_node *best = shard->is_served ? NULL : find_best(outage, shard);
         if (best == NULL) continue;
-        if (cluster_peer_slot_count(best->core, 0) > 0)
+        if (is_classic(outage) && (!can_vote || outage->settings->has_consensus))
+            outage_act(outage, best, OUTAGE_RECOVER);
+        else if (cluster_peer_slot_count(best->core, 0) > 0)
             outage_act(outage, best, OUTAGE_SERVE_EMPTY);
         else
             outage_act(outage, best, can_vote ? OUTAGE_FORCE : OUTAGE_TAKEOVER);
