@@ -215,7 +215,7 @@ static void order_reset(struct sim *sim, const struct fault *fault)
     if (sim_is_primary(sim, fault->a)) return;
     struct cluster_order order = { .type = ORDER_RESET, .is_hard = fault->number % 2 };
     check_forgiven(sim, &sim->nodes[fault->a]);
-    sim_order(sim, fault->a, &order, NULL);
+    sim->nodes[fault->a].was_reset |= sim_order(sim, fault->a, &order, NULL);
     introduce(sim, fault->a);
 }
 
@@ -625,9 +625,9 @@ static void heal_all(struct sim *sim)
 /* An operator whose MEET went nowhere, because of a cut, would try again. */
 static void introduce_the_lonely(struct sim *sim)
 {
-    if (sim->options.by_formation) return;
     for (uint32_t i = 0; i < sim->member_count; i++) {
         struct sim_node *node = &sim->nodes[i];
+        if (sim->options.by_formation && !node->was_reset) continue; /* it has its seeds */
         if (node->core != NULL && cluster_peer_count(node->core) == 1) introduce(sim, i);
     }
 }
