@@ -562,6 +562,9 @@ void vote_on_role_changed(struct cluster *cluster)
     if (is_voter && !cluster->voting.has_inherited)
         promises_inherit(cluster, cluster->options.node_timeout_ms);
     cluster->voting.has_inherited = false;
+    /* A pause that this node saw as a replica may have ended, and its predecessor may have granted
+     * a lease since. A primary that is still paused says so in its next header. */
+    PEERS_EACH(cluster, peer) if (is_voter) peer->lease.is_paused = false;
 }
 
 void vote_on_peer_failed(struct cluster *cluster)
