@@ -258,7 +258,9 @@ static void act(struct cluster *cluster, const struct recovery_case *shard,
         return;
     }
     if (!shard->has_in_sync_set) {
-        election_waive_age(cluster, winner != NULL && !winner->is_eligible);
+        /* The winner's own bound may end later, and this node must not overtake it. */
+        bool may_stand = winner != NULL && (winner == mine || !verdict->gives_up);
+        election_waive_age(cluster, may_stand && !winner->is_eligible);
         is_lost = !mine->position.exists || mine->is_below_minimum;
     }
     if (winner != mine || cluster->facts.is_stopping) return;
