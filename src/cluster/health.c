@@ -26,6 +26,7 @@ static const struct {
     const char *reason; /* %n is the node, %a the awaited one, %t the text, %s the lost slots */
     const char *remedy;
     const char *bounded_remedy; /* if the wait has a bound; NULL: the same */
+    const char *own_reason;     /* if the node is itself the awaited one; NULL: the same */
 } rows[PROBLEM_KIND_COUNT] = {
     /* clang-format off */
     [PROBLEM_NOT_SERVING] = { "not-serving", WEIGHT_SYMPTOM, "Node %n says: %t", may_end },
@@ -37,10 +38,12 @@ static const struct {
     [PROBLEM_SEES_DOWN] = { "sees-cluster-down", WEIGHT_SYMPTOM,
         "Node %n has just started or rejoined, or takes another primary for failed", may_end },
     [PROBLEM_AWAITS_LOADING] = { "awaits-loading", WEIGHT_CAUSE,
-        "The shard of %n waits until node %a has loaded its data", ends_by_itself },
+        "The shard of %n waits until node %a has loaded its data", ends_by_itself,
+        .own_reason = "Node %n is loading its data" },
     [PROBLEM_AWAITS_NODE] = { "awaits-node", WEIGHT_CAUSE,
         "The shard of %n waits for node %a, which may have newer data", start_node,
-        "Start that node, or wait: the shard will go on without its data" },
+        "Start that node, or wait: the shard will go on without its data",
+        "A shard waits for its primary %n, which may have newer data" },
     [PROBLEM_DATA_LOST] = { "data-lost", WEIGHT_CAUSE,
         "No node in the shard of %n is known to have its data",
         "Restart its nodes with their files. To go on without those, " RECOVER, ends_by_itself },
@@ -48,7 +51,7 @@ static const struct {
         "Node %a has the best data in the shard of %n, and may not take over",
         "To go on, " RECOVER, ends_by_itself },
     [PROBLEM_PROMOTES] = { "promotes", WEIGHT_CAUSE, "Node %a is taking over from %n", may_end,
-        ends_by_itself },
+        ends_by_itself, "Node %n is taking over" },
     [PROBLEM_NOT_REPLACED] = { "not-replaced", WEIGHT_SYMPTOM,
         "Primary %n is down, and is not replaced: %t", start_node, ends_by_itself },
     [PROBLEM_REFUSES_WRITES] = { "refuses-writes", WEIGHT_WARNING, "Node %n refuses writes: %t",
@@ -135,6 +138,13 @@ static struct health_problem problem_reported(const struct health_facts *facts, 
     for (size_t i = 0; i < facts->node_count; i++)
         if (memcmp(facts->nodes[i].name.id, report->awaited.hex, NODE_ID_SIZE) == 0)
             problem.awaited = facts->nodes[i].name;
+    return problem;
+}
+
+static struct health_problem problem_of_disk(const struct health_facts *facts, size_t index)
+{
+    struct health_problem problem = problem_seen(facts, index, PROBLEM_CANNOT_SAVE);
+    problem.since_ms = facts->nodes[index].report->since_ms;
     return problem;
 }
 
@@ -235,14 +245,15 @@ static void judge_slots(const struct health_facts *facts, struct health *health)
     unsigned unassigned = health->slots_refused = SLOT_COUNT - health->slots_assigned;
     if (facts->lacks_quorum)
         add(health, problem_of(PROBLEM_NO_QUORUM, SLOTS_ALL, facts->quorum_ms));
-    if (unassigned == SLOT_COUNT) {
+    /* An empty node that misses a quorum has found a cluster. Nobody should form a second one. */
+    if (unassigned == SLOT_COUNT && !facts->lacks_quorum) {
         const struct health_node *me = facts->nodes;
         struct health_problem problem =
             problem_of(PROBLEM_NO_CLUSTER, SLOTS_ALL, facts->assigned_ms);
         problem.text =
             kind_reported(me) == PROBLEM_NOT_SERVING ? me->report->text : "No node has slots yet";
         add(health, problem);
-    } else if (unassigned > 0) {
+    } else if (unassigned > 0 && unassigned < SLOT_COUNT) {
         add(health, problem_of(PROBLEM_UNASSIGNED, SLOTS_UNASSIGNED, facts->assigned_ms));
     }
     bool is_all_down = facts->lacks_quorum ||
@@ -271,6 +282,8 @@ static void judge_risks(const struct health_facts *facts, struct health *health)
             add(health, problem_seen(facts, i, PROBLEM_NODE_SUSPECTED));
         else if (told != PROBLEM_NONE && !problem_kind_refuses(told))
             add(health, problem_reported(facts, i, node->report));
+        else if (told != PROBLEM_NONE && node->report->cannot_save)
+            add(health, problem_of_disk(facts, i));
     }
 }
 
@@ -347,9 +360,17 @@ void health_print_slots(const struct slot_set *slots, unsigned range_count_max, 
     }
 }
 
+static const char *reason_of(const struct health_problem *problem)
+{
+    const char *own = rows[problem->kind].own_reason;
+    bool is_own = problem->node.id != NULL && problem->awaited.id != NULL &&
+                  memcmp(problem->node.id, problem->awaited.id, NODE_ID_SIZE) == 0;
+    return is_own && own != NULL ? own : rows[problem->kind].reason;
+}
+
 void problem_print_reason(const struct health_problem *problem, struct buffer *into)
 {
-    for (const char *at = rows[problem->kind].reason; *at != 0; at++) {
+    for (const char *at = reason_of(problem); *at != 0; at++) {
         if (*at != '%')
             buffer_append_byte(into, *at);
         else if (*++at == 't')

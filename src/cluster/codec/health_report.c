@@ -9,6 +9,7 @@
 
 #define HEADER_SIZE   16
 #define HEADER_TAIL   0x00010000c5740000 /* from the version on */
+#define CANNOT_SAVE   0x80u              /* a bit of the kind's byte */
 #define DURATION_SIZE 6
 #define UNBOUNDED_MS  (((time_ms)1 << 8 * DURATION_SIZE) - 1)
 
@@ -27,7 +28,7 @@ void health_report_write(const struct health_report *report, time_ms now_ms, str
 {
     ensure(report->kind < PROBLEM_REPORTED_COUNT);
     struct buffer body = { 0 };
-    put_number(&body, report->kind, 1);
+    put_number(&body, report->kind | (report->cannot_save ? CANNOT_SAVE : 0), 1);
     put_optional_id(&body, &report->awaited);
     put_duration(&body, now_ms - report->since_ms);
     put_duration(&body, report->until_ms - now_ms);
@@ -48,8 +49,10 @@ enum err health_report_read(struct bytes message, time_ms now_ms, struct health_
     if (take_number(&cursor, 4) != message.size) return ERR_MALFORMED;
     if (take_number(&cursor, 8) != HEADER_TAIL) return ERR_MALFORMED;
     uint64_t kind = take_number(&cursor, 1);
+    bool cannot_save = kind & CANNOT_SAVE;
+    kind &= ~CANNOT_SAVE;
     if (kind >= PROBLEM_REPORTED_COUNT) return ERR_MALFORMED;
-    *report = (struct health_report){ .kind = (enum problem_kind)kind };
+    *report = (struct health_report){ .kind = (enum problem_kind)kind, .cannot_save = cannot_save };
     take_optional_id(&cursor, &report->awaited);
     report->since_ms = now_ms - (time_ms)take_number(&cursor, DURATION_SIZE);
     time_ms left_ms = (time_ms)take_number(&cursor, DURATION_SIZE);

@@ -50,6 +50,7 @@ struct health_report {
     time_ms since_ms;
     time_ms until_ms; /* TIME_NEVER: no bound */
     char text[HEALTH_TEXT_MAX];
+    bool cannot_save; /* besides: that may be why a refusal lasts */
 };
 
 /* Whole messages, with the bus header. */

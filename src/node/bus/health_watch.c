@@ -44,6 +44,7 @@ static void find_own_report(const struct node *node, struct health_report *repor
     *report = (struct health_report){ .kind = PROBLEM_LOADING, .until_ms = TIME_NEVER };
     if (node_is_loading(node)) return;
     cluster_health_report(node->cluster, report);
+    report->cannot_save = nodes_conf_error(node) || metadata_file_error(node);
     if (report->kind != PROBLEM_NONE) return;
     const struct permit *permit = engine_permit(node->engine);
     bool has_slots = cluster_peer_slot_count(node->cluster, 0) > 0;
@@ -56,7 +57,7 @@ static void find_own_report(const struct node *node, struct health_report *repor
         text = NULL;
     } else if (text != NULL) {
         report->kind = PROBLEM_REFUSES_WRITES;
-    } else if (permit->misconf != NULL || nodes_conf_error(node) || metadata_file_error(node)) {
+    } else if (permit->misconf != NULL || report->cannot_save) {
         report->kind = PROBLEM_CANNOT_SAVE;
     }
     if (text != NULL) (void)snprintf(report->text, sizeof(report->text), "%s", text);
@@ -99,14 +100,16 @@ static bool is_worth_telling(const struct node *node, const struct health_watch 
 static bool is_same_report(const struct health_report *a, const struct health_report *b)
 {
     return a->kind == b->kind && node_id_equal(&a->awaited, &b->awaited) &&
-           strcmp(a->text, b->text) == 0 &&
+           strcmp(a->text, b->text) == 0 && a->cannot_save == b->cannot_save &&
            MAX(a->until_ms, b->until_ms) - MIN(a->until_ms, b->until_ms) < BOUND_SLACK_MS;
 }
 
 static void tell_changes(struct node *node, struct health_watch *watch)
 {
-    static const struct health_report none = { .until_ms = TIME_NEVER };
-    const struct health_report *report = is_worth_telling(node, watch) ? &watch->own : &none;
+    struct health_report rest = { .since_ms = watch->own.since_ms, .until_ms = TIME_NEVER };
+    if (watch->own.cannot_save && problem_kind_refuses(watch->own.kind))
+        rest.kind = PROBLEM_CANNOT_SAVE;
+    const struct health_report *report = is_worth_telling(node, watch) ? &watch->own : &rest;
     if (is_same_report(report, &watch->told)) return;
     watch->told = *report;
     for (uint32_t place = 0; place < node->links.count; place++) {

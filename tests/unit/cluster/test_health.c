@@ -17,6 +17,7 @@ enum condition {
     GAP = 32,
     EMPTY = 64,
     LOSS = 128,
+    FULL_DISKS = 256,
 };
 
 static const struct situation {
@@ -66,6 +67,10 @@ static const struct situation {
     { "at-risk ok 0/0/8192 node-suspected", 0, { [B] = CONTACT_SUSPECTED },
       { [B1] = PROBLEM_NOT_REPLACED } },
 
+    /* A refusal does not hide the disks. */
+    { "down fail 16384/8192/0 promotes cannot-save cannot-save", REFUSING | FULL_DISKS,
+      { [B] = CONTACT_FAILED }, { [A] = PROBLEM_SEES_DOWN, [B1] = PROBLEM_PROMOTES } },
+
     /* After a start, "ok" waits for every shard. */
     { "partly-down fail 8192/0/0 primary-unheard", STARTING | BRIEF, { [B] = CONTACT_UNHEARD } },
     { "partly-down fail 8192/0/0 not-serving", STARTING | BRIEF,
@@ -85,6 +90,7 @@ static const struct situation {
     { "down fail 16384/0/0 unassigned", GAP | REFUSING, .reports[A] = PROBLEM_SEES_DOWN },
     { "partly-down ok 1/0/0 unassigned", GAP | PARTIAL },
     { "down fail 16384/0/0 no-cluster", EMPTY | REFUSING | STARTING },
+    { "down fail 16384/0/0 no-quorum", EMPTY | REFUSING | STARTING | NO_QUORUM },
     /* clang-format on */
 };
 
@@ -103,6 +109,7 @@ static struct health_facts facts_of(const struct situation *situation, int viewe
     for (int i = 0; i < NODE_COUNT; i++) {
         reports[i] =
             (struct health_report){ situation->reports[i], ids[B2], since_ms, TIME_NEVER, "why" };
+        reports[i].cannot_save = has & FULL_DISKS;
         nodes[i ^ viewer] = (struct health_node){
             .name = { ids[i].hex, "host", (uint16_t)i },
             .primary = i > B ? B ^ viewer : -1,
@@ -184,10 +191,20 @@ START_TEST(only_a_wait_without_a_bound_asks_for_the_operator)
 }
 END_TEST
 
+START_TEST(an_awaited_primary_is_named_once)
+{
+    struct health_problem problem = { .kind = PROBLEM_AWAITS_NODE };
+    problem.node = problem.awaited = (struct event_node){ ids[B].hex, "host", B };
+    struct buffer text = { 0 };
+    problem_print_reason(&problem, &text);
+    expect_text(&text, "A shard waits for its primary host:1, which may have newer data");
+}
+END_TEST
+
 START_TEST(a_report_arrives_on_another_clock_and_as_one_line)
 {
     struct health_report sent = { PROBLEM_NOT_SERVING, .since_ms = 900, .until_ms = 1500,
-                                  .text = "a\nb" };
+                                  .text = "a\nb", .cannot_save = true };
     struct health_report read;
     struct buffer message = { 0 };
     health_report_write(&sent, 1000, &message);
@@ -195,6 +212,7 @@ START_TEST(a_report_arrives_on_another_clock_and_as_one_line)
     ck_assert_int_eq(read.since_ms, 6900);
     ck_assert_int_eq(read.until_ms, 7500);
     ck_assert_str_eq(read.text, "a?b");
+    ck_assert(read.kind == sent.kind && read.cannot_save);
     message.data[message.size - 1] = '\n';
     for (size_t size = 0; size <= message.size; size++)
         ck_assert_int_eq(health_report_read(bytes_of(message.data, size), 7000, &read),
@@ -210,6 +228,7 @@ int main(void)
                         COUNT_OF(situations));
     tcase_add_test(tests, a_node_without_slots_that_refuses_is_down_only_to_its_own_clients);
     tcase_add_loop_test(tests, only_a_wait_without_a_bound_asks_for_the_operator, 0, 2);
+    tcase_add_test(tests, an_awaited_primary_is_named_once);
     tcase_add_test(tests, a_report_arrives_on_another_clock_and_as_one_line);
     return suite_run("health", tests);
 }
