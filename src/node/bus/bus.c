@@ -32,6 +32,7 @@
 #include "node/repl/follow.h"
 #include "node/repl/replication.h"
 #include "node/repl/source.h"
+#include "node/snapshot/snapshots.h"
 #include "repl/replica.h"
 #include <stdio.h>
 
@@ -294,7 +295,7 @@ static void bus_collect_facts(const struct node *node, struct cluster_facts *fac
     facts->has_keys = node_has_keys(node);
     facts->has_data_files = node->has_data_files;
     facts->is_stopping = node->is_stopping;
-    facts->disk_alarms = aof_alarms(node);
+    facts->disk_alarms = MAX(aof_alarms(node), snapshots_alarms(node));
     facts->maxmemory_bytes = (uint64_t)node->config->maxmemory_bytes;
     services_add_facts(node, facts, &node->bus->facts);
 }

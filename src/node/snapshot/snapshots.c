@@ -100,12 +100,23 @@ enum err snapshots_save_as(struct node *node, const char *name)
     "(stop-writes-on-bgsave-error option). Please check the Valkey logs for details about the "    \
     "RDB error."
 
+#define ALARM_MS 10000
+
 static void update_misconf(struct node *node)
 {
     const struct config *config = node->config;
     bool refuses_writes = node->snapshots->last_failed && config->stop_writes_on_bgsave_error &&
                           config->save.count > 0;
     engine_set_misconf(node->engine, MISCONF_SNAPSHOT, refuses_writes ? MISCONF_TEXT : NULL, false);
+    time_ms *since_ms = &node->snapshots->refuses_since_ms;
+    if (!refuses_writes) *since_ms = 0;
+    if (refuses_writes && *since_ms == 0) *since_ms = node->clock.now_ms;
+}
+
+unsigned snapshots_alarms(const struct node *node)
+{
+    time_ms since_ms = node->snapshots->refuses_since_ms;
+    return since_ms == 0 ? 0 : (unsigned)((node->clock.now_ms - since_ms) / ALARM_MS);
 }
 
 static void snapshots_configure(struct node *node, enum config_stage stage, uint32_t areas)

@@ -25,9 +25,10 @@ struct snapshots {
     snapshots_written base_written; /* not NULL: it is a base */
     snapshots_saved for_replicas;   /* not NULL: replicas wait for it */
     bool is_cancelled;
-    bool is_save_queued;   /* BGSAVE SCHEDULE */
-    bool is_flush_unsaved; /* the file still has the keys that FLUSHALL removed */
-    bool wants_save;       /* from the end of this turn on */
+    bool is_save_queued;      /* BGSAVE SCHEDULE */
+    time_ms refuses_since_ms; /* writes, after a failed save; 0: it does not */
+    bool is_flush_unsaved;    /* the file still has the keys that FLUSHALL removed */
+    bool wants_save;          /* from the end of this turn on */
 
     time_ms last_save_wall_ms;
     time_ms last_try_ms;      /* a failed background save is tried again after a while */
@@ -40,7 +41,7 @@ struct snapshots {
     uint64_t saves;
     /* Imports of slots: all so far, those in the running save, and those in the file. */
     uint64_t imports, imports_at_start, imports_saved;
-    time_ms imported_ms; /* of the last one */
+    time_ms imported_ms;                  /* of the last one */
     size_t last_memory, last_base_memory; /* peak unwritten bytes of the last save and base */
     struct key_delay loading_delay;
     struct key_delay saving_delay;
@@ -48,6 +49,8 @@ struct snapshots {
 
 /* In the foreground; false: failed (logged). */
 bool snapshots_save(struct node *node);
+/* Rises every 10 s while a failed save stops writes; else 0. */
+unsigned snapshots_alarms(const struct node *node);
 /* The same to another file, which does not count as a save. */
 NODISCARD enum err snapshots_save_as(struct node *node, const char *name);
 /* Replaces the data with the file's; on false they are unchanged. */
