@@ -10,12 +10,14 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "cluster/consensus/store.h"
+#include "node/bus/save_reserve.h"
 #include "node/core/events.h"
 #include "node/core/state.h"
 #include <stdio.h>
 
 struct metadata_file {
-    enum err last_err; /* of the last save */
+    struct save_reserve reserve; /* empty while a job has it */
+    enum err last_err;           /* of the last save */
 };
 
 struct metadata_job {
@@ -23,6 +25,7 @@ struct metadata_job {
     struct disk *disk; /* borrowed */
     char *name;        /* owned */
     struct buffer content;
+    struct save_reserve reserve; /* owned */
     metadata_saved on_saved;
     enum err err;
 };
@@ -48,6 +51,8 @@ enum err metadata_file_read(struct node *node, struct buffer *into, char why[256
     if (err)
         snprintf(why, 256, "Can't read %.100s: %s. Check the disk, and the file's owner and mode",
                  name, err_text(err));
+    struct metadata_file *file = service_state(node, &metadata_file_service);
+    save_reserve_fill(&file->reserve, node->options.disk, name, into->size);
     memory_free(name);
     return err;
 }
@@ -61,19 +66,30 @@ enum err metadata_file_error(const struct node *node)
 static void job_run(struct node_job *job)
 {
     struct metadata_job *save = CONTAINER_OF(job, struct metadata_job, job);
-    save->err = disk_replace_private(save->disk, save->name, buffer_bytes(&save->content));
+    save->err = save_reserve_replace(&save->reserve, disk_replace_private, save->disk, save->name,
+                                     buffer_bytes(&save->content));
+}
+
+/* Saves may overlap, and the later one then has a reserve of its own, or none. */
+static void move_larger_reserve(struct save_reserve *from, struct save_reserve *to)
+{
+    if (from->size < to->size) return;
+    save_reserve_fini(to);
+    *to = *from;
+    *from = (struct save_reserve){ 0 };
 }
 
 /* The core retries a failed save, so only a change of the outcome is logged. */
 static void job_done(struct node *node, struct node_job *job)
 {
-    const struct metadata_job *save = CONTAINER_OF(job, struct metadata_job, job);
+    struct metadata_job *save = CONTAINER_OF(job, struct metadata_job, job);
     struct metadata_file *file = service_state(node, &metadata_file_service);
     if (save->err && save->err != file->last_err)
         node_emit(node, EVENT_METADATA_UNSAVED, .name = bytes_text(save->name),
                   .cause = err_text(save->err));
     if (!save->err && file->last_err)
         node_emit(node, EVENT_FILE_SAVED_AGAIN, .name = bytes_text(save->name));
+    move_larger_reserve(&save->reserve, &file->reserve);
     file->last_err = save->err;
     save->on_saved(node, save->err != ERR_NONE);
 }
@@ -83,6 +99,7 @@ static void job_destroy(struct node_job *job)
     struct metadata_job *save = CONTAINER_OF(job, struct metadata_job, job);
     memory_free(save->name);
     buffer_fini(&save->content);
+    save_reserve_fini(&save->reserve);
     memory_free(save);
 }
 
@@ -101,10 +118,19 @@ void metadata_file_save(struct node *node, struct buffer *content, metadata_save
         .on_saved = on_saved,
     };
     *content = (struct buffer){ 0 };
+    struct metadata_file *file = service_state(node, &metadata_file_service);
+    move_larger_reserve(&file->reserve, &save->reserve);
     node_submit_job(node, &save->job);
+}
+
+static void metadata_file_destroy(struct node *node)
+{
+    struct metadata_file *file = service_state(node, &metadata_file_service);
+    save_reserve_fini(&file->reserve);
 }
 
 const struct service metadata_file_service = {
     .name = "metadata_file",
     .size = sizeof(struct metadata_file),
+    .destroy = metadata_file_destroy,
 };

@@ -96,8 +96,8 @@ static bool save_and_wait(struct node *node)
     struct buffer text = { 0 };
     node_mark(node, "cluster, replication and timers");
     cluster_conf_write(node->cluster, &text);
-    enum err err =
-        disk_replace(node->options.disk, node->config->cluster_config_file, buffer_bytes(&text));
+    enum err err = save_reserve_replace(&writing->reserve, disk_replace, node->options.disk,
+                                        node->config->cluster_config_file, buffer_bytes(&text));
     buffer_fini(&text);
     node_mark(node, "save of nodes.conf");
     log_outcome(node, err);
@@ -109,7 +109,8 @@ bool nodes_conf_save(struct node *node)
 {
     if (save_and_wait(node)) return true;
     cluster_save_failed(node->cluster);
-    exit_unless_best_effort(node);
+    /* A replica that takes over may have the only copy. It is silent until a save succeeds. */
+    if (!node_is_replica(node) || !node_has_keys(node)) exit_unless_best_effort(node);
     return false;
 }
 
@@ -204,6 +205,8 @@ void nodes_conf_finish(struct node *node, bool are_files_synced)
  * file is made anew, since it may be another user's. */
 bool nodes_conf_tidy(struct node *node)
 {
+    save_reserve_fill(&node->conf_writing->reserve, node->options.disk,
+                      node->config->cluster_config_file, 0);
     if (remove_later(node) == ERR_NOT_FOUND && !is_lock_marked(node)) return false;
     (void)leave_marker(node);
     return true;
@@ -220,7 +223,13 @@ void nodes_conf_note_port(struct node *node, struct bytes text)
     conf_fini(&conf);
 }
 
+static void nodes_conf_destroy(struct node *node)
+{
+    save_reserve_fini(&node->conf_writing->reserve);
+}
+
 const struct service nodes_conf_service = {
     .name = "nodes_conf",
     SERVICE_FIELD(conf_writing),
+    .destroy = nodes_conf_destroy,
 };

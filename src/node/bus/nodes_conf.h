@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "base/err.h"
 #include "base/units.h"
+#include "node/bus/save_reserve.h"
 
 struct node;
 
@@ -16,10 +17,12 @@ struct conf_writing {
     bool needs_marker; /* the next start must learn if that change was never saved */
     bool has_marker;   /* one may be on the disk */
     enum err last_err; /* of the last save */
+
+    struct save_reserve reserve; /* for the saves that are waited for */
 };
 
 /* Saves and syncs before it returns. On failure it tells the core, returns false, and ends the
- * process if `cluster-config-save-behavior` says so. */
+ * process if `cluster-config-save-behavior` says so, unless it is a replica with keys. */
 bool nodes_conf_save(struct node *node);
 /* The same for changes that no other node relies on: a failure is only retried. */
 void nodes_conf_flush(struct node *node);
@@ -29,7 +32,8 @@ void nodes_conf_save_later(struct node *node);
 enum err nodes_conf_error(const struct node *node);
 /* At shutdown: saves pending changes, and records that the node stopped cleanly. */
 void nodes_conf_finish(struct node *node, bool are_files_synced);
-/* At startup: whether the last save was interrupted or has failed. Only its marker is kept. */
+/* At startup: whether the last save was interrupted or has failed. Only its marker is kept.
+ * Also fills the reserve. */
 bool nodes_conf_tidy(struct node *node);
 /* At startup: takes the bus port from the file's text, for node_saved_bus_port. */
 void nodes_conf_note_port(struct node *node, struct bytes text);

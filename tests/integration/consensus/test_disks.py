@@ -3,6 +3,7 @@ import contextlib
 import os
 import pathlib
 import socket
+import subprocess
 
 import eirtest
 import voters
@@ -43,6 +44,52 @@ class FullDisk(PlannerCase):
             wait_until(lambda: "Saving nodes.conf works again" in node.log())
             wait_until(lambda: voters.info(node)["eir_health"] == "serving")
         self.assertEqual(cluster.running(), cluster.nodes)
+
+    def test_a_promoted_replica_that_cannot_save_keeps_the_only_copy(self):
+        cluster = self.form(3, 2)
+        primary = cluster.primary_of(0)
+        replica, = cluster.replicas_of(primary)
+        obstacles = fill_disk(replica)
+        primary.kill()
+        wait_until(lambda: "Failover election won" in replica.log())
+        primary.start()
+        wait_until(lambda: primary.call("ROLE")[0] == b"slave")
+        for path in obstacles:
+            path.rmdir()
+        self.expect_healed(cluster)
+
+    @eirtest.long
+    def test_a_primary_whose_snapshots_fail_hands_over(self):
+        cluster = self.form(1, 2, save=(3600, 1))
+        primary = cluster.primary_of(0)
+        obstacle = pathlib.Path(primary.folder, "dump.rdb")
+        obstacle.unlink(missing_ok=True)
+        obstacle.mkdir()
+        primary.call("BGSAVE", "SCHEDULE")
+        wait_until(lambda: not voters.is_primary(primary), 30)
+        self.expect_healed(cluster)
+        obstacle.rmdir()
+
+    def small_disk(self):
+        """The mount lives in a namespace of its own, and is reached through its process."""
+        script = "mount -t tmpfs -o size=4m none /mnt && echo && exec cat"
+        keeper = self.enterContext(subprocess.Popen(
+            ["unshare", "-Urm", "sh", "-c", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        if not keeper.stdout.readline():
+            self.skipTest("no mount namespaces here")
+        return pathlib.Path("/proc/%d/root/mnt" % keeper.pid)
+
+    def test_nodes_without_room_vote_and_take_over(self):
+        cluster = self.new_cluster(1, 3)
+        disks = [self.small_disk() for _ in cluster.nodes]
+        for node, disk in zip(cluster.nodes, disks):
+            node.options["cluster-config-file"] = str(disk / "nodes.conf")
+        self.settle(cluster.start())
+        for disk in disks:
+            self.assertRaises(OSError, (disk / "filler").write_bytes, bytes(4 << 20))
+        cluster.primary_of(0).kill()
+        self.expect_healed(cluster)
+        self.assertEqual(len(cluster.running()), 2)
 
 
 class Unreadable(eirtest.TestCase):

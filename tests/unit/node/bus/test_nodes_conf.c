@@ -208,6 +208,20 @@ START_TEST(a_failure_ends_nothing_and_every_start_learns_of_it_until_a_save_succ
 }
 END_TEST
 
+START_TEST(a_disk_that_is_filled_again_and_again_takes_every_save_that_is_waited_for)
+{
+    uint64_t capacity = 16 * MIB;
+    memory_disk_set_capacity(memory_disk, capacity);
+    change(7);
+    for (int i = 0; i < 100; i++) {
+        capacity -= disk_room(memory_disk_disk(memory_disk), ".").free;
+        memory_disk_set_capacity(memory_disk, capacity);
+        ck_assert(nodes_conf_save(node));
+    }
+    ck_assert(has_epoch("nodes.conf", 7));
+}
+END_TEST
+
 START_TEST(the_end_waits_for_no_writer)
 {
     nodes_conf_finish(node, true);
@@ -250,6 +264,8 @@ int main(void)
     tcase_add_test(tcase, a_failure_is_made_good);
     tcase_add_loop_test(
         tcase, a_failure_ends_nothing_and_every_start_learns_of_it_until_a_save_succeeds, 0, 3);
+    tcase_add_test(tcase,
+                   a_disk_that_is_filled_again_and_again_takes_every_save_that_is_waited_for);
     tcase_add_test(tcase, the_end_waits_for_no_writer);
     tcase_add_loop_test(tcase, a_crash_leaves_one_text_or_the_other, 0, 30);
     return suite_run("node/nodes_conf", tcase);

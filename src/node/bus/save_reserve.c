@@ -1,0 +1,64 @@
+/* A save borrows from the reserve, and the file that it replaces pays that back. Only a piece is
+ * lent at a time, because whatever has filled the disk may take it first. */
+#include "node/bus/save_reserve.h"
+
+#include "base/units.h"
+
+#define PIECE_UNIT  (64 * KIB)
+#define PIECE_COUNT 8
+
+static uint64_t piece_size(size_t content_size)
+{
+    return (content_size / PIECE_UNIT + 1) * PIECE_UNIT;
+}
+
+static void shrink(struct save_reserve *reserve, uint64_t size)
+{
+    reserve->size = size;
+    if (file_truncate(reserve->file, size)) save_reserve_fini(reserve);
+}
+
+static void grow(struct save_reserve *reserve, uint64_t size)
+{
+    if (reserve->file == NULL || size <= reserve->size) return;
+    if (file_allocate(reserve->file, size))
+        shrink(reserve, reserve->size); /* a failed allocation may keep a part */
+    else
+        reserve->size = size;
+}
+
+void save_reserve_fill(struct save_reserve *reserve, struct disk *disk, const char *name,
+                       size_t content_size)
+{
+    uint64_t whole = PIECE_COUNT * piece_size(content_size);
+    if (reserve->size >= whole || disk_room(disk, name).free < whole - reserve->size) return;
+    if (reserve->file == NULL) {
+        struct buffer path = { 0 };
+        buffer_printf(&path, "%s.reserve.tmp", name);
+        buffer_append_byte(&path, '\0');
+        if (disk_open(disk, path.data, DISK_CREATE, &reserve->file) || disk_remove(disk, path.data))
+            save_reserve_fini(reserve);
+        buffer_fini(&path);
+    }
+    grow(reserve, whole);
+}
+
+enum err save_reserve_replace(struct save_reserve *reserve, file_replacer replace,
+                              struct disk *disk, const char *name, struct bytes content)
+{
+    uint64_t size_before = reserve->size;
+    enum err err = replace(disk, name, content);
+    while (err == ERR_NO_SPACE && reserve->size > 0) {
+        shrink(reserve, reserve->size - MIN(reserve->size, piece_size(content.size)));
+        err = replace(disk, name, content);
+    }
+    grow(reserve, size_before);
+    if (!err) save_reserve_fill(reserve, disk, name, content.size);
+    return err;
+}
+
+void save_reserve_fini(struct save_reserve *reserve)
+{
+    file_close(reserve->file);
+    *reserve = (struct save_reserve){ 0 };
+}

@@ -1,0 +1,24 @@
+/* Disk space that is set aside for replacing one small file, so that a node on a full disk can
+ * still vote and take over. */
+#ifndef EIR_NODE_BUS_SAVE_RESERVE_H
+#define EIR_NODE_BUS_SAVE_RESERVE_H
+
+#include "base/disk.h"
+
+/* All zero is an empty reserve. */
+struct save_reserve {
+    struct file *file; /* owned; it has no name, so it ends with the process */
+    uint64_t size;
+};
+
+typedef enum err (*file_replacer)(struct disk *disk, const char *name, struct bytes content);
+
+/* Sets room aside beside the file `name`, if the disk has it. */
+void save_reserve_fill(struct save_reserve *reserve, struct disk *disk, const char *name,
+                       size_t content_size);
+/* Calls `replace`, and again with room from the reserve while the disk is full. */
+NODISCARD enum err save_reserve_replace(struct save_reserve *reserve, file_replacer replace,
+                                        struct disk *disk, const char *name, struct bytes content);
+void save_reserve_fini(struct save_reserve *reserve);
+
+#endif
