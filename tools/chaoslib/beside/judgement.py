@@ -39,10 +39,10 @@ class Case(NamedTuple):
                 for rank in range(1 + self.replicas) if rank != role.rank]
 
     def cut_around(self, role: Role) -> Hit | None:
-        """To cut off most hosts together is to cut off the rest."""
+        """Half of the hosts may be most of the voters. To cut them off is to cut off the rest."""
         cuts = [hit for hit in self.plan.hits if hit.kind == CUT and hit.role != role]
-        is_most = 2 * len(cuts) > self.shards * (1 + self.replicas)
-        return cuts[0] if is_most and cuts[0].start == cuts[-1].start else None
+        is_half = 2 * len(cuts) >= self.shards * (1 + self.replicas)
+        return cuts[0] if is_half and cuts[0].start == cuts[-1].start else None
 
     def lost_nodes(self) -> set[Role]:
         return {hit.role for hit in self.plan.hits if hit.is_final}
