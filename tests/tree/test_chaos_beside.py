@@ -107,6 +107,14 @@ class StaysDown(Judged):
         self.expect(self.down(*hits, Hit(SECOND, HANG, 20, 30)), None)
         self.expect(self.down(*hits), None)
 
+    def test_a_lost_successor_counts_only_if_valkey_has_kept_its_primary(self):
+        case = self.down(Hit(SECOND, STOP, 16, 30), Hit(PRIMARY, STOP, 20, 30),
+                         gone(FIRST, start=25), shards=3)
+        case.eir.writes += wrote(FIRST, 20, 25)
+        self.expect(case, "successor is lost")
+        case.valkey.writes += wrote(SECOND, 100, 110)
+        self.expect(case, None)
+
     def test_lost_files(self):
         hits = [Hit(role, POWER, 20, 30, is_emptied=role == PRIMARY) for role in SHARD]
         self.expect(self.down(*hits, shards=3), "lost its files")

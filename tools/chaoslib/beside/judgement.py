@@ -11,6 +11,7 @@ from .schedule import (CRASH, CUT, ENDING, NO_FILES, SILENT, STOP, TICK_SECONDS,
                        ticks)
 
 STAYS_DOWN, LOSES_WRITES = "stays_down", "loses_writes"
+SUCCESSOR_LOST = "the successor is lost before the former primary has synced"
 HEARTBEAT_TICKS = ticks(0.5)  # a third of a second, rounded up to ticks
 SILENCE_TICKS = ticks(2)
 SYNC_TICKS = ticks(1)  # for a replica to start and attach
@@ -92,10 +93,18 @@ def has_no_live_replica(case: Case, primary: Role) -> bool:
 
 
 def only_restarted_replicas(case: Case) -> bool:
-    """Valkey Cluster is said to stay down too, so this holds only beside Sentinel."""
+    """Only beside Sentinel. For Valkey Cluster, see `lost_successors`."""
     return case.shards == 1 and not case.lacks_quorum() and any(
         hit.end is None and has_no_live_replica(case, hit.role)
         for hit in case.plan.hits if hit.role in case.last_primaries())
+
+
+def lost_successors(case: Case) -> set[Role]:
+    """Absent primaries of Eir with only restarted replicas, where Valkey has never failed over."""
+    replaced = {write.shard for write in case.valkey.writes if write.node.rank}
+    return {role for role in case.last_primaries() & case.lost_nodes()
+            if role.rank and role.shard not in replaced and has_no_live_replica(case, role)
+            and case.eir.needs_operator and not case.lacks_quorum()}
 
 
 def files_lost(case: Case) -> bool:
@@ -111,6 +120,7 @@ DOWN_PRICES: dict[str, Callable[[Case], bool]] = {
     "most voters are lost, but most primaries run": most_voters_lost,
     "the primary is absent, and its replicas have restarted": only_restarted_replicas,
     "the primary has lost its files, and its replicas their processes": files_lost,
+    SUCCESSOR_LOST: lambda case: bool(lost_successors(case)),
 }
 
 
@@ -149,6 +159,7 @@ def bound_has_passed(case: Case, write: Acknowledged) -> bool:
 
 
 LOSS_PRICES: dict[str, Callable[[Case, Acknowledged], bool]] = {
+    SUCCESSOR_LOST: lambda case, write: write.node in lost_successors(case),
     "a bounded wait gave up an absent node": bound_has_passed,
     "a crash loses one heartbeat interval":
         lambda case, write: is_among_last(case, write, (CRASH,), HEARTBEAT_TICKS),
