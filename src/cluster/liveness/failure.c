@@ -407,6 +407,11 @@ void failure_on_fail_message(struct cluster *cluster, struct peer *sender,
     if (peer_is_failed(subject) || (subject->flags & NODE_HANDSHAKE)) return;
     subject->failed_hard = message->eir.is_present && (message->eir.flags & EIR_HARD);
     set_failed(cluster, subject);
+    /* A sibling only repeats what it was told. Unless the primary is asked before this replica
+     * repeats it too, three of them pass an old FAIL around faster than their pings end it. */
+    bool is_from_sibling = subject == cluster->me->primary && sender->primary == subject;
+    if (is_from_sibling && !IS_CLASSIC(cluster) && peer_is_connected(subject))
+        peer_ping_soon(cluster, subject);
     cluster_emit(cluster, EVENT_NODE_FAILURE_REPORTED, .node = event_peer(subject),
                  .other = event_peer(sender));
 }
