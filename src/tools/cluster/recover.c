@@ -123,6 +123,18 @@ static void promote(struct recover *recover, const struct recover_plan *plan,
     STEP(recover, best, "CLUSTER", "FAILOVER", skips_election ? "TAKEOVER" : "FORCE");
 }
 
+static void add_slots(struct recover *recover, const struct recover_node *node,
+                      const struct slot_set *slots)
+{
+    struct slot_range range;
+    for (size_t from = 0; slot_set_find_range(slots, from, &range); from = range.last + 1) {
+        char first[24], last[24];
+        (void)snprintf(first, sizeof(first), "%zu", range.first);
+        (void)snprintf(last, sizeof(last), "%zu", range.last);
+        STEP(recover, node, "CLUSTER", "ADDSLOTSRANGE", first, last);
+    }
+}
+
 /* False if a primary has keys in them, which only --cluster fix would keep. */
 static bool assign(struct recover *recover, const struct recover_survey *survey,
                    const struct slot_set *slots)
@@ -140,14 +152,20 @@ static bool assign(struct recover *recover, const struct recover_survey *survey,
                                            : "No node that answers can own slots.");
         return false;
     }
-    struct slot_range range;
-    for (size_t from = 0; slot_set_find_range(slots, from, &range); from = range.last + 1) {
-        char first[24], last[24];
-        (void)snprintf(first, sizeof(first), "%zu", range.first);
-        (void)snprintf(last, sizeof(last), "%zu", range.last);
-        STEP(recover, survey->plan.taker, "CLUSTER", "ADDSLOTSRANGE", first, last);
-    }
+    add_slots(recover, survey->plan.taker, slots);
     return true;
+}
+
+static bool knows_slots_of(const struct recover_node *node, const struct recover_node *primary)
+{
+    struct members listed;
+    if (!server_refresh(node->server, &listed)) return true; /* the next round asks again */
+    bool knows = false;
+    for (size_t i = 0; i < listed.count; i++)
+        knows |=
+            listed.items[i].slots.count > 0 && strcmp(listed.items[i].id, primary->member.id) == 0;
+    members_fini(&listed);
+    return knows;
 }
 
 /* In classic mode its nodes stay known: forgotten ones would return as a second cluster. In
@@ -155,8 +173,12 @@ static bool assign(struct recover *recover, const struct recover_survey *survey,
 static void remove_shard(struct recover *recover, const struct recover_survey *survey,
                          const struct recover_node *primary)
 {
-    if (!survey->plan.taker->position.is_offset_only) {
-        STEP(recover, survey->plan.taker, "CLUSTER", "RECOVER", primary->member.id);
+    const struct recover_node *taker = survey->plan.taker;
+    if (!taker->position.is_offset_only) {
+        /* A node that has joined since has never heard that primary's claim. */
+        bool is_unknown = !survey->plan.is_in_consensus && !knows_slots_of(taker, primary);
+        if (is_unknown) add_slots(recover, taker, &primary->member.slots);
+        STEP(recover, taker, "CLUSTER", "RECOVER", (is_unknown ? taker : primary)->member.id);
         if (!survey->plan.is_in_consensus) return;
     }
     for (size_t i = 0; i < survey->count; i++)

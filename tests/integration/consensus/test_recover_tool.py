@@ -141,6 +141,17 @@ class WithoutQuorum(RecoverCase):
         self.assertEqual(voters.read_everywhere(cluster), {b"after"})
 
     @eirtest.long
+    def test_a_node_that_has_joined_since_takes_the_slots_of_a_lost_shard(self):
+        cluster = self.new_cluster(2, 1, cluster_consensus="no", **OPTIONS).start()
+        gone, entry = cluster.primary_of(0), cluster.primary_of(16000)
+        gone.kill()
+        new = self.start_server(cluster_enabled="yes", cluster_consensus="no")
+        entry.call("CLUSTER", "MEET", "127.0.0.1", new.port)
+        wait_until(lambda: voters.id_of(new) in entry.call("CLUSTER", "NODES").decode())
+        self.expect(recover(entry, *as_stopped([gone])), 0, "serves again")
+        self.assertEqual(new.call("SET", voters.KEY, "after"), "OK")
+
+    @eirtest.long
     def test_so_it_does_in_classic_mode(self):
         cluster = self.new_cluster(3, 2, cluster_consensus="no", **OPTIONS).start()
         voters.write_everywhere(cluster, "before")
