@@ -202,6 +202,8 @@ foreach history : [
   ['--consensus', '594849162'], # the only owner is reset just after its promotion, and downgraded
   ['--consensus', '494826983'], # a new store is admitted, and the power fails before its first save
   ['--no-consensus', '5208'], # new voters have last seen a cut-off primary while it was paused
+  ['--no-consensus', '522'], # two primaries of a shard have one config epoch, and both restart
+  ['--outage', '5090'], # the minute of the worse of two restarted replicas ends first
   ['--no-consensus', '239'], # a late FAIL of a primary that is back reaches one of three replicas
   ['--sync', '1566'], # no rescue is possible, and with copies only an operator abandons the group
   ['--names', '4810905'], # as 4073892, with a spare

@@ -29,11 +29,13 @@ void epochs_on_collision(struct cluster *cluster, struct peer *sender,
         slots_claim(cluster, sender, sender->config_epoch, slot_map_set(message->slots));
         return;
     }
-    if (node_id_compare(&sender->id, &me->id) <= 0) return;
+    /* A rival with the smaller id cannot rise if it has restarted, and this node has the lease. */
+    bool is_first = node_id_compare(&sender->id, &me->id) > 0;
+    if (!is_first && !(is_rival && lease_holds(cluster))) return;
     /* A new epoch would claim the departing slots back. */
     if (cluster->facts.gives_slots || cluster->transfer.role != TRANSFER_NONE) return;
     /* If two nodes were promoted in one shard, one must raise its epoch even without votes. */
-    if (!(is_rival && is_promoted)) {
+    if (!(is_first && is_rival && is_promoted)) {
         if (!epochs_may_rise(cluster)) return;
         if (me->slot_count > 0 && me->replica_count > 0 && epochs_can_be_voted(cluster)) {
             cluster->transfer.wants_epoch = true;
