@@ -319,9 +319,6 @@ void recovery_review(struct cluster *cluster)
     struct group *group = cluster->group;
     const struct metadata_shard *shard = find_shard(cluster);
     struct peer *primary = peer_shard_primary(cluster->me);
-    /* A node that has just joined has never heard that one, and would wait for a node timeout. */
-    if (shard != NULL && primary->group.is_succeeded && group_peer_is_silent(cluster, primary))
-        failure_declare(cluster, primary);
     if (cluster->now_ms - group->files_noted_ms >= TICK_MS) {
         group->files_noted_ms = cluster->now_ms;
         copies_note_files(cluster);

@@ -213,10 +213,11 @@ static void log_outage(struct node *node, struct health_watch *watch, const stru
     if (node->clock.now_ms - health->problems->since_ms <= watch->timeout_ms) return;
     struct buffer text = { 0 };
     health_print_summary(health, &text);
-    buffer_printf(&text, ". %s", problem_remedy(health->problems));
     buffer_append_byte(&text, 0);
+    struct bytes remedy = bytes_text(problem_remedy(health->problems));
+    buffer_append(&text, remedy); /* a new one is logged too */
     if (!bytes_equal(buffer_bytes(&text), buffer_bytes(&watch->logged)))
-        node_emit(node, EVENT_OUTAGE, .cause = text.data);
+        node_emit(node, EVENT_OUTAGE, .cause = text.data, .name = remedy);
     buffer_fini(&watch->logged);
     watch->logged = text;
 }

@@ -156,7 +156,8 @@ class OneNode(eirtest.TestCase):
             first = events.of(node.start())[0]
             self.assertEqual(first["kind"], "events-lost")
             self.assertGreater(first["id"], last_id)
-        events.wait(node, "events-unsaved")
+        self.assertEqual(node.stop(), 0)
+        self.assertTrue(path.is_dir())
 
     def test_stalls_and_limits_are_events_without_what_clients_chose(self):
         node = self.start_node(busy_reply_threshold=10, maxmemory_policy="allkeys-random")

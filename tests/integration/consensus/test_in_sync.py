@@ -173,7 +173,7 @@ class AllRestart(voters.VotersCase):
             os.remove(voters.metadata_path(node))
         for node in cluster.nodes:
             node.start()
-        wait_until(lambda: "cannot recover by itself. CLUSTER ABANDON" in primary.log(), 60)
+        wait_until(lambda: "cannot recover by itself. To go on" in primary.log(), 60)
         primary.call("CLUSTER", "ABANDON")
         self.assertEqual(increment(cluster), 3)
 
