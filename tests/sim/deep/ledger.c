@@ -83,7 +83,7 @@ void ledger_confirmed(struct deep *deep, unsigned number, node_set shard)
     struct write *write = ledger_write_at(deep->ledger, number);
     ensure(write->state == WRITE_ACKNOWLEDGED);
     write->state = WRITE_CONFIRMED;
-    write->holders |= shard;
+    write->holders |= shard & ~write->lacking;
     deep->ledger->counts.confirmed++;
 }
 
@@ -235,6 +235,7 @@ void ledger_node_loaded(struct deep *deep, unsigned who)
     search(deep, NODE_BIT(who));
     for (unsigned i = 0; i < ledger_write_count(ledger); i++) {
         struct write *write = ledger_write_at(ledger, i);
+        if (write->found == 0) write->lacking |= NODE_BIT(who);
         if ((write->found != 0 && !is_foreign) || !(write->holders & NODE_BIT(who))) continue;
         write->holders &= ~NODE_BIT(who);
         missing++;

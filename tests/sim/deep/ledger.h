@@ -33,10 +33,11 @@ struct write {
     size_t floor;         /* the size that synchronous replies had shown when it was sent */
     bool is_shown;        /* by a synchronous reply */
     time_ms sent_ms, acknowledged_ms, given_up_ms;
-    node_set holders; /* nodes that had it, unless they restarted without it or lost the slot */
+    node_set holders;  /* nodes that had it, unless they restarted without it or lost the slot */
     node_set given_up; /* holders that a bound of the recovery, or an operator, has given up */
-    node_set former;  /* its holders before any move */
-    node_set found;   /* scratch of a search */
+    node_set lacking;  /* have restarted without it, perhaps before a late reply to WAIT */
+    node_set former;   /* its holders before any move */
+    node_set found;    /* scratch of a search */
 };
 
 struct read {
@@ -48,9 +49,9 @@ struct read {
 
 struct ledger_counts {
     uint64_t acknowledged, confirmed, reads;
-    uint64_t cut_attempts, cuts;             /* of backups; the latter were valid, and checked */
-    uint64_t lost_unconfirmed;               /* lost with a primary that failed */
-    uint64_t lost_in_restarts;               /* every holder restarted without them */
+    uint64_t cut_attempts, cuts; /* of backups; the latter were valid, and checked */
+    uint64_t lost_unconfirmed;   /* lost with a primary that failed */
+    uint64_t lost_in_restarts;   /* every holder restarted without them */
     uint64_t lost_given_up;
     uint64_t sync_replies;                   /* that were checked */
     uint64_t sync_refused, sync_unconfirmed; /* NOREPLICAS, UNCONFIRMED */

@@ -79,6 +79,7 @@ deep_runs = {
   'a newer copy that has no quorum yet': ['--sync', '--seed', '203'],
   'an old FAIL of a former primary': ['--sync', '--mode', 'consensus', '--seed', '1798303528109'],
   'a stopping primary whose hand-over commits late': ['--seed', '114667452'],
+  'WAIT counts a replica that has restarted since': ['--seed', '10065'],
   'a newer copy outside the set': ['--sync', '--mode', 'consensus', '--seed', '1798296884711'],
 }
 # The plant, the kind of fault that finds it, and the first seed to try.
