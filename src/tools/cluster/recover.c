@@ -106,10 +106,27 @@ static void outbid_at_all_primaries(struct recover *recover, const struct recove
     }
 }
 
-static void promote(struct recover *recover, const struct recover_plan *plan,
+static void forget_absent_replicas(struct recover *recover, const struct recover_survey *survey,
+                                   const struct recover_node *primary)
+{
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct recover_node *node = &survey->nodes[i];
+        if (node != primary && !node->answers && recover_is_in_shard(node, primary))
+            forget(recover, survey, node);
+    }
+}
+
+static void promote(struct recover *recover, const struct recover_survey *survey,
                     const struct recover_shard *shard)
 {
+    const struct recover_plan *plan = &survey->plan;
     const struct recover_node *best = shard->best;
+    if (shard->primary->answers && !shard->primary->is_waiting) {
+        /* After other steps its lease may just be on the way. */
+        if (clock_now_ms() - recover->steps_ms >= SETTLE_MS)
+            forget_absent_replicas(recover, survey, shard->primary);
+        return;
+    }
     if (!plan->is_in_consensus && outbid(recover, best, shard->primary)) return;
     if (best == shard->primary) {
         STEP(recover, best, "CLUSTER", "SERVE-EMPTY");
@@ -181,9 +198,7 @@ static void remove_shard(struct recover *recover, const struct recover_survey *s
         STEP(recover, taker, "CLUSTER", "RECOVER", (is_unknown ? taker : primary)->member.id);
         if (!survey->plan.is_in_consensus) return;
     }
-    for (size_t i = 0; i < survey->count; i++)
-        if (&survey->nodes[i] != primary && recover_is_in_shard(&survey->nodes[i], primary))
-            forget(recover, survey, &survey->nodes[i]);
+    forget_absent_replicas(recover, survey, primary);
     forget(recover, survey, primary);
 }
 
@@ -201,7 +216,7 @@ static bool take_steps(struct recover *recover, const struct recover_survey *sur
     bool promotes = false;
     for (size_t i = 0; i < plan->shard_count; i++) {
         promotes |= plan->shards[i].best != NULL;
-        if (plan->shards[i].best != NULL) promote(recover, plan, &plan->shards[i]);
+        if (plan->shards[i].best != NULL) promote(recover, survey, &plan->shards[i]);
     }
     if (promotes) return true;
     for (size_t i = 0; i < plan->shard_count && plan->taker != NULL; i++)

@@ -100,6 +100,17 @@ static void check_views(struct recover_plan *plan, const struct cluster *cluster
     }
 }
 
+/* In classic mode, who has voted for a replica renews no lease of its primary until that replica
+ * has been heard again or forgotten. */
+static bool may_await_candidate(const struct cluster *cluster, const struct recover_node *primary)
+{
+    NODES_EACH(cluster, node)
+    {
+        if (!node->answers && recover_is_in_shard(node, primary)) return primary->lacks_lease;
+    }
+    return false;
+}
+
 static void find_shards(struct recover_plan *plan, const struct cluster *cluster)
 {
     slot_set_add_range(&plan->unassigned, 0, SLOT_COUNT - 1);
@@ -121,7 +132,10 @@ static void find_shards(struct recover_plan *plan, const struct cluster *cluster
         }
         plan->serves &= node->answers ? node->is_ok : node->is_heard;
         if (node->is_loading) block(plan, RECOVER_NODE_LOADS, node);
-        if (node->answers ? node->is_waiting : !node->is_heard) add_shard(plan, cluster, node);
+        bool awaits_candidate = plan->has_quorum && may_await_candidate(cluster, node);
+        plan->needs_stopped |= awaits_candidate;
+        if (node->answers ? node->is_waiting || awaits_candidate : !node->is_heard)
+            add_shard(plan, cluster, node);
     }
     plan->serves &= is_any_ok && plan->shard_count == 0;
     /* With cluster-require-full-coverage no, slots may be unassigned on purpose. */

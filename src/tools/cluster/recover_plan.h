@@ -29,9 +29,10 @@ struct recover_node {
     bool is_eir, is_witness, is_loading;
     bool is_ok; /* it knows of no slots that are refused */
     bool is_in_consensus, has_quorum, has_sync_copies;
-    bool is_forked;  /* it has seen two different metadata, so no quorum counts */
-    bool is_waiting; /* its shard waits for data */
-    time_ms wait_ms; /* and serves by itself after so long; or TIME_NEVER */
+    bool is_forked;   /* it has seen two different metadata, so no quorum counts */
+    bool lacks_lease; /* in classic mode */
+    bool is_waiting;  /* its shard waits for data */
+    time_ms wait_ms;  /* and serves by itself after so long; or TIME_NEVER */
     struct data_position position;
     int64_t key_count;
 };

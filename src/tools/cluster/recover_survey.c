@@ -98,6 +98,8 @@ static void read_health(struct recover_survey *survey, struct recover_node *node
     for (size_t i = 0; problems != NULL && i < problems->count; i++) {
         const char *kind = field_text(&problems->items[i], "kind");
         if (strcmp(kind, "no-quorum") == 0) node->has_quorum = false;
+        node->lacks_lease |= strcmp(kind, "no-lease") == 0 && !node->is_in_consensus &&
+                             strcmp(field_text(&problems->items[i], "node"), node->member.id) == 0;
         if (strcmp(kind, "refuses-writes") == 0)
             (void)snprintf(survey->refusal, sizeof(survey->refusal), "%s",
                            field_text(&problems->items[i], "reason"));

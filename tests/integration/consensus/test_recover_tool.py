@@ -1,5 +1,6 @@
 """eir-cli --cluster recover, on clusters that do not heal by themselves."""
 import json
+import pathlib
 import subprocess
 
 import eirtest
@@ -95,6 +96,23 @@ class WithQuorum(RecoverCase):
         self.expect(recover(entry, "--cluster-yes"), 1, "the only copies")
         self.expect(recover(entry, *as_stopped(shard)), 0, "serves again")
         self.assertEqual(voters.read_everywhere(cluster), {None, b"before"})
+
+    @eirtest.long
+    def test_in_classic_mode_a_replica_that_has_died_with_votes_is_forgotten(self):
+        cluster = self.new_cluster(3, 2, cluster_consensus="no", **OPTIONS).start()
+        voters.write_everywhere(cluster, "before")
+        primary, replica = shard_of(cluster)
+        others = [node for node in cluster.primaries() if node is not primary]
+        vote = " eir-votes 9:%s:%s\n" % (voters.id_of(replica), voters.id_of(primary))
+        voters.kill_all(cluster)
+        for node in others:
+            conf = pathlib.Path(node.folder, "nodes.conf")
+            conf.write_text(conf.read_text().rstrip() + vote)
+        for node in set(cluster.nodes) - {replica}:
+            node.start()
+        wait_until(lambda: "no-lease" in str(primary.call("CLUSTER", "HEALTH")))
+        self.expect(recover(primary, *as_stopped([replica])), 0, "CLUSTER FORGET")
+        self.expect_healed(cluster)
 
     @eirtest.long
     def test_an_in_sync_set_goes_on_without_a_member(self):

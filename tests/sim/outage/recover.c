@@ -3,7 +3,7 @@
 #include "sim/outage/internal.h"
 
 #include "cluster/recovery_view.h"
-#include "cluster/state/position.h"
+#include "cluster/state/rules.h"
 
 #define REPEAT_MS 6000 /* a failover that was ordered has five seconds */
 
@@ -55,6 +55,21 @@ const struct node_id *outage_primary_id(const struct cluster *core)
     return cluster_peer_id(core, (size_t)MAX(cluster_peer_primary(core, 0), 0));
 }
 
+static void forget_absent_of(struct outage *outage, const struct outage_shard *shard)
+{
+    NODES_EACH(outage, absent)
+    {
+        if (absent->shard != shard || outage_node_runs(absent)) continue;
+        if (absent->hangs) outage_act(outage, absent, OUTAGE_CRASH);
+        outage->result.forgotten |= 1u << absent->who;
+        NODES_EACH(outage, node)
+        {
+            if (outage_node_runs(node))
+                outage->world->forget(outage->world->context, node->who, &absent->id);
+        }
+    }
+}
+
 static void promote_best_copies(struct outage *outage)
 {
     bool can_vote = is_classic(outage) && truth_has_quorum(outage);
@@ -64,6 +79,8 @@ static void promote_best_copies(struct outage *outage)
         if (best == NULL) continue;
         if (is_classic(outage) && (!can_vote || outage->settings->has_consensus))
             outage_act(outage, best, OUTAGE_RECOVER);
+        else if (can_vote && peer_is_owner(best->core->me) && lineage_serves(best->core))
+            forget_absent_of(outage, shard); /* it lacks only its lease */
         else if (cluster_peer_slot_count(best->core, 0) > 0)
             outage_act(outage, best, OUTAGE_SERVE_EMPTY);
         else
