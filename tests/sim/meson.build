@@ -203,6 +203,9 @@ foreach history : [
   ['--consensus', '494826983'], # a new store is admitted, and the power fails before its first save
   ['--no-consensus', '5208'], # new voters have last seen a cut-off primary while it was paused
   ['--no-consensus', '522'], # two primaries of a shard have one config epoch, and both restart
+  ['--outage', '6385'], # a candidate with votes never returns, so its primary gets no lease
+  ['--outage', '6750'], # a replica takes its rebooted primary for a duplicate
+  ['--consensus', '6897'], # the only copy was down when the group was founded
   ['--outage', '5090'], # the minute of the worse of two restarted replicas ends first
   ['--no-consensus', '239'], # a late FAIL of a primary that is back reaches one of three replicas
   ['--sync', '1566'], # no rescue is possible, and with copies only an operator abandons the group

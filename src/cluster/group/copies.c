@@ -24,7 +24,8 @@ bool copies_is_gone(const struct cluster *cluster, const struct peer *peer)
 {
     if (cluster->group->standing != STANDING_IN || group_my_shard(cluster) == NULL) return false;
     const struct metadata_member *member = metadata_find_member(group_metadata(cluster), &peer->id);
-    if (member == NULL) return true;
+    /* A replica that was down when the group was founded is no member either. */
+    if (member == NULL) return peer == cluster->me->primary;
     /* A takeover without data is forced, so this node's own view of the primary is not enough. */
     if (peer == cluster->me->primary && !peer_needs_in_sync(cluster->me))
         return member->is_succeeded;
@@ -116,14 +117,16 @@ static void describe_in_set(const struct cluster *cluster, const struct peer *pe
  * dead for a Valkey replica must not be heard by them. */
 static void ask_for_positions(struct cluster *cluster)
 {
-    unsigned voters_left =
-        cluster->group->recovery.waited_ms < RECOVERY_GRACE_MS && !cluster->shown.is_mute
-            ? VOTERS_MAX
-            : 0;
+    const struct recovery *recovery = &cluster->group->recovery;
+    bool is_early = recovery->waited_ms < RECOVERY_GRACE_MS;
+    bool is_ending = !is_early && recovery->wait.until_ms < cluster->now_ms + RECOVERY_GRACE_MS;
+    unsigned voters_left = is_early && !cluster->shown.is_mute ? VOTERS_MAX : 0;
     PEERS_EACH(cluster, peer)
     {
-        if (peer == cluster->me || !peer_is_heard(peer) || !position_is_spoken_by(peer)) continue;
         bool is_replica = peer->primary == cluster->me;
+        /* It may have ignored the first PING as a duplicate's (gossip/duplicate_id.c). */
+        if (is_replica && is_ending && peer->answered_ms == 0) peer_ping_soon(cluster, peer);
+        if (peer == cluster->me || !peer_is_heard(peer) || !position_is_spoken_by(peer)) continue;
         if (!is_replica && (voters_left == 0 || !peer_is_voter(peer))) continue;
         voters_left -= !is_replica;
         position_send(cluster, peer, POSITION_QUESTION, false);
