@@ -144,8 +144,9 @@ class Clusters(ClusterCase):
         counters, before = self.begin_counting(cluster), epochs(cluster)
         clients = [node.client() for node in cluster.nodes]
         short = self.authority.issue("short", ends=int(os.environ.get("EIR_CERTIFICATE_LIFE", 6)))
-        for client in clients:
-            client.call("CONFIG", "SET", "tls-cert-file", short[0], "tls-key-file", short[1])
+        for client in clients:  # in turn, a busy machine would reach the last after its expiry
+            client.send("CONFIG", "SET", "tls-cert-file", short[0], "tls-key-file", short[1])
+        self.assertEqual({client.read() for client in clients}, {"OK"})
         wait_until(lambda: all("has expired" in node.log() for node in cluster.nodes), 60)
         self.assertRaisesRegex(OSError, "expired", wait_for_refusal, cluster.nodes[0])
         self.expect_counting(counters)
