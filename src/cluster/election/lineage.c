@@ -178,6 +178,10 @@ static void check(struct cluster *cluster)
     if (IS_PLANTED(cluster, PLANT_EMPTY_RESTART_ALLOWED)) return;
     bool is_foreign = cluster->facts.has_synced && !position_exists(cluster);
     if (is_foreign && lineage->record.has_keys) verdict = LINEAGE_BEHIND;
+    /* appendfsync always vouches for the AOF, not for the record, which may lack the first keys. */
+    bool has_rebooted = lineage->is_boot_unsaved && !lineage->has_stopped_cleanly;
+    if (has_rebooted && cluster->facts.lacks_aof && cluster->options.syncs_every_write)
+        lineage_doubt(cluster);
     begin_loss(cluster, !cluster->facts.lost_lineage && verdict == LINEAGE_INTACT);
     if (!lineage->is_unsure)
         cluster_emit(cluster, EVENT_RESTART_DATA_MISSING, .offset = (int64_t)data.offset,
@@ -207,6 +211,7 @@ void lineage_init(struct cluster *cluster)
     struct lineage kept = *lineage;
     *lineage = (struct lineage){ .record = kept.record,
                                  .others_keep_files = kept.others_keep_files,
+                                 .has_stopped_cleanly = kept.boot_id == 0,
                                  .boot_id = cluster->options.boot_id };
     if (peer_is_owner(cluster->me) && may_lack_writes(&cluster->options, kept.boot_id))
         lineage->boot_id = kept.boot_id == BOOT_REPLACED ? BOOT_REPLACED : BOOT_IN_DOUBT;

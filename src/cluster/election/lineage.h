@@ -25,6 +25,7 @@ struct lineage {
     bool is_unsure;  /* the data are only perhaps lost (struct shown): a replica may be ahead */
     bool others_keep_files; /* another node of the shard has an AOF or save points */
     bool is_boot_unsaved; /* nodes.conf had another boot_id at the start */
+    bool has_stopped_cleanly;
     bool is_record_of_replica; /* this owner has recorded nothing since its promotion */
     uint64_t boot_id;     /* for nodes.conf; 0: the node has stopped cleanly */
     uint64_t loaded_offset; /* that of the files, if deletions have followed the load; else 0 */

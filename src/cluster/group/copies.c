@@ -200,7 +200,8 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
     if (copy->is_primary || !peer_is_heard(peer)) return;
     const struct position_report *report = position_report_find(cluster, peer);
     if (peer->primary != peer_shard_primary(cluster->me)) { /* it follows soon, or has left */
-        time_ms heard_for_ms = cluster->now_ms - peer->outbound->created_ms;
+        time_ms heard_for_ms =
+            cluster->now_ms - MAX(peer->outbound->created_ms, recovery->since_ms);
         if (heard_for_ms >= 2 * RECOVERY_GRACE_MS) copy->presence = COPY_GONE;
     } else if (report == NULL && position_is_spoken_by(peer)) {
         if (mine->is_primary && !(peer->eir_capabilities & EIR_CAN_RECOVERY))

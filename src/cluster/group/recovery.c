@@ -63,7 +63,6 @@ static bool has_lost_asked(const struct cluster *cluster)
 static void keep_time(struct cluster *cluster, struct recovery_case *shard)
 {
     struct recovery *recovery = &cluster->group->recovery;
-    if (recovery->since_ms == 0) recovery->since_ms = cluster->now_ms;
     if (recovery->wait.reason != RECOVERY_NONE && recovery->wait.until_ms != TIME_NEVER)
         recovery->waited_ms += MIN(cluster->now_ms - recovery->decided_ms, RECOVERY_GRACE_MS);
     if (!shard->has_quorum || has_lost_asked(cluster)) {
@@ -284,6 +283,7 @@ static bool is_loss(const struct cluster *cluster, const struct recovery_verdict
 static void decide(struct cluster *cluster)
 {
     struct recovery *recovery = &cluster->group->recovery;
+    if (recovery->since_ms == 0) recovery->since_ms = cluster->now_ms;
     size_t count;
     struct copy *copies = copies_create(cluster, &count);
     struct recovery_case shard = make_case(cluster, copies, count);

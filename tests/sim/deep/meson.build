@@ -80,6 +80,8 @@ deep_runs = {
   'an old FAIL of a former primary': ['--sync', '--mode', 'consensus', '--seed', '1798303528109'],
   'a stopping primary whose hand-over commits late': ['--seed', '114667452'],
   'WAIT counts a replica that has restarted since': ['--seed', '10065'],
+  'an empty node takes back a lost promotion': ['--seed', '12122'],
+  'a power loss takes the first record and the AOF': ['--seed', '12360'],
   'a newer copy outside the set': ['--sync', '--mode', 'consensus', '--seed', '1798296884711'],
 }
 # The plant, the kind of fault that finds it, and the first seed to try.
