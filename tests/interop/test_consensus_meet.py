@@ -74,6 +74,7 @@ class Meet(voters.VotersCase, mixed_stories.InPlace):
     def test_yes_replaces_a_primary_that_returns_downgraded(self):
         cluster = self.form(2, 2, cluster_consensus="yes")
         self.expected_warnings = ["unknown packet type"]  # until its first PONG says what it is
+        self.expected_warnings.append("RDB transfer terminated")  # its FAIL ends a full sync
         older = cluster.primary_of(16000)
         successor = cluster.replicas_of(older)[0]
         successor.call("CONFIG", "SET", "cluster-replica-no-failover", "yes")
