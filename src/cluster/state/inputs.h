@@ -105,13 +105,13 @@ struct cluster_options {
     bool prefers_replica_voters; /* cluster-voter-preference, for a group that this node founds */
     enum consensus_setting consensus;
     enum loss_policy accept_loss; /* in consensus mode the metadata decide instead */
-    bool is_witness;         /* cluster-voter-only */
-    bool rebalances;         /* cluster-rebalance */
-    bool has_secret;         /* cluster-secret is set, required or not */
-    bool has_password;       /* clients must authenticate */
-    bool requires_proof;     /* and it can be proved on the bus: gossip/admission.c */
-    bool skips_random_ping;  /* tests: only what is due is pinged, */
-    bool skips_reconnection; /* and a link that is down stays down */
+    bool is_witness;              /* cluster-voter-only */
+    bool rebalances;              /* cluster-rebalance */
+    bool has_secret;              /* cluster-secret is set, required or not */
+    bool has_password;            /* clients must authenticate */
+    bool requires_proof;          /* and it can be proved on the bus: gossip/admission.c */
+    bool skips_random_ping;       /* tests: only what is due is pinged, */
+    bool skips_reconnection;      /* and a link that is down stays down */
 
     bool TEST_FIELD(is_classic); /* behave as a Valkey node, without the extensions of Eir */
 

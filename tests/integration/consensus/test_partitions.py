@@ -39,7 +39,9 @@ class Partitions(voters.VotersCase):
         self.expect_healed(cluster)
 
     def test_a_crash_behind_stalled_links_loses_no_write_of_the_aof(self):
-        cluster = self.form_wired(1, 3, appendonly="yes", node_timeout_ms=600000)
+        # A busy kernel may take seconds to close the sockets in a dead process's io_uring.
+        cluster = self.form_wired(1, 3, appendonly="yes", node_timeout_ms=600000,
+                                  loop_backend="epoll")
         primary = cluster.primary_of(0)
         replicas = cluster.replicas_of(primary)
         outages.wait_heartbeats(cluster)

@@ -17,7 +17,7 @@ struct episode {
     unsigned primary;     /* its owner at the beginning */
     /* For a slot move: which harm hits which node at which step. POINT_ANY: chosen at random. */
     unsigned point;
-    bool is_past_last_step; /* set by the episode: the move ended before that step */
+    bool is_past_last_step;      /* set by the episode: the move ended before that step */
     struct outage_counts outage; /* likewise */
 };
 
@@ -49,7 +49,7 @@ struct fault {
     bool has_points; /* it supports --sweep */
 };
 
-extern const struct fault faults[]; /* ends with a row without a name */
+extern const struct fault faults[];     /* ends with a row without a name */
 extern const struct fault fault_outage; /* a history of its own */
 
 /* Reports a violation unless the slot is served again within the time that an election may take.

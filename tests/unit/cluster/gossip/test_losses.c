@@ -151,7 +151,7 @@ END_TEST
 
 START_TEST(stored_records_are_read_again)
 {
-    FILE *file = fopen(TESTS_DATA "/released/losses/nodes.conf", "r");
+    FILE *file = fopen(TESTS_DATA "/released/losses/nodes.conf", "re");
     ck_assert_ptr_nonnull(file);
     char text[2048];
     size_t size = fread(text, 1, sizeof(text), file);
