@@ -84,7 +84,7 @@ static void shrink(struct census *census, unsigned surplus)
             if (!shard_stays(shard) || shard->pinned > 0) continue;
             is_any_taken |= shard->is_taken;
             uint64_t rank = shard->is_taken ? 0 : rank_for_leaving(shard) + 1;
-            if (TEST_HOOK(census->input->leaving_changes)) rank = shard->slots;
+            if (TEST_HOOK(census->input->leaving_changes) && rank > 0) rank = shard->slots;
             if (rank <= highest) continue;
             leaving = shard;
             highest = rank;

@@ -387,7 +387,7 @@ START_TEST(a_replica_that_was_asked_and_then_given_up_does_not_depose_its_primar
     sim_restart(sim, PRIMARY(1), RESTART_EMPTY);
     expect_within(sim, writer_of(sim, SLOT_COUNT / 2) != NOBODY, 15000);
     unsigned writer = writer_of(sim, SLOT_COUNT / 2);
-    ck_assert(writer == PRIMARY(1) || _i == 1); /* classic voters have voted for the replica */
+    ck_assert(writer == PRIMARY(1) || teller == replica); /* its request may have won already */
     expect_throughout(sim, sim_is_primary(sim, writer), 6000);
     heal_and_finish(sim, sim_is_healthy);
 }
