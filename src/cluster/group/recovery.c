@@ -262,7 +262,7 @@ static void act(struct cluster *cluster, const struct recovery_case *shard,
         election_waive_age(cluster, may_stand && !winner->is_eligible);
         is_lost = !mine->position.exists || mine->is_below_minimum;
     }
-    if (winner != mine || cluster->facts.is_stopping) return;
+    if (winner == NULL || winner != mine || cluster->facts.is_stopping) return;
     if (is_lost) accept_loss(cluster, "cluster-accept-loss allows that");
     if (verdict->row == ROW_SET_COMPLETE) want(cluster, PROMOTION_RECOVERY);
     if (verdict->row == ROW_SET_PROCESS)
