@@ -22,6 +22,7 @@ struct recover {
     struct buffer said;  /* the last line of progress */
     struct buffer steps; /* sent in the last SETTLE_MS, one on each line */
     time_ms steps_ms;
+    time_ms worse_ms; /* since when the surveys show more missing than the approved one; or 0 */
 };
 
 static void say_waiting(struct recover *recover, const struct recover_survey *survey)
@@ -262,6 +263,15 @@ static bool has_consent(struct recover *recover, const struct recover_survey *su
     return !recover_explain_stopped(survey, &recover->error);
 }
 
+/* Nodes are asked in turn, so during a promotion slots may seem to have no owner. */
+static bool may_be_torn(struct recover *recover, const struct recover_survey *survey)
+{
+    bool is_worse = survey->plan.needs_stopped && !recover->approved.plan.needs_stopped;
+    if (!is_worse) recover->worse_ms = 0;
+    if (is_worse && recover->worse_ms == 0) recover->worse_ms = clock_now_ms();
+    return is_worse && clock_now_ms() - recover->worse_ms < SETTLE_MS;
+}
+
 /* Loading has no bound that this tool could know, and does not count. */
 static bool is_overdue(const struct recover *recover, const struct recover_survey *survey,
                        time_ms *began_ms)
@@ -282,7 +292,8 @@ static bool carry_out(struct recover *recover)
             is_done = restore_mode(recover, &survey);
             if (is_done) recover_print_warnings(recover->console, &survey);
             goes_on = !is_done;
-        } else if (goes_on && survey.plan.obstacle == RECOVER_POSSIBLE) {
+        } else if (goes_on && !may_be_torn(recover, &survey) &&
+                   survey.plan.obstacle == RECOVER_POSSIBLE) {
             goes_on = has_consent(recover, &survey) && take_steps(recover, &survey);
         }
         if (goes_on) say_waiting(recover, &survey);
