@@ -22,6 +22,7 @@ fuzz_harnesses = [
   ['health_report', cluster_dep],
   ['http', os_dep],
   ['local_input', local_input_dep],
+  ['member_keys', node_dep, '5000'],
   ['msgpack', interpreter_dep],
   ['nodes_conf', cluster_dep, '5000'],
   ['packed', base_dep],

@@ -5,8 +5,8 @@ import pathlib
 import eirtest
 import mixed_stories
 import voters
-from mixed import (EIR, RELEASED, SECOND_RELEASE, THIRD_RELEASE, fill, kind_of, program_of,
-                   wait_agreed)
+from mixed import (EIR, RELEASED, SECOND_RELEASE, THIRD_RELEASE, fill, info, kind_of,
+                   program_of, wait_agreed)
 from slot_moves import Appender, move, reshard
 
 
@@ -47,6 +47,24 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
         self.there_and_back(cluster.nodes, [EIR])
         self.assertEqual(set(map(voters.is_on, cluster.nodes)), {self.old == THIRD_RELEASE})
 
+    def test_a_cluster_with_a_password_is_upgraded_node_by_node(self):
+        cluster = self.start_cluster(shards=3, replicas=1, programs=[program_of(self.old)],
+                                     password="sesame", primaryauth="sesame")
+        self.there_and_back(cluster.nodes, [EIR])
+        for node in cluster.nodes:
+            eirtest.wait_until(lambda node=node: info(node, "all")["eir_links_unauthenticated"]
+                               == "0")
+
+    @eirtest.long
+    def test_a_cluster_with_a_password_is_taken_back_node_by_node(self):
+        cluster = self.start_cluster(shards=3, replicas=1, password="sesame", primaryauth="sesame")
+        self.there_and_back(cluster.nodes, [self.old])
+
+    def test_nodes_of_both_form_a_cluster_with_a_password(self):
+        cluster = self.start_cluster(shards=2, replicas=1, password="sesame", primaryauth="sesame",
+                                     programs=[program_of(EIR), program_of(self.old)])
+        wait_agreed(cluster.nodes, 4)
+
     def test_an_upgrade_is_taken_back_node_by_node(self):
         cluster = self.start_cluster(shards=3, replicas=1)
         self.there_and_back(cluster.nodes, [self.old])
@@ -66,6 +84,7 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
 
 # The older releases always have a rolling upgrade and a failover.
 older = eirtest.long_except("test_a_released_cluster_is_upgraded_node_by_node",
+                            "test_a_cluster_with_a_password_is_upgraded_node_by_node",
                             "test_released_voters_elect_a_replica_of_today")
 
 

@@ -282,6 +282,13 @@ class Server:
                 return reply == "PONG" or isinstance(reply, ReplyError) and reply.code != "LOADING"
         wait_until(answers, seconds, "%s answers on port %d" % (self.name, self.port))
 
+    def require(self, password):
+        """Sets requirepass, now if it runs, and for the next start. All clients then log in."""
+        if self.is_running():
+            self.call("CONFIG", "SET", "requirepass", password)
+        self.options["requirepass"] = Client.password_by_port[self.port] = password
+        return self
+
     def client(self, **options):
         return Client(self.port, **options)
 
@@ -367,6 +374,7 @@ class Server:
         """Fails if a server of ours has crashed."""
         self.kill()
         crash = self.program == eir_server() and self.crash()
+        Client.password_by_port.pop(self.port, None)
         _unlock_port(self.port)
         if self.owns_folder:
             shutil.rmtree(self.folder, ignore_errors=True)
@@ -663,7 +671,9 @@ class TestCase(unittest.TestCase):
         assert redis(), "the test lacks @needs_redis"
         return self.start_server(program=redis(), **options)
 
-    def start_cluster(self, **options):
+    def start_cluster(self, password=None, **options):
         cluster = Cluster(**options)
         self._servers += cluster.nodes
+        for node in cluster.nodes if password else ():
+            node.require(password)
         return cluster.start()

@@ -73,6 +73,7 @@ class Client:
     """One connection. Every wait has the time-out that was given in seconds."""
 
     tls_by_port = {}  # ports that speak TLS, and the ssl.SSLContext to reach each by
+    password_by_port = {}  # where a client logs in without being told to
 
     def __init__(self, port, host="127.0.0.1", timeout=30.0, protocol=2, user=None, password=None,
                  tls=None):
@@ -89,6 +90,8 @@ class Client:
         self.raw = b""
         if password is not None:
             self.call("AUTH", *([user] if user else []), password)
+        elif self.password_by_port.get(port):
+            self.ask("AUTH", self.password_by_port[port])
         if protocol == 3:
             self.call("HELLO", 3)
 

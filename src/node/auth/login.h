@@ -14,6 +14,7 @@ struct login {
     time_ms since_ms;
     bool has_asked; /* a round for requirepass was started */
     bool has_ticket;
+    bool is_accepted; /* set by the caller: AUTH was answered with OK */
     char ticket[AUTH_TICKET_SIZE];
 };
 
@@ -21,6 +22,11 @@ struct login {
  * undecided: call again in a later turn. The wait is bounded. */
 bool login_prepare(struct node *node, struct login *login, const struct node_id *peer,
                    enum login_purpose purpose);
+
+/* After the peer has let the connection in. False if it would show the keys to anybody, and this
+ * node would not. */
+bool login_may_send_keys(const struct node *node, const struct login *login,
+                         const struct node_id *peer);
 
 /* The arguments of AUTH, borrowed from the login or the configuration. An empty password means no
  * AUTH, an empty user the default one. */

@@ -168,8 +168,13 @@ static void take_line(struct node *node, struct slot_job *job, struct link *link
     if (line.data[0] == '-' && !is_ticket) {
         take_refusal(job, line);
     } else if (job->state == EXPORT_AUTHENTICATING) {
+        job->export->login.is_accepted = line.data[0] != '-';
         establish(node, job, link);
     } else if (job->state == EXPORT_ESTABLISHING) {
+        if (!login_may_send_keys(node, &job->export->login, &job->target)) {
+            slot_job_decide(job, END_REFUSED, "The target has no password, and this node has one");
+            return;
+        }
         if (job->export->is_eir) send_capabilities(job);
         slot_job_move(node, job, EXPORT_QUEUED);
     }

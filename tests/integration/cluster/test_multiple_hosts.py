@@ -36,6 +36,26 @@ class Machines(eirtest.TestCase):
                     answer = machine.cli(other.address, 6379, *words)
                     self.assertTrue("DENIED" in answer or "closed" in answer, answer)
 
+    def test_a_host_does_not_read_the_data_because_it_has_sent_meet(self):
+        _, (home, away) = connect_machines(self, 2)
+        member, stranger = (Node(machine, cluster_enabled="yes") for machine in (home, away))
+        for node in member, stranger:
+            self.addCleanup(node.cleanup)
+            node.start()
+        member.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        wait_until(lambda: member.ask("SET", "k", "private") == "OK\n")
+
+        stranger.ask("CLUSTER", "MEET", home.address, 6379)
+        wait_until(lambda: "is not admitted: protected mode is on" in member.log())
+        self.assertEqual(member.ask("CLUSTER", "NODES").strip().count("\n"), 0)
+        answer = away.cli(home.address, 6379, "REPLCONF", "listening-port", 6379)
+        self.assertTrue("DENIED" in answer or "closed" in answer, answer)
+
+        member.ask("CLUSTER", "MEET", away.address, 6379)
+        name = member.ask("CLUSTER", "MYID").strip()
+        wait_until(lambda: stranger.ask("CLUSTER", "REPLICATE", name) == "OK\n")
+        wait_until(lambda: stranger.ask("DBSIZE") == "1\n")
+
 
 if __name__ == "__main__":
     eirtest.main()

@@ -130,7 +130,7 @@ class Admission(voters.VotersCase):
         wait_until(lambda: "eir_consensus:on" in self.ask(node, "CLUSTER", "INFO"),
                    what="%s is admitted" % node.name)
 
-    def test_a_node_joins_by_seeds_only_with_the_password_or_by_an_operators_meet(self):
+    def test_a_node_joins_by_seeds_only_with_the_password(self):
         cluster = self.form_with_password()
         stranger = self.start_server(**cluster.options, requirepass="barley")
         wait_until(lambda: "has proved neither requirepass" in cluster.nodes[0].log())
@@ -138,7 +138,8 @@ class Admission(voters.VotersCase):
         stranger_id = self.ask(stranger, "CLUSTER", "MYID")
         for member in cluster.nodes:
             self.assertNotIn(stranger_id, self.ask(member, "CLUSTER", "NODES"))
-        self.ask(cluster.nodes[0], "CLUSTER", "MEET", "127.0.0.1", stranger.port)
+        self.ask(stranger, "CONFIG", "SET", "requirepass", "sesame")
+        stranger.options["requirepass"] = "sesame"
         self.await_admission(stranger)
 
     def test_the_cluster_secret_serves_instead_of_the_password(self):
@@ -164,8 +165,7 @@ class Admission(voters.VotersCase):
             node.start()
         return_with("barley")
         self.ask(primary, "CLUSTER", "MEET", "127.0.0.1", node.port)
-        wait_until(lambda: any("it has not proved the password" in member.log()
-                               for member in cluster.nodes))
+        wait_until(lambda: "has proved neither requirepass" in primary.log())
         self.assertIn(former, self.ask(primary, "CLUSTER", "NODES"))
         return_with("sesame")
         self.await_admission(node)

@@ -189,6 +189,17 @@ class Samples(eirtest.TestCase):
         for name, value in ("cluster-sync-copies", b"2"), ("cluster-sync-default", b"yes"):
             self.assertEqual(primary.call("CONFIG", "GET", name)[1], value)
 
+    def test_members_know_each_other_by_their_keys_when_each_has_another_password(self):
+        cluster = eirtest.Cluster(shards=1, replicas=2)
+        self._servers += cluster.nodes
+        for node in cluster.nodes:
+            self.copy_into(node, os.path.join(SAMPLES, "keys", node.name))
+            node.require("of-" + node.name).start()
+        for node in cluster.nodes:
+            eirtest.wait_until(
+                lambda node=node: node.client().info()["eir_links_unauthenticated"] == "4", 30)
+            self.assertNotIn("Can't read", node.log())
+
 
 if __name__ == "__main__":
     eirtest.main()

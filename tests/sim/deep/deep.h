@@ -45,6 +45,7 @@ struct deep_options {
     bool saves;              /* nodes have a save point, and save at shutdown */
     bool has_aof;            /* appendonly yes, with a rewrite every few seconds */
     bool shares;             /* cluster-share, and administrators who change the shared settings */
+    bool has_credential;     /* links wait for a proof by key, as with a password */
     bool hides_cluster;      /* cluster-client-mode standalone */
     bool restores;           /* backups are restored, and the clients stay paused */
     bool reads_when_down;    /* cluster-allow-reads-when-down: reads may be stale */

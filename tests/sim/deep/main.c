@@ -27,6 +27,7 @@ static const char usage[] =
     "  --trace           print faults, commands and the logs of the nodes\n"
     "  --trace-clients   and every request\n"
     "  --reads-when-down set cluster-allow-reads-when-down, and allow stale reads\n"
+    "  --credential      nodes have a secret that is not required, and so prove keys\n"
     "  --names           in consensus mode nodes have names, and lose their disks in a roll\n"
     "  --shared          in consensus mode: change shared users, functions and options\n"
     "  --restore         backups are restored during the faults, in place of the clients\n"
@@ -235,6 +236,8 @@ static bool parse(int count, char **words, struct run *run)
             continue;
         else if (strcmp(words[i], "--reads-when-down") == 0)
             run->plan.reads_when_down = true;
+        else if (strcmp(words[i], "--credential") == 0)
+            run->plan.has_credential = true;
         else if (strcmp(words[i], "--shape") == 0)
             run->plan.reshapes = true;
         else if (strcmp(words[i], "--outage") == 0)
@@ -288,6 +291,8 @@ static void run_history(struct run *run, struct history_result *result)
                  run->selection, run->plan.reads_when_down ? " --reads-when-down" : "");
     if (run->plan.shares)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --shared");
+    if (run->plan.has_credential)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --credential");
     if (run->plan.hides_cluster)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --standalone");
     if (run->plan.has_sync_clients)

@@ -56,6 +56,7 @@ deep_runs = {
   'finds an endless wait': ['--outage', '--histories', '30', '--plant', 'old-snapshot-waits'],
   'finds a primary that is given up': ['--outage', '--histories', '30', '--plant',
     'restarted-replica-wins'],
+  'links that wait for a proof': ['--credential', '--histories', '10'],
   'cuts of backups': ['--backup', '--histories', '10'],
   'finds an expired hold': ['--backup', '--histories', '10', '--plant', 'expired-hold'],
   'finds a kept replication id': classic + ['--only', 'aof-restarts', '--histories', '5',

@@ -1,0 +1,95 @@
+/* admission_decide, over every combination of its facts. */
+#include "node/auth/admission_rule.h"
+
+#include "lib/suite.h"
+
+#define COMBINATIONS (3 * 3 * 1024)
+
+static struct admission_facts facts_of(unsigned number)
+{
+    unsigned bits = number / 9;
+    return (struct admission_facts){
+        .protection = (enum protection)(number % 3),
+        .prover = (enum prover)(number / 3 % 3),
+        .peer = { .is_known = bits & 1,
+                  .was_found = bits & 2,
+                  .runs_this_eir = bits & 4,
+                  .is_dialed = bits & 8 },
+        .has_key = bits & 16,
+        .is_proved = bits & 32,
+        .is_proving = bits & 64,
+        .is_from_member_host = bits & 128,
+        .joins_its_cluster = bits & 256,
+        .is_classic_for_good = bits & 512,
+    };
+}
+
+static bool admits(unsigned number)
+{
+    struct admission_facts facts = facts_of(number);
+    return admission_decide(&facts) < ADMIT_END;
+}
+
+START_TEST(a_stranger_that_calls_must_prove_whatever_it_claims_to_be)
+{
+    for (unsigned number = 0; number < COMBINATIONS; number++) {
+        struct admission_facts facts = facts_of(number);
+        if (facts.protection != PROTECTION_BY_CREDENTIAL || facts.is_proved) continue;
+        if (facts.peer.is_known || facts.peer.is_dialed) continue;
+        bool is_as_valkey = facts.is_classic_for_good && facts.prover == PROVER_NONE;
+        ck_assert(is_as_valkey || !admits(number));
+    }
+}
+END_TEST
+
+START_TEST(nobody_calls_under_the_id_of_a_member_that_has_a_key)
+{
+    for (unsigned number = 0; number < COMBINATIONS; number++) {
+        struct admission_facts facts = facts_of(number);
+        if (facts.protection != PROTECTION_BY_CREDENTIAL || facts.is_proved) continue;
+        if (facts.peer.is_known && facts.has_key && !facts.peer.is_dialed)
+            ck_assert(!admits(number));
+    }
+}
+END_TEST
+
+START_TEST(protected_mode_admits_no_stranger_that_calls_from_another_host)
+{
+    for (unsigned number = 0; number < COMBINATIONS; number++) {
+        struct admission_facts facts = facts_of(number);
+        if (facts.protection != PROTECTION_BY_HOST || facts.is_proved) continue;
+        if (!facts.peer.is_known && !facts.peer.is_dialed)
+            ck_assert(admits(number) == facts.is_from_member_host);
+    }
+}
+END_TEST
+
+START_TEST(a_proof_of_this_release_is_always_enough)
+{
+    for (unsigned number = 0; number < COMBINATIONS; number++) {
+        struct admission_facts facts = facts_of(number);
+        if (facts.is_proved && facts.prover == PROVER_CURRENT) ck_assert(admits(number));
+    }
+}
+END_TEST
+
+START_TEST(a_member_that_has_joined_without_a_proof_keeps_its_links)
+{
+    for (unsigned number = 0; number < COMBINATIONS; number++) {
+        struct admission_facts facts = facts_of(number);
+        if (facts.has_key || facts.is_proving || facts.peer.runs_this_eir) continue;
+        if (facts.peer.is_known && facts.peer.was_found) ck_assert(admits(number));
+    }
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tests = tcase_create("admission_rule");
+    tcase_add_test(tests, a_stranger_that_calls_must_prove_whatever_it_claims_to_be);
+    tcase_add_test(tests, nobody_calls_under_the_id_of_a_member_that_has_a_key);
+    tcase_add_test(tests, protected_mode_admits_no_stranger_that_calls_from_another_host);
+    tcase_add_test(tests, a_proof_of_this_release_is_always_enough);
+    tcase_add_test(tests, a_member_that_has_joined_without_a_proof_keeps_its_links);
+    return suite_run("admission_rule", tests);
+}
