@@ -149,7 +149,7 @@ static enum login_proof judge_link(struct node *node, const struct link *link, e
 }
 
 enum login_proof login_check_signature(struct node *node, enum auth_kind kind, struct bytes text,
-                                       const uint8_t signature[SHA256_SIZE])
+                                       const uint8_t signature[SHA256_SIZE], struct node_id *signer)
 {
     for (uint32_t place = 0; place < node->links.count; place++) {
         struct link *link = node->links.items[place];
@@ -158,6 +158,7 @@ enum login_proof login_check_signature(struct node *node, enum auth_kind kind, s
         if (proof == NULL || !is_of_member(node, link, proof)) continue;
         uint8_t right[SHA256_SIZE];
         auth_sign(proof, text, right);
+        *signer = proof->peer;
         if (digest_equal(right, signature, sizeof(right))) return judge_link(node, link, kind);
     }
     return LOGIN_UNPROVED;

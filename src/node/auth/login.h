@@ -45,8 +45,9 @@ enum login_proof {
     LOGIN_ON_OPEN_BUS, /* a member has signed, but anybody who reaches the bus can become one */
     LOGIN_PROVED,      /* a member that has proved the secret, a password or a certificate */
 };
-/* On the receiving node: who has signed the text. */
+/* On the receiving node: who has signed the text. `signer` is set unless it is LOGIN_UNPROVED. */
 enum login_proof login_check_signature(struct node *node, enum auth_kind kind, struct bytes text,
-                                       const uint8_t signature[SHA256_SIZE]);
+                                       const uint8_t signature[SHA256_SIZE],
+                                       struct node_id *signer);
 
 #endif

@@ -1,4 +1,5 @@
-/* Closes the connections of clients when this node is promoted, demoted or given another primary.
+/* Closes the connections of clients when this node is promoted, demoted or given another primary,
+ * and those of listeners when it may have been replaced without hearing of it.
  *
  * Sentinel does so to each server that it reconfigures, and libraries rely on it: many look for the
  * primary again only when their connection ends, and a subscriber has no other way to notice. */
@@ -9,11 +10,27 @@
 #include "engine/table.h"
 #include "node/core/state.h"
 
+/* A lease that ends with a long command or a hiccup of the network is back well within this time.
+ * The relay gives a primary just as long. */
+#define LEASE_LOST_MS 5000
+
 struct role {
     bool is_known;
     bool is_replica;
     struct node_id primary_id; /* none: this node is no member's replica */
 };
+
+struct role_change {
+    struct role role;
+    time_ms lapse_seen_ms; /* since when the lease has been missing; 0: it is not */
+    uint64_t lapse;        /* which one that is, by lease_history.lapses */
+    bool has_closed;       /* the listeners, in this lapse */
+};
+
+static struct role_change *state_of(const struct node *node)
+{
+    return service_state(node, &role_change_service);
+}
 
 /* Tools that watch a failover stay, and so do members that are about to replicate. */
 static bool is_application(const struct node *node, const struct session *session)
@@ -53,13 +70,12 @@ static struct role role_now(const struct node *node)
 /* A replica that resumes its role after loading has not changed it. */
 static void role_change_begin(struct node *node)
 {
-    struct role *role = service_state(node, &role_change_service);
-    if (config_hides_cluster(node->config)) *role = role_now(node);
+    if (config_hides_cluster(node->config)) state_of(node)->role = role_now(node);
 }
 
 static void role_change_check(struct node *node)
 {
-    struct role *role = service_state(node, &role_change_service);
+    struct role *role = &state_of(node)->role;
     if (!role->is_known) return;
     struct role now = role_now(node);
     if (role->is_replica != now.is_replica || !node_id_equal(&role->primary_id, &now.primary_id))
@@ -67,9 +83,57 @@ static void role_change_check(struct node *node)
     *role = now;
 }
 
+/* ---- a lost lease -------------------------------------------------------------------------- */
+
+/* Other clients get an error with their next request. These wait for messages and invalidations,
+ * which the successor sends to its own clients. */
+static void close_listeners(struct node *node)
+{
+    struct session *session = NULL;
+    int64_t count = 0;
+    while ((session = engine_session_next(node->engine, session)) != NULL) {
+        if (session->kind != SESSION_CLIENT || session->close != SESSION_STAYS) continue;
+        if (!session_is_subscriber(session) && !(session->flags & SESSION_TRACKING)) continue;
+        session_close(node->engine, session, SESSION_CLOSES_FLUSHED);
+        count++;
+    }
+    if (count > 0)
+        log_notice("This primary has lost its lease: closed %lld subscribers and tracking clients",
+                   (long long)count);
+}
+
+static bool may_be_replaced(const struct node *node)
+{
+    if (permit_has_lease(engine_permit(node->engine), node->clock.now_ms)) return false;
+    struct cluster_status status;
+    cluster_status(node->cluster, &status);
+    return status.reads_need_lease;
+}
+
+/* The time counts from when this node sees the lapse, so a pause of the process is no part of it.
+ * In cluster client mode, Pub/Sub goes on among the nodes that reach each other, so who subscribes
+ * again may stay. In standalone client mode nobody can publish here. */
+static void role_change_cron(struct node *node)
+{
+    struct role_change *state = state_of(node);
+    time_ms now_ms = node->clock.now_ms;
+    if (!may_be_replaced(node)) {
+        state->lapse_seen_ms = 0;
+    } else if (state->lapse_seen_ms == 0 || state->lapse != node->lease.lapses) {
+        state->lapse_seen_ms = now_ms;
+        state->lapse = node->lease.lapses;
+        state->has_closed = false;
+    } else if (now_ms - state->lapse_seen_ms >= LEASE_LOST_MS) {
+        if (!state->has_closed || config_hides_cluster(node->config)) close_listeners(node);
+        state->lapse_seen_ms = now_ms;
+        state->has_closed = true;
+    }
+}
+
 const struct service role_change_service = {
     .name = "role_change",
-    .size = sizeof(struct role),
+    .size = sizeof(struct role_change),
     .begin = role_change_begin,
+    .turn[PHASE_CRON] = role_change_cron,
     .role_changed = role_change_check,
 };

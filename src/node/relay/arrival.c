@@ -37,14 +37,16 @@ static void take_hello(struct node *node, struct relayed *relayed)
     relayed_move(node, relayed, RELAYED_CHALLENGED);
 }
 
-static bool is_proved(struct node *node, const struct link *link,
+static bool is_proved(struct node *node, struct relayed *relayed,
                       const struct introduction *introduction)
 {
+    const struct link *link = relayed->client;
     char challenge[RELAY_CHALLENGE_SIZE + 1];
     relay_challenge_print(link->number, challenge);
     if (memcmp(challenge, introduction->challenge, RELAY_CHALLENGE_SIZE) != 0) return false;
-    enum login_proof proof = login_check_signature(
-        node, introduction->kind, introduction->signed_text, introduction->signature);
+    enum login_proof proof =
+        login_check_signature(node, introduction->kind, introduction->signed_text,
+                              introduction->signature, &relayed->member);
     if (proof != LOGIN_ON_OPEN_BUS) return proof == LOGIN_PROVED;
     /* The hop's own certificate will do. */
     if (link->names.has_certificate) return true;
@@ -75,7 +77,7 @@ static void take_introduction(struct node *node, struct relayed *relayed)
         refuse(node, relayed, "ERR ", "Protocol error: invalid introduction of a relayed client");
         return;
     }
-    if (!is_proved(node, link, &introduction)) {
+    if (!is_proved(node, relayed, &introduction)) {
         refuse(node, relayed, RELAY_AGAIN,
                "the relay has not proved that it is a member: give all nodes the same "
                "cluster-secret, requirepass or primaryauth");
@@ -129,4 +131,38 @@ void arrival_received(struct node *node, struct link *link, struct bytes bytes)
         take_question(node, relayed);
     else
         take_introduction(node, relayed);
+}
+
+/* ---- the end of a relaying member ---------------------------------------------------------- */
+
+const char *arrival_why_orphaned(const struct node *node, struct relayed *relayed)
+{
+    ptrdiff_t index = cluster_peer_find(node->cluster, &relayed->member);
+    if (index < 0) return "the relaying node was removed from the cluster";
+    struct cluster_peer_view member;
+    cluster_peer_view(node->cluster, (size_t)index, &member);
+    if (member.flags & (NODE_PFAIL | NODE_FAIL)) return "the relaying node does not answer";
+    /* A host that reboots quickly is never marked, and has closed nothing. */
+    const struct node_id *run_id = &member.standalone.run_id;
+    if (node_id_is_none(&relayed->member_run_id)) relayed->member_run_id = *run_id;
+    if (node_id_is_none(run_id) || node_id_equal(run_id, &relayed->member_run_id)) return NULL;
+    return "the relaying node has restarted";
+}
+
+/* TCP would keep the hops of a dead host for minutes, and each blocked one would take a job. No
+ * reply can reach these clients, so none is waited for. */
+void arrival_close_orphans(struct node *node)
+{
+    LIST_EACH(&node->relay->states[RELAYED_WATCHED], struct relayed, relayed, in_state)
+    {
+        const struct link *link = node_link_find(node, relayed->served);
+        const char *why = link != NULL ? arrival_why_orphaned(node, relayed) : NULL;
+        if (why != NULL) {
+            if (relay_may_warn(node))
+                log_warning("Closing the clients relayed by node %.*s: %s", NODE_ID_SIZE,
+                            relayed->member.hex, why);
+            session_close(node->engine, link->session, SESSION_CLOSES_NOW);
+        }
+        if (link == NULL || why != NULL) relayed_destroy(node, relayed);
+    }
 }

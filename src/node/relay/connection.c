@@ -25,6 +25,7 @@ static const unsigned may_become[RELAYED_STATE_COUNT] = {
     [RELAYED_ARRIVING] = STATE(CHALLENGED),
     [RELAYED_CHALLENGED] = STATE(ADMITTED),
     [RELAYED_ADMITTED] = STATE(SERVED),
+    [RELAYED_SERVED] = STATE(WATCHED),
 };
 
 static void enter(struct relay *relay, struct relayed *relayed, enum relayed_state state)
@@ -158,7 +159,7 @@ void relayed_abort(struct node *node, struct relayed *relayed)
 
 void relayed_close(struct node *node, struct relayed *relayed)
 {
-    ensure(relayed->state != RELAYED_SERVED);
+    ensure(relayed->state != RELAYED_SERVED && relayed->state != RELAYED_WATCHED);
     relayed_drop_probe(node, relayed);
     /* Requests of a client that has gone are executed, as on the client port. */
     bool has_requests = relayed->state == RELAYED_OPEN || relayed->state == RELAYED_CLOSING;

@@ -2,7 +2,7 @@
  *
  *   relay.c       the service: who waits, who is served here, and what a new primary changes
  *   stalled.c     peers that do not take what is queued for them
- *   arrival.c     on the primary: connections from other nodes' relays
+ *   arrival.c     on the primary: connections from other nodes' relays, until they end
  *   hop.c         on the other nodes: connections to the primary
  *   connection.c  one client's state, and the flow of its bytes
  *   protocol.c    what is said before those bytes (pure) */
@@ -28,6 +28,7 @@ enum relayed_state {
     RELAYED_ARRIVING,   /* its hello is awaited */
     RELAYED_CHALLENGED, /* its introduction is awaited */
     RELAYED_ADMITTED,   /* it waits until this node serves */
+    RELAYED_WATCHED,    /* after SERVED: it is closed when the relaying member is gone */
     /* Either: */
     RELAYED_SERVED,  /* it is a client of this node now, whose first bytes the engine borrows */
     RELAYED_CLOSING, /* what is left of its two connections closes when its output is sent */
@@ -42,9 +43,11 @@ struct relayed {
     struct link *client;                  /* borrowed; NULL: gone */
     struct link *hop;                     /* borrowed; NULL: none */
     struct link *probe;                   /* borrowed; NULL: none. Only while it is in `held` */
-    connection_number served;             /* SERVED: the client's */
+    connection_number served;             /* SERVED, WATCHED: the client's */
     struct node_id primary;               /* where the hop leads */
     char challenge[RELAY_CHALLENGE_SIZE]; /* the hop's name there */
+    struct node_id member;                /* that relays it to this node; none: no other does */
+    struct node_id member_run_id;         /* of that member's process; none: not heard yet */
 
     struct buffer early;             /* what the client has sent before it had a primary */
     struct buffer users;             /* that its certificate names, a zero behind each */
@@ -114,6 +117,10 @@ void hop_probe(struct node *node, struct relayed *relayed, const struct cluster_
 
 /* Bytes from another node's relay. With the first ones, link->relayed is NULL. */
 void arrival_received(struct node *node, struct link *link, struct bytes bytes);
+/* Why the member that relays it counts as gone, as a clause in lower case; NULL: it does not. */
+const char *arrival_why_orphaned(const struct node *node, struct relayed *relayed);
+/* Closes the WATCHED clients of such members, and forgets those that have ended. */
+void arrival_close_orphans(struct node *node);
 
 /* ---- stalled.c ---- */
 

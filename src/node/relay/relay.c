@@ -113,14 +113,19 @@ static void serve_here(struct node *node, struct relayed *relayed)
 }
 
 /* The engine has taken their first bytes. */
-static void forget_served(struct node *node)
+static void settle_served(struct node *node)
 {
     EACH_IN(RELAYED_SERVED)
     {
         struct link *link = node_link_find(node, relayed->served);
         if (link != NULL && relayed->has_ended)
             node->services.connections[link->kind]->ended(node, link);
-        relayed_destroy(node, relayed);
+        if (node_id_is_none(&relayed->member)) {
+            relayed_destroy(node, relayed);
+            continue;
+        }
+        buffer_fini(&relayed->users);
+        relayed_move(node, relayed, RELAYED_WATCHED);
     }
 }
 
@@ -163,9 +168,11 @@ static void place_waiting(struct node *node, const struct shard_primary *primary
 /* A relay may know of a promotion before the new primary serves. */
 static void place_admitted(struct node *node, const struct shard_primary *primary)
 {
-    const char *why_not = primary->is_myself ? primary->doubt : "the relay knows a former primary";
+    const char *doubt = primary->is_myself ? primary->doubt : "the relay knows a former primary";
     EACH_IN(RELAYED_ADMITTED)
     {
+        const char *why_not = arrival_why_orphaned(node, relayed);
+        if (doubt != NULL) why_not = doubt;
         if (why_not == NULL && relayed->client->output.size == 0)
             serve_here(node, relayed);
         else if (has_waited(node, relayed, RELAY_WAIT_MS))
@@ -262,6 +269,7 @@ static void relay_turn(struct node *node)
     struct shard_primary primary;
     shard_primary_find(node, &primary);
     follow_primary(node, &primary);
+    if (is_due) arrival_close_orphans(node);
     check_draining(node);
     check_attempts(node, &primary, RELAYED_CONNECTING);
     check_attempts(node, &primary, RELAYED_INTRODUCED);
@@ -346,7 +354,7 @@ const struct service relay_service = {
     .destroy = relay_destroy,
     .turn[PHASE_CRON] = relay_cron,
     .turn[PHASE_CLIENTS] = relay_turn,
-    .turn[PHASE_AFTER_CLIENTS] = forget_served,
+    .turn[PHASE_AFTER_CLIENTS] = settle_served,
     .deadline = relay_deadline,
     .role_changed = relay_note_change,
     .connections = &relayed_connections,

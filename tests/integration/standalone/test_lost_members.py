@@ -1,0 +1,116 @@
+"""What a node holds ends with it: the clients that a lost member has relayed, and the subscribers
+and client-side caches of a primary that was replaced without hearing of it."""
+import unittest
+
+import eirtest
+import one_shard
+import outages
+import voters
+from eirtest import Client, wait_until
+
+needs_cables = unittest.skipUnless(outages.enter_own_network(), "no namespaces or nftables here")
+
+
+def blocked_count(node):
+    return int(node.client().info()["blocked_clients"])
+
+
+class Case(one_shard.TestCase):
+    def start(self, **options):
+        shard = self.new_shard(each=lambda _: {"primary_port": eirtest.free_port()}, **options)
+        outages.wire(shard)
+        voters.wait_voters(shard.start(), 3)
+        self.primary = shard.primary()
+        self.lost, self.other = shard.replicas_of(self.primary)
+
+
+@needs_cables
+class Relays(Case):
+    def start_workers(self):
+        """Those of the member that will be lost are first in line."""
+        self.workers = []
+        for node in [self.lost] * 3 + [self.other] * 3:
+            self.workers.append(Client(node.options["primary-port"]))
+            self.workers[-1].send("BRPOP", "jobs", 0)
+            wait_until(lambda: blocked_count(self.primary) == len(self.workers))
+
+    def expect_no_lost_job(self, reason):
+        wait_until(lambda: blocked_count(self.primary) == 3, 30, "the lost workers are closed")
+        self.primary.call("LPUSH", "jobs", *"abcd")
+        self.assertEqual([worker.read()[1] for worker in self.workers[3:]], [b"a", b"b", b"c"])
+        self.assertEqual(self.primary.call("LRANGE", "jobs", 0, -1), [b"d"])
+        self.assertIn("the relaying node " + reason, self.primary.log())
+
+    def without_goodbyes(self):
+        """As when a host loses power, no end of a relayed connection reaches the primary."""
+        return outages.dropped("ip saddr %s tcp dport %d"
+                               % (outages.address_of(self.lost), self.primary.port))
+
+    def test_a_member_that_is_cut_off_takes_no_jobs(self):
+        self.start()
+        self.start_workers()
+        with outages.cut(self.lost):
+            self.expect_no_lost_job("does not answer")
+        wait_until(lambda: Client(self.lost.options["primary-port"]).call("PING") == "PONG", 30)
+
+    def test_nor_does_one_that_has_restarted(self):
+        self.start(cluster_node_timeout=60000)
+        self.start_workers()
+        with self.without_goodbyes():
+            self.lost.kill()
+            self.lost.start()
+            self.expect_no_lost_job("has restarted")
+        self.assertEqual(Client(self.lost.options["primary-port"]).call("PING"), "PONG")
+
+    def test_nor_one_that_was_removed(self):
+        self.start(cluster_node_timeout=60000)
+        self.start_workers()
+        with self.without_goodbyes():
+            wait_until(lambda: self.primary.call("CLUSTER", "FORGET", voters.id_of(self.lost)))
+            self.expect_no_lost_job("was removed")
+
+
+@needs_cables
+class Listeners(Case):
+    def listen(self, node, key):
+        clients = [Client(node.port) for _ in range(3)] + [Client(node.port, protocol=3)]
+        for client, command in zip(clients, ("SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE")):
+            client.call(command, key)
+        clients[-1].call("CLIENT", "TRACKING", "ON")
+        clients[-1].call("GET", key)
+        return clients
+
+    def expect_closed_when_cut_off(self, node, key):
+        wait_until(lambda: outages.has_short_lease(node), 30)
+        listeners, other = self.listen(node, key), Client(node.port)
+        with outages.cut(node):
+            for client in listeners:
+                self.assertEqual(client.read_until_closed(), b"")
+            self.assertEqual(other.call("PING"), "PONG")
+        self.assertIn("closed 4 subscribers and tracking clients", node.log())
+
+    def test_a_primary_that_is_cut_off_closes_them(self):
+        self.start(cluster_node_timeout=60000)
+        self.expect_closed_when_cut_off(self.primary, "k")
+
+    def test_also_in_cluster_client_mode(self):
+        with outages.wired_cluster() as cluster:
+            self.expect_closed_when_cut_off(cluster.primary_of(0), outages.KEY)
+
+    def test_short_gaps_in_the_lease_close_none(self):
+        """From the first gap to the last, more time passes than one may take."""
+        self.start(cluster_node_timeout=60000)
+        listeners = self.listen(self.primary, "k")
+        subscriber, cache = listeners[0], listeners[-1]
+        for _ in range(3):
+            wait_until(lambda: outages.has_short_lease(self.primary), 30)
+            with voters.stopped(self.lost, self.other):
+                wait_until(lambda: self.primary.client().ask("DEL", "absent") != 0)
+            wait_until(lambda: self.primary.call("PUBLISH", "k", "again") == 2)
+            self.assertEqual(subscriber.read(), [b"message", b"k", b"again"])
+        self.primary.call("SET", "k", "v")
+        self.assertEqual(cache.read_push(), [b"invalidate", [b"k"]])
+
+
+if __name__ == "__main__":
+    eirtest.main()
