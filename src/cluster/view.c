@@ -84,6 +84,7 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
         .ping_sent_wall_ms = wall_of(cluster, peer->ping_sent_ms),
         .pong_received_wall_ms = wall_of(cluster, peer->pong_received_ms),
         .is_connected = is_me || peer_is_connected(peer),
+        .has_inbound = peer->inbound != NULL,
         .has_answered = is_me || peer->answered_ms != 0,
         .is_eir = is_me ? !IS_CLASSIC(cluster) : peer->is_eir,
         .lacks_votes = peer->report_count > 0 && cluster->size > 0 &&

@@ -18,6 +18,7 @@ struct cluster_peer_view {
     time_ms ping_sent_wall_ms; /* 0: none pending */
     time_ms pong_received_wall_ms;
     bool is_connected; /* outbound link up (myself: true) */
+    bool has_inbound;  /* it has opened a link to this node */
     bool has_answered; /* a PING of this run (myself: true) */
     bool is_eir;
     bool is_voter;

@@ -504,6 +504,11 @@ uint16_t node_saved_bus_port(const struct node *node)
     return node->bus->saved_port;
 }
 
+bool node_listens_as_sentinel(const struct node *node)
+{
+    return sentinel_of(node)->monitor.is_listening;
+}
+
 char node_role_letter(const struct node *node)
 {
     return node_is_replica(node) ? 'S' : 'M';

@@ -44,6 +44,8 @@ void node_sent(struct node *node, connection_number connection, size_t count);
 const struct config *node_config(const struct node *node);
 /* The bus port in the nodes.conf of the start, where tls-cluster may have moved it; else 0. */
 uint16_t node_saved_bus_port(const struct node *node);
+/* False: sentinel-port is to refuse connections for now. It may change in every turn. */
+bool node_listens_as_sentinel(const struct node *node);
 /* The role letter of log lines: M, S or X (starting). */
 char node_role_letter(const struct node *node);
 /* Loading is over and commands are served: time to say that we are ready. */

@@ -56,9 +56,11 @@ enum purpose {
 };
 
 struct listener {
-    loop_handle handle;
+    loop_handle handle; /* LOOP_HANDLE_NONE: see listeners_follow_node */
     enum purpose purpose;
     uint64_t wish; /* a digest of the options that it was opened by */
+    struct socket_address address;
+    time_ms failed_ms; /* when it could not be opened again; 0: it could */
 };
 
 struct server {
@@ -212,6 +214,8 @@ void resolved_say_unknown(struct server *server, const struct resolved *resolved
 
 /* Opens what the configuration says; false when it could not (logged). */
 bool listeners_open(struct server *server);
+/* After a turn: closes those of sentinel-port, or opens them again, as the node wants. */
+void listeners_follow_node(struct server *server);
 /* One was closed from outside. */
 void listener_lost(struct server *server, const struct loop_event *event);
 void listeners_close(struct server *server);

@@ -7,6 +7,8 @@
 #include "os/process.h"
 #include "os/socket.h"
 
+#define REOPEN_PERIOD_MS 1000
+
 /* "*" is every IPv4 address, "::*" every IPv6 one, a name the address it stands for; a leading '-'
  * forgives an address that the machine does not have. */
 static enum err address_of(const char *word, uint16_t port, struct socket_address *address)
@@ -74,6 +76,8 @@ static enum err listeners_add(struct server *server, const struct socket_address
                                &listener->handle);
     if (err) return err;
     listener->purpose = purpose;
+    listener->address = *address;
+    listener->failed_ms = 0;
     listener->wish = wish_of(config, purpose);
     if (is_for_bus(purpose)) loop_prefer(server->loop, listener->handle);
     server->listener_count++;
@@ -173,6 +177,12 @@ static void listeners_add_former_bus(struct server *server)
                     port);
 }
 
+static void listener_close(struct server *server, struct listener *listener)
+{
+    if (listener->handle != LOOP_HANDLE_NONE) loop_close(server->loop, listener->handle);
+    listener->handle = LOOP_HANDLE_NONE;
+}
+
 /* Those whose options are the same stay open: switching TLS on must refuse no client of the other
  * port. After a failure the node takes the change back, and this is called again. */
 bool listeners_open(struct server *server)
@@ -184,7 +194,7 @@ bool listeners_open(struct server *server)
         struct listener listener = server->listeners[i];
         listener.purpose = purpose_now(node_config(server->node), &listener);
         if (listener.wish != wish_of(node_config(server->node), listener.purpose)) {
-            loop_close(server->loop, listener.handle);
+            listener_close(server, &listener);
             continue;
         }
         server->listeners[server->listener_count++] = listener;
@@ -199,6 +209,34 @@ bool listeners_open(struct server *server)
     }
     if (before_count == 0) listeners_add_former_bus(server);
     return true;
+}
+
+/* Another program may have taken the port meanwhile. The node can do without it. */
+static void listener_reopen(struct server *server, struct listener *listener)
+{
+    time_ms now_ms = server->clock.now_ms;
+    if (listener->failed_ms != 0 && now_ms - listener->failed_ms < REOPEN_PERIOD_MS) return;
+    int backlog = (int)node_config(server->node)->tcp_backlog;
+    enum err err = loop_listen(server->loop, &listener->address, backlog, TAG_SENTINEL_LISTENER,
+                               &listener->handle);
+    if (err && listener->failed_ms == 0)
+        log_warning("Failed to listen on %s:%u (sentinel-port) again: %s. Trying every second",
+                    listener->address.ip, listener->address.port, reason_text(err));
+    listener->failed_ms = err ? now_ms : 0;
+}
+
+void listeners_follow_node(struct server *server)
+{
+    if (node_config(server->node)->standalone.sentinel_port == 0) return;
+    bool is_wanted = node_listens_as_sentinel(server->node);
+    for (size_t i = 0; i < server->listener_count; i++) {
+        struct listener *listener = &server->listeners[i];
+        if (listener->purpose != FOR_SENTINEL) continue;
+        if (!is_wanted)
+            listener_close(server, listener);
+        else if (listener->handle == LOOP_HANDLE_NONE)
+            listener_reopen(server, listener);
+    }
 }
 
 bool listeners_open_http(struct server *server, bool is_start)
@@ -230,7 +268,7 @@ void listeners_close(struct server *server)
     for (int is_bus = 0; is_bus <= 1; is_bus++)
         for (size_t i = 0; i < server->listener_count; i++)
             if (is_for_bus(server->listeners[i].purpose) == (is_bus == 1))
-                loop_close(server->loop, server->listeners[i].handle);
+                listener_close(server, &server->listeners[i]);
     server->listener_count = 0;
 }
 

@@ -212,6 +212,7 @@ static void server_turn(struct server *server)
     server->names_used = 0;
     server->clock.now_ms = clock_now_ms();
     node_before_send(server->node, server->clock, &server->effects);
+    listeners_follow_node(server); /* before the events go out, on which clients connect */
     for (size_t i = 0; i < server->effects.count; i++)
         server_perform(server, &server->effects.items[i]);
     node_effects_clear(&server->effects);
@@ -386,6 +387,7 @@ static bool server_open(struct server *server, struct config *config)
         return false;
     }
     if (!listeners_open(server) || !listeners_open_http(server, true)) return false;
+    listeners_follow_node(server); /* the first turn may be long */
     bool is_reached = false;
     for (size_t i = 0; i < server->listener_count; i++)
         is_reached |= server->listeners[i].purpose != FOR_BUS;

@@ -22,6 +22,7 @@ static void update(struct sentinel *sentinel, unsigned bits)
         .count = NODE_COUNT - (bits >> 6 & 1),
         .primary = bits & 1,
         .doubt = bits & 2 ? "a test" : NULL,
+        .is_doubt_shared = bits % 3 == 0,
         .epoch = bits,
         .failover_timeout_ms = 5000,
     };

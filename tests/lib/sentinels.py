@@ -4,7 +4,7 @@ import socket
 
 import eirtest
 import one_shard
-from eirtest import Client, wait_until
+from eirtest import Client, ReplyError, wait_until
 
 NAME = "mymaster"
 
@@ -52,8 +52,19 @@ def flags(node, kind):
 
 
 def named_port(node):
-    address = ask(node, "GET-MASTER-ADDR-BY-NAME", name_at(node))
-    return address and int(address[1])
+    """None if the node sends its clients on to the next one, which nil would not."""
+    try:
+        address = ask(node, "GET-MASTER-ADDR-BY-NAME", name_at(node))
+    except ConnectionError:
+        return None
+    if isinstance(address, ReplyError) and address.code == "IDONTKNOW":
+        return None
+    assert isinstance(address, list), address
+    return int(address[1])
+
+
+def is_loading(node):
+    return int(node.client().info("persistence")["loading"]) == 1
 
 
 def wait_named(nodes, primary):

@@ -24,6 +24,7 @@ static ptrdiff_t find_owner(const struct cluster *cluster)
 
 static const char *doubt_myself(const struct node *node)
 {
+    if (!node->has_begun) return "this node is loading its data";
     struct cluster_status status;
     cluster_status(node->cluster, &status);
     if (!status.serves || !status.is_ok) return "the primary does not serve yet";
@@ -32,11 +33,26 @@ static const char *doubt_myself(const struct node *node)
     return NULL;
 }
 
+/* A node that was removed may never learn that, nor of any later failover. The members still answer
+ * its PINGs, but open no link to it. */
+static bool is_ignored(const struct cluster *cluster, const struct cluster_peer_view *primary)
+{
+    if (primary->has_inbound) return false;
+    for (size_t i = 1; i < cluster_peer_count(cluster); i++) {
+        struct cluster_peer_view peer;
+        cluster_peer_view(cluster, i, &peer);
+        if (peer.is_voter && peer.has_inbound) return false;
+    }
+    return true;
+}
+
 static const char *doubt_peer(const struct node *node, const struct cluster_peer_view *peer)
 {
     if (peer->flags & (NODE_PFAIL | NODE_FAIL)) return "the primary does not answer";
     /* What nodes.conf says may be long out of date. */
     if (!peer->is_connected || !peer->has_answered) return "the primary is not connected";
+    if (is_ignored(node->cluster, peer))
+        return "no voter connects to this node, which may have been removed";
     struct group_view group;
     cluster_group_view(node->cluster, &group);
     if (group.mode != MODE_CONSENSUS) return NULL;
@@ -52,6 +68,21 @@ static const char *doubt_peer(const struct node *node, const struct cluster_peer
     return NULL;
 }
 
+static bool is_doubt_shared(const struct node *node, const struct shard_primary *primary)
+{
+    if (primary->is_myself) return cluster_peer_count(node->cluster) == 1;
+    const struct cluster_peer_view *peer = &primary->peer;
+    struct group_view group;
+    cluster_group_view(node->cluster, &group);
+    /* Without the voters, nothing tells a failover from a fault of this node. */
+    if (!group.has_quorum || !group.is_member || is_ignored(node->cluster, peer)) return false;
+    const struct metadata_shard *shard = metadata_shard_of(group.metadata, &peer->id);
+    if (shard == NULL) return false;
+    bool has_restarted = node_id_equal(&shard->primary.node, &peer->id) && peer->incarnation != 0 &&
+                         peer->incarnation != shard->primary.incarnation;
+    return peer->flags & NODE_FAIL || has_restarted || shard->state != SHARD_SERVING;
+}
+
 void shard_primary_find(const struct node *node, struct shard_primary *primary)
 {
     *primary = (struct shard_primary){ .index = -1, .doubt = "no primary is known" };
@@ -60,8 +91,6 @@ void shard_primary_find(const struct node *node, struct shard_primary *primary)
     if (primary->index < 0) return;
     cluster_peer_view(node->cluster, (size_t)primary->index, &primary->peer);
     primary->is_myself = primary->index == 0;
-    if (!node->has_begun)
-        primary->doubt = "this node is loading its data";
-    else
-        primary->doubt = primary->is_myself ? doubt_myself(node) : doubt_peer(node, &primary->peer);
+    primary->doubt = primary->is_myself ? doubt_myself(node) : doubt_peer(node, &primary->peer);
+    primary->is_doubt_shared = primary->doubt != NULL && is_doubt_shared(node, primary);
 }

@@ -14,6 +14,7 @@ struct shard_primary {
     /* Why no client should be sent there now, as a clause in lower case; NULL: there is no such
      * reason. Never NULL without a primary. */
     const char *doubt;
+    bool is_doubt_shared; /* no other node knows better: the shard has no primary that serves */
     /* Its id and addresses. For those that clients use, see permit_endpoint_host. */
     struct cluster_peer_view peer;
 };

@@ -15,11 +15,6 @@
 #define SENTINEL_SUBSCRIPTIONS_MAX 64          /* Valkey's Sentinel has about 45 channels */
 #define SENTINEL_TEXT_MAX          128         /* a channel, a pattern, or its name */
 
-/* Questions for the primary wait during the beginning of a doubt. That covers the failover after a
- * crash, which clients would otherwise see as an error, followed by their own pause. A node that is
- * cut off says so at once after this time, so that they ask the next one. */
-#define SENTINEL_DOUBT_WAIT_MS 500
-
 struct node_measures;
 
 /* Reset by CONFIG RESETSTAT. */

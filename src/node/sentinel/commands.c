@@ -1,8 +1,8 @@
 /* The subcommands of SENTINEL.
  *
- * During a doubt the replies have the form of those of a Sentinel that does not know the name: nil,
- * no record, or an error. On each of these, clients ask the next Sentinel. A record with the flag
- * s_down would not do: node-redis stays with the first Sentinel that gives it a record. */
+ * During a doubt the replies are errors, on which clients ask the next Sentinel. Nil or an empty
+ * list would not do: many take these as final, and go-redis hands the nil on as a missing key. Nor
+ * would a record with the flag s_down: node-redis stays with the first Sentinel that gives one. */
 #include "base/ensure.h"
 #include "node/sentinel/internal.h"
 
@@ -27,18 +27,27 @@ static const struct sentinel_node *ask_primary(struct sentinel_call *call)
     return primary;
 }
 
-static void refuse_for_doubt(struct sentinel_call *call)
+/* Predis goes on only after the code IDONTKNOW. */
+#define CANNOT_TELL "IDONTKNOW"
+/* redis-py asks for MASTERS, and goes on only after what it takes for a failed connection. */
+#define CANNOT_LIST "LOADING"
+
+static void refuse_for_doubt(struct sentinel_call *call, const char *code)
 {
-    resp_error_format(call->writer, "ERR This node cannot name the primary now: %s",
+    resp_error_format(call->writer, "%s This node cannot name the primary now: %s", code,
                       call->sentinel->monitor.view.doubt);
 }
 
 static void run_address(struct sentinel_call *call)
 {
     const struct sentinel_reader *reader = &call->client->reader;
-    const struct sentinel_node *primary = has_our_name(call) ? ask_primary(call) : NULL;
-    if (primary == NULL) {
+    if (!has_our_name(call)) {
         resp_null_array(call->writer);
+        return;
+    }
+    const struct sentinel_node *primary = ask_primary(call);
+    if (primary == NULL) {
+        refuse_for_doubt(call, CANNOT_TELL);
         return;
     }
     resp_array(call->writer, 2);
@@ -51,7 +60,7 @@ static void run_primary(struct sentinel_call *call)
     struct record_context context = sentinel_context(call->sentinel, call->client);
     if (!check_name(call)) return;
     if (ask_primary(call) == NULL)
-        refuse_for_doubt(call);
+        refuse_for_doubt(call, CANNOT_TELL);
     else
         records_write_primary(&context, call->writer);
 }
@@ -59,21 +68,33 @@ static void run_primary(struct sentinel_call *call)
 static void run_primaries(struct sentinel_call *call)
 {
     struct record_context context = sentinel_context(call->sentinel, call->client);
-    bool is_known = ask_primary(call) != NULL;
-    resp_array(call->writer, is_known);
-    if (is_known) records_write_primary(&context, call->writer);
+    if (ask_primary(call) == NULL) {
+        refuse_for_doubt(call, CANNOT_LIST);
+        return;
+    }
+    resp_array(call->writer, 1);
+    records_write_primary(&context, call->writer);
+}
+
+/* A node that is out of touch would show every other one as down, or none at all. */
+static void list_members(struct sentinel_call *call, enum sentinel_role role)
+{
+    struct record_context context = sentinel_context(call->sentinel, call->client);
+    if (!check_name(call)) return;
+    if (call->sentinel->monitor.is_listening)
+        records_write_all(&context, role, call->writer);
+    else
+        refuse_for_doubt(call, CANNOT_TELL);
 }
 
 static void run_replicas(struct sentinel_call *call)
 {
-    struct record_context context = sentinel_context(call->sentinel, call->client);
-    if (check_name(call)) records_write_all(&context, ROLE_REPLICA, call->writer);
+    list_members(call, ROLE_REPLICA);
 }
 
 static void run_sentinels(struct sentinel_call *call)
 {
-    struct record_context context = sentinel_context(call->sentinel, call->client);
-    if (check_name(call)) records_write_all(&context, ROLE_SENTINEL, call->writer);
+    list_members(call, ROLE_SENTINEL);
 }
 
 static void run_myid(struct sentinel_call *call)
@@ -142,7 +163,7 @@ static void run_failover(struct sentinel_call *call)
     } else if (successor == NULL) {
         resp_error(call->writer, "NOGOODSLAVE No suitable replica to promote");
     } else if (sentinel->monitor.is_in_doubt) {
-        refuse_for_doubt(call);
+        refuse_for_doubt(call, "ERR");
     } else {
         call->client->successor = successor->id;
         call->state = CLIENT_WANTS_FAILOVER;

@@ -38,6 +38,17 @@ static time_ms age_of(const struct node *node, time_ms wall_ms)
     return wall_ms == 0 ? 0 : MAX(0, node->clock.wall_ms - wall_ms);
 }
 
+/* A replica in cluster client mode redirects them. The replica-serve-stale-data of other nodes is
+ * not known, and is taken to be this node's. */
+static bool refuses_reads(const struct node *node, const struct cluster_peer_view *peer,
+                          const struct shard_primary *primary)
+{
+    if (peer->flags & NODE_MYSELF)
+        return node_is_loading(node) || engine_permit(node->engine)->is_stale;
+    if (!peer->standalone.is_present) return true;
+    return !node->config->replica_serve_stale_data && primary->doubt != NULL;
+}
+
 static void gather_node(const struct node *node, const struct cluster_peer_view *peer,
                         const struct shard_primary *primary, struct sentinel_node *shown)
 {
@@ -49,7 +60,8 @@ static void gather_node(const struct node *node, const struct cluster_peer_view 
         .sentinel_port = peer->standalone.sentinel_port,
         .is_myself = is_myself,
         .is_replica = is_replica(peer, primary),
-        .is_hidden = peer->standalone.is_hidden,
+        /* Replicas refuse synchronous reads. The option is the same on all nodes. */
+        .is_hidden = peer->standalone.is_hidden || node->config->synchronous.is_default,
         .is_failed = (peer->flags & NODE_FAIL) != 0,
         .is_connected = peer->is_connected && peer->has_answered,
         .refuses_to_lead = (peer->flags & NODE_NOFAILOVER) != 0,
@@ -59,9 +71,9 @@ static void gather_node(const struct node *node, const struct cluster_peer_view 
     };
     /* A replica is not marked until the node timeout, but a closed link shows a crash at once. */
     shown->is_down = (peer->flags & (NODE_PFAIL | NODE_FAIL)) != 0 || !shown->is_connected;
-    bool is_loading = is_myself && node_is_loading(node);
+    bool is_refusing = refuses_reads(node, peer, primary);
     shown->lacks_data =
-        shown->is_replica && (!follows || peer->is_unsynced || peer->lacks_data || is_loading);
+        shown->is_replica && (!follows || peer->is_unsynced || peer->lacks_data || is_refusing);
     shown->can_take_over = shown->is_replica && !sentinel_replica_is_down(shown) &&
                            peer->may_succeed && peer->standalone.is_present;
     gather_addresses(node, peer, shown);
@@ -112,6 +124,7 @@ struct sentinel_view sentinel_gather(const struct node *node)
         .nodes = memory_alloc(peer_count * sizeof(*view.nodes)),
         .primary = -1,
         .doubt = primary.doubt,
+        .is_doubt_shared = primary.is_doubt_shared,
         .epoch = primary.peer.config_epoch,
         .is_failing_over = status.manual_failover_runs,
         .down_after_ms = silence_ms > 0 ? silence_ms : config->cluster_node_timeout_ms,

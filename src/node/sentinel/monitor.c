@@ -139,8 +139,8 @@ static void trust(struct monitor *monitor, bool was_in_doubt)
     } else if (was_in_doubt) {
         if (monitor->has_told_sdown) tell(monitor, CHANNEL_SDOWN_ENDS, ROLE_PRIMARY, primary);
         if (monitor->has_told_odown) tell(monitor, CHANNEL_ODOWN_ENDS, ROLE_PRIMARY, primary);
-        /* Jedis asks once when it subscribes, and then relies on this event. If it got no answer,
-         * it may still use a primary from before this node's start. */
+        /* A client may ask once when it subscribes, and then rely on this event. If it got no
+         * answer, it may still use a primary from before this node's start. */
         tell(monitor, CHANNEL_SWITCH, ROLE_PRIMARY, primary)->is_repeat = true;
     }
     monitor->has_told_sdown = monitor->has_told_odown = false;
@@ -158,6 +158,14 @@ static void carry_times(const struct sentinel_view *last, struct sentinel_node *
     node->unusable_since_ms = was_unusable ? old->unusable_since_ms : now_ms;
 }
 
+/* Some clients ask only the first Sentinel that accepts their connection, so no reply can send them
+ * on. Where another node may know better, this one looks like a Sentinel that is down. */
+static bool may_listen(const struct monitor *monitor, time_ms now_ms)
+{
+    if (!monitor->is_in_doubt || monitor->view.is_doubt_shared) return true;
+    return monitor->is_listening && now_ms < monitor->doubt_since_ms + SENTINEL_DOUBT_WAIT_MS;
+}
+
 void monitor_update(struct monitor *monitor, struct sentinel_view view, time_ms now_ms)
 {
     ensure(view.primary < (ptrdiff_t)view.count);
@@ -169,11 +177,12 @@ void monitor_update(struct monitor *monitor, struct sentinel_view view, time_ms 
 
     bool was_in_doubt = monitor->is_in_doubt;
     monitor->is_in_doubt = view.doubt != NULL;
+    if (monitor->is_in_doubt && !was_in_doubt) monitor->doubt_since_ms = now_ms;
+    monitor->is_listening = may_listen(monitor, now_ms);
     if (!monitor->is_in_doubt) {
         trust(monitor, was_in_doubt);
         return;
     }
-    if (!was_in_doubt) monitor->doubt_since_ms = now_ms;
     const struct sentinel_node *last = monitor_last_primary(monitor);
     if (last == NULL) return;
     const struct sentinel_node *now = find(&view, &last->id);

@@ -4,6 +4,11 @@
 
 #include "node/sentinel/view.h"
 
+/* Questions for the primary wait during the beginning of a doubt. That covers the failover after a
+ * crash, which clients would otherwise see as an error, followed by their own pause. After this
+ * time a node that is cut off sends them on to the next one. */
+#define SENTINEL_DOUBT_WAIT_MS 500
+
 /* All that is ever published on the Sentinel port. */
 enum sentinel_channel {
     CHANNEL_SDOWN,
@@ -37,6 +42,7 @@ struct monitor {
     struct sentinel_view before;  /* the trusted one before that, to which events point */
     bool is_in_doubt;
     time_ms doubt_since_ms;
+    bool is_listening; /* false: the port refuses connections, so that clients ask another node */
     bool has_told_sdown, has_told_odown; /* of the primary */
     struct sentinel_event *events;       /* owned; of the last update */
     size_t event_count, event_capacity;

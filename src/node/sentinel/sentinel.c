@@ -36,6 +36,7 @@ struct sentinel_port {
     struct list ready;   /* they have input, or something to send */
     struct list waiting; /* for the end of a doubt */
     bool is_view_due;
+    bool has_logged_refusal; /* and not yet its end */
 };
 
 static struct sentinel_port *service_of(const struct node *node)
@@ -232,26 +233,49 @@ static void serve_ready(struct node *node)
     publish(node, &event, 1);
 }
 
+static void log_listening(struct node *node)
+{
+    struct sentinel_port *service = service_of(node);
+    const struct monitor *monitor = &service->sentinel.monitor;
+    if (service->has_logged_refusal != monitor->is_listening) return;
+    service->has_logged_refusal = !monitor->is_listening;
+    if (monitor->is_listening)
+        log_notice("The Sentinel port accepts connections");
+    else
+        log_notice("The Sentinel port refuses connections, so that clients ask another node: %s",
+                   monitor->view.doubt);
+}
+
+static bool is_used(const struct node *node)
+{
+    if (node->cluster == NULL) return false;
+    return node->config->standalone.sentinel_port != 0 || sentinel_of(node)->client_count > 0;
+}
+
 /* A view is taken when somebody asks, when the cluster has changed, and by the cron. During a
  * doubt it is taken in every turn: a lease or a PONG may end that, and changes nothing else. */
 static void sentinel_turn(struct node *node)
 {
     struct sentinel_port *service = service_of(node);
     struct monitor *monitor = &service->sentinel.monitor;
-    bool is_awaited = monitor->is_in_doubt && service->sentinel.client_count > 0;
+    bool is_awaited = monitor->is_in_doubt && is_used(node);
     if (!service->is_view_due && !is_awaited && list_is_empty(&service->ready)) return;
     service->is_view_due = false;
     prepare(node);
     monitor_update(monitor, sentinel_gather(node), node->clock.now_ms);
+    log_listening(node);
     if (monitor->event_count > 0) publish(node, monitor->events, monitor->event_count);
     serve_ready(node);
 }
 
 static void want_view(struct node *node)
 {
-    bool is_used =
-        node->config->standalone.sentinel_port != 0 || sentinel_of(node)->client_count > 0;
-    service_of(node)->is_view_due = is_used && node->cluster != NULL;
+    service_of(node)->is_view_due = is_used(node);
+}
+
+static void sentinel_configure(struct node *node, enum config_stage stage, uint32_t areas)
+{
+    want_view(node);
 }
 
 static void sentinel_slots_changed(struct node *node, struct permit *permit)
@@ -259,25 +283,37 @@ static void sentinel_slots_changed(struct node *node, struct permit *permit)
     want_view(node);
 }
 
-/* As on the client port, subscribers may be silent for ever. */
+/* As on the client port, subscribers may be silent for ever. They also outlast a doubt, whose end
+ * they are told. Other clients then find no connection in their pool, and try the next node without
+ * the retries that follow an error. */
 static void sentinel_cron(struct node *node)
 {
     want_view(node);
+    const struct sentinel *sentinel = sentinel_of(node);
+    bool is_shut =
+        !sentinel->monitor.is_listening && node->clock.now_ms >= sentinel_wait_ends_ms(sentinel);
     time_ms idle_ms = node->config->timeout_s * 1000;
     LIST_EACH(&service_of(node)->connections, struct connection, connection, all)
     {
         time_ms silent_ms = node->clock.now_ms - connection->heard_ms;
+        bool may_close = connection->client.subscription_count == 0;
+        bool is_idle = !connection->link->is_closing && !list_link_is_in(&connection->queue);
         if (connection->link->is_closing && silent_ms > CLOSING_MS)
             drop(node, connection->link, "it does not read its last replies");
-        else if (idle_ms > 0 && silent_ms > idle_ms && connection->client.subscription_count == 0)
+        else if (idle_ms > 0 && silent_ms > idle_ms && may_close)
             drop(node, connection->link, "it was idle for longer than timeout");
+        else if (is_shut && is_idle && may_close)
+            node_link_close_flushed(node, connection->link);
     }
 }
 
 static time_ms sentinel_deadline(const struct node *node)
 {
     const struct sentinel_port *service = service_of(node);
-    if (list_is_empty(&service->waiting)) return TIME_NEVER;
+    const struct monitor *monitor = &service->sentinel.monitor;
+    bool may_shut = monitor->is_in_doubt && monitor->is_listening &&
+                    !monitor->view.is_doubt_shared && is_used(node);
+    if (!may_shut && list_is_empty(&service->waiting)) return TIME_NEVER;
     return sentinel_wait_ends_ms(&service->sentinel);
 }
 
@@ -317,6 +353,7 @@ const struct service sentinel_service = {
     SERVICE_FIELD(sentinel),
     .create = sentinel_create,
     .destroy = sentinel_destroy,
+    .configure = sentinel_configure,
     .turn[PHASE_CRON] = sentinel_cron,
     .turn[PHASE_AFTER_CLIENTS] = sentinel_turn,
     .deadline = sentinel_deadline,

@@ -13,7 +13,7 @@ struct sentinel_node {
     uint16_t sentinel_port;          /* 0: none */
     bool is_myself;
     bool is_replica; /* or a former primary of the shard */
-    bool is_hidden;  /* replica-announced no */
+    bool is_hidden;  /* replica-announced no, or cluster-sync-default yes */
     bool is_down;
     bool is_failed; /* the voters agree that it is down */
     bool is_connected;
@@ -31,9 +31,10 @@ struct sentinel_node {
 struct sentinel_view {
     struct sentinel_node *nodes; /* owned; the first is this node */
     size_t count;
-    ptrdiff_t primary; /* index; -1: no node has slots */
-    const char *doubt; /* why the primary is not to be named; NULL: it is. A constant text */
-    uint64_t epoch;    /* the primary's config epoch */
+    ptrdiff_t primary;    /* index; -1: no node has slots */
+    const char *doubt;    /* why the primary is not to be named; NULL: it is. A constant text */
+    bool is_doubt_shared; /* no other node knows better */
+    uint64_t epoch;       /* the primary's config epoch */
     unsigned quorum;
     bool can_elect; /* the voters could replace the primary */
     bool is_failing_over;

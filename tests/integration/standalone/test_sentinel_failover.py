@@ -52,6 +52,7 @@ class Failover(sentinels.TestCase):
                        for line in node.call("CLUSTER", "NODES").splitlines())
 
         for node in replicas:
+            wait_until(lambda: named_port(node) is None, 30, "the crash is noticed")
             wait_until(lambda: shows_healthy(node), 30, "the primary is back on the bus")
         self.assertEqual([named_port(node) for node in replicas], [None, None])
         self.assertEqual(int(primary.client().info()["loading"]), 1)
@@ -123,13 +124,8 @@ class Failover(sentinels.TestCase):
         with outages.stopped(new), outages.stopped(*set(shard.running()) - {new}):
             for node in old, spare:
                 node.start()
-                self.assertIsNone(named_port(node))
-                self.assertEqual(ask(node, "MASTERS"), [])
-                self.assertIn("cannot name the primary now", str(ask(node, "MASTER", NAME)))
-                self.assertIsInstance(ask(node, "SENTINELS", NAME), list)
-            subscriber = Subscriber(connect(old))
-        port = int(subscriber.wait("+switch-master").split()[-1])
-        self.assertNotEqual(port, old.port)
+                self.assertRaises(ConnectionRefusedError, connect, node)
+        self.assertNotEqual(wait_until(lambda: named_port(old), 30), old.port)
 
     @needs_cables
     def test_a_node_that_is_cut_off_or_wakes_up_names_no_primary(self):
@@ -147,14 +143,16 @@ class Failover(sentinels.TestCase):
             others = shard.replicas_of(old)
             wait_until(lambda: str(ask(old, "CKQUORUM", NAME)).startswith("OK 3")
                        and outages.has_short_lease(old))
-            with connect(old) as client:
+            with connect(old, protocol=3) as client:
+                client.send("SUBSCRIBE", "+nothing")  # so that it stays connected
+                client.read_push()
                 with fault(old):
                     wait_until(lambda: named_port(others[0]) not in (None, old.port), 30)
                     client.send("SENTINEL", "GET-MASTER-ADDR-BY-NAME", NAME)
                     if fault is outages.cut:
-                        self.assertIsNone(client.read())
+                        self.assertEqual(client.read().code, "IDONTKNOW")
                 if fault is outages.stopped:
-                    self.assertNotIn(b"%d" % old.port, client.read() or [])
+                    self.assertNotIn("'%d'" % old.port, str(client.read()))
 
     @needs_cables
     def test_protected_mode_needs_the_password_of_this_port(self):

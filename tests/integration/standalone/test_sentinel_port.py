@@ -102,7 +102,7 @@ class Port(sentinels.TestCase, encrypted.EncryptedCase):
         node = self.encrypt(shard.nodes[0])
         shard.start()
         with self.assertRaises((ConnectionError, eirtest.ProtocolError)):
-            named_port(node)
+            ask(node, "GET-MASTER-ADDR-BY-NAME", NAME)
         Client.tls_by_port[port_of(node)] = self.authority.context()
         sentinels.wait_named([node], node)
 

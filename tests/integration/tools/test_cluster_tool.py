@@ -62,9 +62,9 @@ class ClusterTool(eirtest.TestCase):
         self.assertEqual(sorted(self.roles()), ["primary", "replica", "replica"])
         primary = b"%d" % (port + self.roles().index("primary"))
         for node in range(port, port + 3):
-            with eirtest.Client(node + 100) as client, eirtest.Client(node + 200) as sentinel:
+            with eirtest.Client(node + 100) as client:
                 self.assertEqual(client.call("MSET", "a", 1, "b", 2), "OK")
-                eirtest.wait_until(lambda: sentinel.call(
+                eirtest.wait_until(lambda: eirtest.Client(node + 200).call(
                     "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster") == [b"127.0.0.1", primary])
 
     def test_a_process_that_is_not_ours_is_left_alone(self):

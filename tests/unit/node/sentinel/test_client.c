@@ -6,6 +6,7 @@
 
 #define NODE_COUNT 3
 #define ASK        "SENTINEL GET-MASTER-ADDR-BY-NAME n\r\n"
+#define CUT_OFF    " This node cannot name the primary now: cut off\r\n"
 
 /* Node i is host "a", "b" or "c", with port 1 and Sentinel port 2. This node is c. */
 enum { C, A, B };
@@ -15,6 +16,7 @@ static struct sentinel_node nodes[NODE_COUNT];
 static struct sentinel_client client;
 static struct output output;
 static struct buffer text;
+static bool is_shared;
 
 static void update(int primary, const char *doubt, size_t count)
 {
@@ -22,6 +24,7 @@ static void update(int primary, const char *doubt, size_t count)
                                   .count = count,
                                   .primary = primary,
                                   .doubt = doubt,
+                                  .is_doubt_shared = is_shared,
                                   .epoch = (uint64_t)primary,
                                   .quorum = 2 };
     memcpy(view.nodes, nodes, sizeof(nodes));
@@ -70,6 +73,7 @@ static bool publish(void)
 static void set_up(void)
 {
     sentinel = (struct sentinel){ .name = "n", .now_ms = 1000 };
+    is_shared = false;
     for (int i = 0; i < NODE_COUNT; i++) {
         nodes[i] = (struct sentinel_node){
             .ports = { 1, 1 }, .sentinel_port = 2, .is_myself = i == C, .is_connected = true
@@ -137,10 +141,41 @@ START_TEST(a_question_waits_only_at_the_beginning_of_a_doubt)
     ck_assert_int_eq(send_text(ASK), CLIENT_WAITS);
     sentinel.now_ms++;
     ck_assert_int_eq(send_text("SENTINEL MASTERS\r\nSENTINEL MASTER n\r\n"), CLIENT_IDLE);
-    ck_assert_str_eq(take_output(),
-                     "*-1\r\n*0\r\n-ERR This node cannot name the primary now: cut off\r\n");
+    ck_assert_str_eq(take_output(), "-IDONTKNOW" CUT_OFF "-LOADING" CUT_OFF "-IDONTKNOW" CUT_OFF);
     send_text("SENTINEL REPLICAS n\r\n");
     ck_assert_ptr_null(strstr(take_output(), "\r\nb\r\n"));
+}
+END_TEST
+
+START_TEST(the_port_listens_unless_another_node_may_know_better)
+{
+    static const struct {
+        time_ms after_ms;
+        const char *doubt;
+        bool is_shared;
+        bool is_listening;
+    } steps[] = {
+        { 0, "down", false, true },        { SENTINEL_DOUBT_WAIT_MS - 1, "down", false, true },
+        { 1, "down", false, false },       { 1, "replaced", true, true },
+        { 60000, "replaced", true, true }, { 1, "no quorum", false, false },
+        { 1, NULL, false, true },
+    };
+    for (size_t i = 0; i < COUNT_OF(steps); i++) {
+        sentinel.now_ms += steps[i].after_ms;
+        is_shared = steps[i].is_shared;
+        update(A, steps[i].doubt, 3);
+        ck_assert_msg(sentinel.monitor.is_listening == steps[i].is_listening, "step %zu", i);
+    }
+}
+END_TEST
+
+START_TEST(a_node_that_is_out_of_touch_lists_no_members)
+{
+    update(A, "cut off", 1 + A);
+    sentinel.now_ms += SENTINEL_DOUBT_WAIT_MS;
+    update(A, "cut off", 1 + A);
+    send_text("SENTINEL REPLICAS n\r\nSENTINEL SENTINELS n\r\n");
+    ck_assert_str_eq(take_output(), "-IDONTKNOW" CUT_OFF "-IDONTKNOW" CUT_OFF);
 }
 END_TEST
 
@@ -211,6 +246,8 @@ int main(void)
     tcase_add_test(tests, a_failover_is_told_once_with_the_former_primary_last);
     tcase_add_test(tests, a_switch_brings_a_replica_event_even_if_no_replica_is_left);
     tcase_add_test(tests, a_question_waits_only_at_the_beginning_of_a_doubt);
+    tcase_add_test(tests, the_port_listens_unless_another_node_may_know_better);
+    tcase_add_test(tests, a_node_that_is_out_of_touch_lists_no_members);
     tcase_add_loop_test(tests, the_end_of_a_doubt_is_a_switch_only_for_who_subscribed_during_it, 0,
                         2);
     tcase_add_test(tests, a_replica_without_data_is_down_and_a_hidden_one_is_absent);
