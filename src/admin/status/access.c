@@ -48,7 +48,7 @@ const char *status_refusal(enum status_audience audience, const char *remote_ip,
 {
     if (audience == AUDIENCE_EVERYBODY) return NULL;
     if (audience == AUDIENCE_NOBODY) return "The status page is switched off by http-status no.";
-    if (clients_is_loopback(remote_ip) && is_loopback_host(host)) return NULL;
+    if (ip_is_loopback(remote_ip) && is_loopback_host(host)) return NULL;
     return "This node has a password or is in protected mode, so it shows its status page only on "
            "its own machine, as http://localhost:PORT/.\n"
            "Reach it by ssh -L or kubectl port-forward, or set http-status public.";

@@ -10,6 +10,7 @@
 #include "cluster/codec/eir_messages.h"
 #include "cluster/health_view.h"
 #include "cluster/view.h"
+#include "node/auth/admission.h"
 #include "node/auth/secret.h"
 #include "node/bus/metadata_file.h"
 #include "node/bus/nodes_conf.h"
@@ -77,7 +78,7 @@ static void send_report(struct node *node, struct link *link, const struct healt
 {
     struct buffer message = { 0 };
     health_report_write(report, node->clock.now_ms, &message);
-    if (secret_blocks(node, link))
+    if (admission_holds(node, link))
         secret_queue(node, link, buffer_bytes(&message));
     else
         output_append(&link->output, buffer_bytes(&message));

@@ -1,0 +1,44 @@
+/* What the cluster knows of the node at the other end of a link. */
+#include "cluster/admission_view.h"
+
+#include "cluster/group/internal.h"
+
+struct acquaintance cluster_acquaintance(const struct cluster *cluster, link_number link,
+                                         const struct node_id *id)
+{
+    const struct peer *peer = peers_find(cluster, id);
+    const struct link *dialed = links_find(cluster, link);
+    struct acquaintance known = { 0 };
+    if (dialed != NULL && !dialed->is_inbound && dialed->peer != NULL)
+        known.is_dialed = dialed->peer == peer || (dialed->peer->flags & NODE_HANDSHAKE);
+    if (peer == NULL || (peer->flags & NODE_HANDSHAKE)) return known;
+    bool answers = peer_is_connected(peer) && peer->outbound->received_ms != 0;
+    known.is_known = true;
+    known.was_found = peer != cluster->me && (peer->is_restored || peer->answered_ms != 0);
+    known.runs_this_eir = peer == cluster->me ||
+                          (answers && peer->is_eir && (peer->eir_capabilities & EIR_CAN_RECOVERY));
+    return known;
+}
+
+bool cluster_is_new(const struct cluster *cluster)
+{
+    return cluster->slots_assigned == 0 || formation_is_open(cluster);
+}
+
+bool cluster_is_classic_for_good(const struct cluster *cluster)
+{
+    const struct cluster_options *options = &cluster->options;
+    if (cluster->mode->kind != MODE_CLASSIC) return false;
+    bool forms_itself = options->shards > 0 || cluster->group->is_self_formed;
+    if (options->consensus == CONSENSUS_AUTO && !forms_itself) return true;
+    if (options->consensus == CONSENSUS_NO && !formation_is_open(cluster)) return true;
+    PEERS_EACH(cluster, peer) if (group_peer_is_incapable(cluster, peer)) return true;
+    return false;
+}
+
+bool cluster_has_host(const struct cluster *cluster, const char *ip)
+{
+    PEERS_EACH(cluster, peer)
+    if (peer_is_placed(peer) && strcmp(peer->address.ip, ip) == 0) return true;
+    return false;
+}

@@ -1,0 +1,426 @@
+/* Admission of bus links: gathers the facts for admission_decide, and begins the rounds that it
+ * needs. A node without any credential and outside protected mode keeps no state here. */
+#include "node/auth/admission.h"
+
+#include "base/memory.h"
+#include "cluster/codec/eir_messages.h"
+#include "cluster/placement/introduction.h"
+#include "cluster/view.h"
+#include "node/auth/admission_rule.h"
+#include "node/auth/key_round.h"
+#include "node/auth/secret.h"
+#include "node/core/effects.h"
+#include "node/core/events.h"
+#include "node/core/options.h"
+#include "node/core/state.h"
+#include <stdio.h>
+
+/* A link that has nothing more to prove is held so long: gossip may be about to name its node. It
+ * also keeps a stranger from connecting ten times a second. */
+#define HOLD_MS        1000
+#define WARN_PERIOD_MS 10000
+
+struct admission {
+    struct key_prover prover;
+    enum protection protection;
+    time_ms warned_ms;
+    link_number next_check; /* odd, and far above those of the core */
+};
+
+struct link_admission {
+    struct key_round round;
+    struct node_id sender;  /* that its last header has named; at first the node that is dialed */
+    struct address address; /* of that header */
+    bool has_header;
+    bool shows_cluster;
+    bool is_key_unrecorded;
+    bool has_begun; /* a round, or the check of its address */
+    bool is_checked;
+    connection_number checks; /* the accepted link that this one was opened to check; else 0 */
+    time_ms created_ms, due_ms;
+};
+
+static struct admission *admission_of(const struct node *node)
+{
+    return service_state(node, &admission_service);
+}
+
+static bool is_outbound(const struct link *link)
+{
+    return (link->bus_link & 1) != 0;
+}
+
+static struct link_admission *state_of(const struct node *node, struct link *link)
+{
+    if (link->admission != NULL) return link->admission;
+    link->admission = memory_alloc_zero(sizeof(*link->admission));
+    link->admission->round.proof =
+        (struct auth){ .kind = AUTH_BY_KEY, .is_caller = is_outbound(link) };
+    link->admission->created_ms = node->clock.now_ms;
+    link->admission->due_ms = node->clock.now_ms + SECRET_ROUND_MS;
+    return link->admission;
+}
+
+void admission_forget(struct link *link)
+{
+    memory_free(link->admission);
+    link->admission = NULL;
+}
+
+/* TLS always demands a certificate on the bus, and a required secret has a gate of its own. */
+static bool is_secured(const struct node *node, const struct link *link)
+{
+    return link->names.is_tls || node->config->cluster_secret_required;
+}
+
+bool admission_holds(const struct node *node, const struct link *link)
+{
+    return !link->is_admitted || secret_blocks(node, link);
+}
+
+/* ---- rounds ---- */
+
+static void begin_key_round(struct node *node, struct link *link)
+{
+    struct buffer out = { 0 };
+    key_round_begin(node, &admission_of(node)->prover, &state_of(node, link)->round, &out);
+    secret_send(node, link, &out);
+}
+
+/* A node may prove itself before it is known here. */
+static void record_key(struct node *node, struct link_admission *state)
+{
+    const struct auth *proof = &state->round.proof;
+    if (!state->is_key_unrecorded || cluster_peer_find(node->cluster, &proof->peer) <= 0) return;
+    state->is_key_unrecorded = false;
+    member_key_put(node, &proof->peer, state->round.key);
+}
+
+static void shorten_hold(const struct node *node, struct link_admission *state)
+{
+    state->due_ms = MIN(state->created_ms + SECRET_ROUND_MS, node->clock.now_ms + HOLD_MS);
+}
+
+void admission_receive(struct node *node, struct link *link, struct bytes message)
+{
+    struct link_admission *state = state_of(node, link);
+    if (state->checks != 0) return;
+    struct buffer out = { 0 };
+    state->has_begun = true;
+    if (key_round_receive(node, &admission_of(node)->prover, &state->round, message, &out))
+        state->is_key_unrecorded = state->round.is_current;
+    if (state->round.has_failed) shorten_hold(node, state);
+    secret_send(node, link, &out);
+    record_key(node, state);
+}
+
+/* Release 0.3 does not prove requirepass on request, but it answers a round. So a link of its own
+ * is opened to the address that it announces, which the core knows nothing of. */
+static void begin_check(struct node *node, const struct link *link)
+{
+    struct admission *admission = admission_of(node);
+    const struct address *address = &link->admission->address;
+    struct link *check = node_link_create(node, CONNECTION_BUS);
+    check->bus_link = UINT64_MAX - 2 * admission->next_check++;
+    check->takes_logins = true;
+    state_of(node, check)->checks = link->number;
+    struct node_effect *connect = node_add_effect(node, NODE_CONNECT);
+    connect->connection = check->number;
+    connect->kind = CONNECTION_BUS;
+    connect->port = address->bus_port;
+    (void)snprintf(connect->host, sizeof(connect->host), "%.*s", ADDRESS_IP_SIZE - 1,
+                   address->ip[0] != 0 ? address->ip : link->names.remote_ip);
+}
+
+/* False when it has ended. The cron then admits the link that it was for. */
+static bool review_check(struct node *node, struct link *check)
+{
+    struct link *link = node_link_find(node, check->admission->checks);
+    if (link == NULL || link->is_admitted) return false;
+    if (secret_is_proving(node, check)) return true;
+    const struct auth *proof = secret_proved(node, check, AUTH_BY_PASSWORD);
+    link->admission->is_checked =
+        proof != NULL && node_id_equal(&proof->peer, &link->admission->sender);
+    shorten_hold(node, link->admission);
+    return false;
+}
+
+static void begin_proof(struct node *node, struct link *link)
+{
+    struct link_admission *state = link->admission;
+    if (state->has_begun || admission_of(node)->protection != PROTECTION_BY_CREDENTIAL) return;
+    /* An accepted link that is admitted may be on its way to the heartbeat responder. */
+    if (!is_outbound(link) && link->is_admitted) return;
+    state->has_begun = true;
+    if (link->takes_keys)
+        begin_key_round(node, link);
+    else if (!link->takes_logins || !credentials_have_requirepass(node) || is_secured(node, link))
+        shorten_hold(node, state);
+    else if (is_outbound(link))
+        secret_offer_password(node, link);
+    else
+        begin_check(node, link);
+}
+
+/* ---- the verdict ---- */
+
+static enum prover prover_of(const struct node *node, const struct link *link)
+{
+    if (link->takes_keys) return PROVER_CURRENT;
+    bool has_same_means = credentials_have_requirepass(node) || node->secret->authenticator.count;
+    return link->takes_logins && has_same_means ? PROVER_CALLED : PROVER_NONE;
+}
+
+static bool is_by(const struct auth *proof, const struct node_id *sender)
+{
+    return proof != NULL && proof->is_proved && node_id_equal(&proof->peer, sender);
+}
+
+static bool is_proved(struct node *node, struct link *link)
+{
+    const struct link_admission *state = link->admission;
+    if (link->takes_keys) return is_by(&state->round.proof, &state->sender);
+    if (is_by(secret_proved(node, link, AUTH_BY_SECRET), &state->sender)) return true;
+    return credentials_have_requirepass(node) &&
+           (state->is_checked ||
+            is_by(secret_proved(node, link, AUTH_BY_PASSWORD), &state->sender));
+}
+
+static enum admission_verdict judge(struct node *node, struct link *link)
+{
+    const struct link_admission *state = link->admission;
+    const char *ip = link->names.remote_ip;
+    struct admission_facts facts = {
+        .protection = admission_of(node)->protection,
+        .prover = prover_of(node, link),
+        .peer = cluster_acquaintance(node->cluster, link->bus_link, &state->sender),
+        .has_key = member_key_find(node, &state->sender) != NULL,
+        .is_proved = is_proved(node, link),
+        .is_proving = is_outbound(link) && (link->takes_keys ? state->round.proof.phase != AUTH_IDLE
+                                                             : secret_is_proving(node, link)),
+        .joins_its_cluster = state->shows_cluster && cluster_is_new(node->cluster),
+    };
+    /* These two walk over all nodes. */
+    if (facts.protection == PROTECTION_BY_HOST)
+        facts.is_from_member_host = ip_is_loopback(ip) || cluster_has_host(node->cluster, ip);
+    if (!facts.peer.is_known)
+        facts.is_classic_for_good = cluster_is_classic_for_good(node->cluster);
+    return admission_decide(&facts);
+}
+
+static void warn(struct node *node, const struct link *link)
+{
+    struct admission *admission = admission_of(node);
+    const struct link_admission *state = link->admission;
+    if (!state->has_header || node->clock.now_ms < admission->warned_ms) return;
+    admission->warned_ms = node->clock.now_ms + WARN_PERIOD_MS;
+    struct event_node stranger = { .id = state->sender.hex,
+                                   .host = link->names.remote_ip,
+                                   .port = address_port(&state->address, false) };
+    if (admission->protection == PROTECTION_BY_HOST)
+        node_emit(node, EVENT_JOIN_PROTECTED, .node = stranger);
+    else if (prover_of(node, link) == PROVER_NONE)
+        node_emit(node, EVENT_JOIN_REFUSED, .node = stranger,
+                  .cause = "run CLUSTER MEET for it on a member, which switches consensus mode off");
+    else
+        node_emit(node, EVENT_JOIN_UNPROVED, .node = stranger);
+}
+
+static void try_to_admit(struct node *node, struct link *link)
+{
+    const struct link_admission *state = link->admission;
+    if (link->is_admitted) return;
+    link->is_admitted = is_secured(node, link) || admission_of(node)->protection == PROTECTION_NONE;
+    if (link->is_admitted || !(state->has_header || link->is_for_heartbeats)) return;
+    link->is_admitted = judge(node, link) < ADMIT_END;
+    /* A member was downgraded. It cannot prove its key any more, on the links that it opens. */
+    if (link->is_admitted && is_outbound(link) && !link->takes_keys)
+        member_key_remove(node, &state->sender);
+}
+
+bool admission_review(struct node *node, struct link *link)
+{
+    struct link_admission *state = link->admission;
+    if (state == NULL || !node_link_is_open_bus(link)) return true;
+    if (state->checks != 0) return review_check(node, link);
+    record_key(node, state);
+    try_to_admit(node, link);
+    if (link->is_admitted || node->clock.now_ms < state->due_ms) return true;
+    warn(node, link);
+    return false;
+}
+
+/* ---- links ---- */
+
+static void restart_clock(const struct node *node, struct link_admission *state)
+{
+    state->created_ms = node->clock.now_ms;
+    state->due_ms = node->clock.now_ms + SECRET_ROUND_MS;
+}
+
+static void suspend(const struct node *node, struct link *link)
+{
+    link->is_admitted = false;
+    restart_clock(node, link->admission);
+}
+
+void admission_on_created(struct node *node, struct link *link, const struct node_id *dialed)
+{
+    admission_watch(node); /* a password counts for the very next link */
+    enum protection protection = admission_of(node)->protection;
+    link->is_admitted = protection == PROTECTION_NONE;
+    if (link->is_admitted) return;
+    struct link_admission *state = state_of(node, link);
+    if (dialed == NULL) return;
+    state->sender = *dialed;
+    /* Nothing can be asked of a member without a key, so it need not speak first. */
+    bool is_known = cluster_acquaintance(node->cluster, link->bus_link, dialed).is_known;
+    link->is_admitted =
+        protection == PROTECTION_BY_HOST || (is_known && member_key_find(node, dialed) == NULL);
+}
+
+void admission_on_connected(struct node *node, struct link *link)
+{
+    struct link_admission *state = link->admission;
+    if (state == NULL) return;
+    restart_clock(node, state);
+    if (state->checks != 0) {
+        secret_offer_password(node, link);
+        return;
+    }
+    link->is_admitted |= is_secured(node, link);
+    /* No header comes on such a link, and only this release has keys. */
+    if (link->is_for_heartbeats && !link->is_admitted) {
+        link->takes_keys = true;
+        begin_proof(node, link);
+    }
+}
+
+bool admission_on_header(struct node *node, struct link *link,
+                         const struct cluster_message *message)
+{
+    ensure(!message->is_light);
+    if (link->is_admitted && admission_of(node)->protection == PROTECTION_NONE) return true;
+    struct link_admission *state = state_of(node, link);
+    if (state->checks != 0) return false;
+    /* A link is admitted for one sender, and so all messages that wait must be of one. */
+    if (!state->has_header || !node_id_equal(&state->sender, &message->sender)) {
+        if (state->has_header && !link->is_admitted) return false;
+        if (link->is_admitted) suspend(node, link);
+        state->is_checked = false;
+    }
+    if (!link->is_admitted) {
+        state->has_header = true;
+        state->sender = message->sender;
+        state->address = message->address;
+        state->shows_cluster = introduction_shows_past(message);
+    }
+    if (secret_blocks(node, link)) return true;
+    if (is_outbound(link)) begin_proof(node, link);
+    try_to_admit(node, link);
+    begin_proof(node, link);
+    return true;
+}
+
+/* What may pass tells of addresses, roles and votes, as any PING of Valkey does. The first of it
+ * makes the other end answer, and so show which program it is. */
+bool admission_lets_out(const struct node *node, const struct link *link,
+                        const struct cluster_message *message)
+{
+    if (!admission_holds(node, link)) return true;
+    if (secret_blocks(node, link)) return false;
+    if (!is_outbound(link) || link->is_for_heartbeats || message->is_light) return false;
+    return message->type != MESSAGE_PUBLISH && message->type != MESSAGE_PUBLISHSHARD;
+}
+
+const char *admission_unproved(const struct link *link)
+{
+    const struct link_admission *state = link->admission;
+    if (state == NULL || state->checks != 0) return NULL;
+    bool has_failed = state->round.has_failed || (state->has_header && !link->is_admitted);
+    return has_failed ? "password or cluster-secret" : NULL;
+}
+
+/* ---- credentials ---- */
+
+static enum protection protection_of(const struct node *node)
+{
+    if (admission_of(node)->prover.credentials.count > 0) return PROTECTION_BY_CREDENTIAL;
+    /* Nodes must be able to form a cluster, and a new one has nothing to lose. */
+    bool is_protected = node->config->protected_mode && !cluster_is_new(node->cluster);
+    return is_protected ? PROTECTION_BY_HOST : PROTECTION_NONE;
+}
+
+/* A member stays admitted. A stranger that has proved a former credential does not. */
+static void prove_again(struct node *node, struct link *link)
+{
+    struct link_admission *state = state_of(node, link);
+    struct node_id id;
+    state->round.is_current = state->is_key_unrecorded = false;
+    if (!is_outbound(link) && !cluster_link_peer(node->cluster, link->bus_link, &id)) {
+        state->round.proof.is_proved = state->is_checked = false;
+        suspend(node, link);
+    }
+    if (link->takes_keys && !link->is_for_heartbeats && !secret_blocks(node, link))
+        begin_key_round(node, link);
+}
+
+void admission_watch(struct node *node)
+{
+    struct admission *admission = admission_of(node);
+    struct member_credentials credentials;
+    credentials_collect(node, &credentials);
+    bool has_changed = memcmp(&credentials, &admission->prover.credentials, sizeof(credentials));
+    admission->prover.credentials = credentials;
+    admission->protection = protection_of(node);
+    for (uint32_t place = 0; has_changed && place < node->links.count; place++)
+        if (node_link_is_open_bus(node->links.items[place]))
+            prove_again(node, node->links.items[place]);
+}
+
+static bool is_authenticated(struct node *node, struct link *link)
+{
+    const struct link_admission *state = link->admission;
+    if (link->names.is_tls || secret_proved(node, link, AUTH_BY_SECRET) != NULL) return true;
+    return state != NULL && state->round.is_current;
+}
+
+size_t admission_count_unauthenticated(const struct node *node)
+{
+    size_t count = 0;
+    for (uint32_t place = 0; place < node->links.count; place++) {
+        struct link *link = node->links.items[place];
+        if (node_link_is_open_bus(link) && link->is_admitted && !link->is_for_heartbeats)
+            count += !is_authenticated((struct node *)node, link);
+    }
+    return count;
+}
+
+bool admission_shares_credential(const struct node *node, const struct link *link)
+{
+    if (admission_of(node)->protection != PROTECTION_BY_CREDENTIAL || !link->takes_keys)
+        return true;
+    return is_authenticated((struct node *)node, (struct link *)link);
+}
+
+struct auth *admission_proof(struct link *link)
+{
+    struct link_admission *state = link->admission;
+    return state != NULL && state->round.proof.is_proved ? &state->round.proof : NULL;
+}
+
+bool admission_is_by_password(const struct node *node, const struct link *link,
+                              struct bytes password)
+{
+    const struct key_round *round = &link->admission->round;
+    ensure(round->proof.is_proved);
+    uint8_t digest[SHA256_SIZE], key[SHA256_SIZE];
+    credentials_digest_password(password, digest);
+    member_key_derive(node, digest, &round->proof.peer, key);
+    return digest_equal(key, round->key, SHA256_SIZE);
+}
+
+const struct service admission_service = {
+    .name = "admission",
+    .size = sizeof(struct admission),
+};

@@ -1,0 +1,49 @@
+/* Admission: the cluster core hears a bus link only once admission_decide has admitted its other
+ * end, and until then that end gets neither Pub/Sub messages nor the metadata.
+ *
+ * Messages wait meanwhile, in the queues of link_auth.c, so the core sees only a slower link. A
+ * link that is not admitted in time is closed. */
+#ifndef EIR_NODE_AUTH_ADMISSION_H
+#define EIR_NODE_AUTH_ADMISSION_H
+
+#include "cluster/codec/auth.h"
+#include "node/core/links.h"
+
+/* Whether messages wait, for admission or for a required cluster secret. */
+bool admission_holds(const struct node *node, const struct link *link);
+
+/* Notices changed credentials, and has the open links prove them. */
+void admission_watch(struct node *node);
+
+/* A link was accepted (`dialed` is NULL), or is about to be opened to that node. */
+void admission_on_created(struct node *node, struct link *link, const struct node_id *dialed);
+void admission_on_connected(struct node *node, struct link *link);
+/* Each message with a full header, before the core gets it. The link may be held afterwards.
+ * Returns false if it must close. */
+bool admission_on_header(struct node *node, struct link *link,
+                         const struct cluster_message *message);
+/* A message of the kind AUTH_BY_KEY. */
+void admission_receive(struct node *node, struct link *link, struct bytes message);
+/* Admits the link if it can be by now. Returns false if it must close. */
+bool admission_review(struct node *node, struct link *link);
+void admission_forget(struct link *link);
+
+/* Whether the message may be sent now. */
+bool admission_lets_out(const struct node *node, const struct link *link,
+                        const struct cluster_message *message);
+/* What either end of a link that was never admitted has asked for in vain; static, or NULL. */
+const char *admission_unproved(const struct link *link);
+/* Links whose other end has proved neither a present credential of this node nor a certificate. */
+size_t admission_count_unauthenticated(const struct node *node);
+/* False if the other end could prove a present credential of this node, and has not. */
+bool admission_shares_credential(const struct node *node, const struct link *link);
+
+/* The proof by key on this link, for a ticket; or NULL. */
+struct auth *admission_proof(struct link *link);
+/* Whether the key of that proof is derived from this password. */
+bool admission_is_by_password(const struct node *node, const struct link *link,
+                              struct bytes password);
+
+extern const struct service admission_service;
+
+#endif

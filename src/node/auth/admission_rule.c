@@ -1,0 +1,36 @@
+/* Whom a node lets speak on a bus link.
+ *
+ * A node that can prove a credential must. The exceptions keep clusters whole that have members
+ * without one: Valkey, earlier releases, and nodes that get their first password one by one. All of
+ * them rest on a link that this node has opened itself, to an address that an operator or a member
+ * has named, because anybody can send a header with any id. */
+#include "node/auth/admission_rule.h"
+
+static enum admission_verdict decide_on_known(const struct admission_facts *facts)
+{
+    const struct acquaintance *peer = &facts->peer;
+    if (!facts->has_key) return peer->is_dialed || peer->was_found ? ADMIT_MEMBER : HOLD_UNPROVED;
+    return peer->is_dialed && facts->prover == PROVER_NONE ? ADMIT_DOWNGRADED : HOLD_UNPROVED;
+}
+
+static enum admission_verdict decide_on_stranger(const struct admission_facts *facts)
+{
+    bool can_prove = facts->protection == PROTECTION_BY_CREDENTIAL && facts->prover != PROVER_NONE;
+    if (facts->peer.is_dialed)
+        return !can_prove || facts->joins_its_cluster ? ADMIT_INVITED : HOLD_UNPROVED;
+    /* In protected mode a member may replicate without a login, and so there is no such way in. */
+    if (facts->protection == PROTECTION_BY_HOST || can_prove) return HOLD_UNPROVED;
+    return facts->is_classic_for_good ? ADMIT_AS_BY_VALKEY : HOLD_UNPROVED;
+}
+
+enum admission_verdict admission_decide(const struct admission_facts *facts)
+{
+    if (facts->protection == PROTECTION_NONE) return ADMIT_UNPROTECTED;
+    if (facts->protection == PROTECTION_BY_HOST && facts->is_from_member_host) return ADMIT_BY_HOST;
+    /* Also if it has a proof: a stranger can have this node check a member's address, and pass the
+     * round on to that member. */
+    if (facts->prover != PROVER_CURRENT && facts->peer.runs_this_eir) return HOLD_IMPOSTOR;
+    if (facts->is_proved) return ADMIT_PROVED;
+    if (facts->is_proving) return HOLD_PROVING;
+    return facts->peer.is_known ? decide_on_known(facts) : decide_on_stranger(facts);
+}

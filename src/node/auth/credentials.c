@@ -1,0 +1,78 @@
+/* Which of a node's passwords and secrets prove that it belongs to its cluster. */
+#include "base/memory.h"
+#include "engine/acl/acl.h"
+#include "node/auth/member_keys.h"
+#include "node/auth/secret.h"
+#include "node/core/options.h"
+#include "node/core/state.h"
+
+/* The prefix makes this differ from the password's plain digest, which ACL LIST shows. */
+void credentials_digest_password(struct bytes password, uint8_t digest[SHA256_SIZE])
+{
+    struct buffer text = { 0 };
+    buffer_append_text(&text, "password ");
+    buffer_append(&text, password);
+    sha256(buffer_bytes(&text), digest);
+    buffer_fini(&text);
+}
+
+bool credentials_have_requirepass(const struct node *node)
+{
+    const struct acl_user *user = engine_acl(node->engine)->default_user;
+    struct bytes password = config_secret_bytes(&node->config->requirepass);
+    if (password.size == 0 || acl_user_is_open(user)) return false;
+    return !user->is_on || acl_user_admits(user, password);
+}
+
+/* One that is out of date would keep a former password valid. */
+static bool has_primaryauth(const struct node *node)
+{
+    const struct config *config = node->config;
+    const struct acl *acl = engine_acl(node->engine);
+    const struct acl_user *user = acl->default_user;
+    if (config->primaryauth.size == 0 || !options_has_password(node)) return false;
+    if (config->primaryuser != NULL && config->primaryuser[0] != 0)
+        user = acl_users_find(&acl->users, bytes_text(config->primaryuser));
+    return acl_user_admits(user, config_secret_bytes(&config->primaryauth));
+}
+
+static void add(struct member_credentials *into, const void *digest)
+{
+    for (size_t i = 0; i < into->count; i++)
+        if (memcmp(into->digests[i], digest, SHA256_SIZE) == 0) return;
+    if (into->count < CREDENTIALS_MAX) memcpy(into->digests[into->count++], digest, SHA256_SIZE);
+}
+
+static void add_password(struct member_credentials *into, const struct config_secret *password)
+{
+    uint8_t digest[SHA256_SIZE];
+    credentials_digest_password(config_secret_bytes(password), digest);
+    add(into, digest);
+}
+
+static void add_user(struct member_credentials *into, const struct acl_user *user)
+{
+    for (uint32_t i = 0; user->is_on && i < user->passwords.count; i++)
+        add(into, acl_word_at(&user->passwords, i).data);
+}
+
+/* A last resort, since whoever has read an ACL file knows these digests. */
+static void add_users(const struct acl *acl, struct member_credentials *into)
+{
+    add_user(into, acl->default_user);
+    if (into->count > 0) return;
+    const struct acl_user **sorted = acl_users_sorted(&acl->users);
+    for (size_t i = 0; sorted[i] != NULL; i++)
+        if (sorted[i]->may_do_all) add_user(into, sorted[i]);
+    memory_free((void *)sorted);
+}
+
+void credentials_collect(struct node *node, struct member_credentials *into)
+{
+    const struct authenticator *secret = &node->secret->authenticator;
+    *into = (struct member_credentials){ 0 };
+    for (size_t i = 0; i < secret->count; i++) add(into, secret->secrets[i]);
+    if (credentials_have_requirepass(node)) add_password(into, &node->config->requirepass);
+    if (has_primaryauth(node)) add_password(into, &node->config->primaryauth);
+    if (into->count == 0 && options_has_password(node)) add_users(engine_acl(node->engine), into);
+}

@@ -1,0 +1,34 @@
+/* The rounds in which two nodes prove a key of their pair (member_keys.h) on one link.
+ *
+ * The caller tries the key of each of its credentials, and last the key that it has kept. The other
+ * end accepts any of its own. */
+#ifndef EIR_NODE_AUTH_KEY_ROUND_H
+#define EIR_NODE_AUTH_KEY_ROUND_H
+
+#include "node/auth/member_keys.h"
+
+struct link;
+
+/* This node's side of all rounds. */
+struct key_prover {
+    struct member_credentials credentials;
+    struct authenticator authenticator; /* filled for each message; only its nonces last */
+};
+
+struct key_round {
+    struct auth proof;
+    uint8_t attempt;          /* of the caller: the index of the key that it is trying */
+    bool wants_another;       /* of the caller: a credential has changed during the round */
+    bool has_failed;          /* the last attempt has */
+    bool is_current;          /* what it has proved is derived from a present credential */
+    uint8_t key[SHA256_SIZE]; /* that it has proved */
+};
+
+/* The caller begins a round, and the other end asks for one. */
+void key_round_begin(struct node *node, struct key_prover *prover, struct key_round *round,
+                     struct buffer *out);
+/* Takes a message of the kind AUTH_BY_KEY. Returns true when it completes a proof. */
+bool key_round_receive(struct node *node, struct key_prover *prover, struct key_round *round,
+                       struct bytes message, struct buffer *out);
+
+#endif

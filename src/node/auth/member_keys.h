@@ -1,0 +1,42 @@
+/* What a node proves on the bus: its credentials, and a key for each other member.
+ *
+ * Two nodes derive a key from a credential and both their ids, and prove that. Each keeps the last
+ * key that they have proved, in a file. So they still know each other while one has a new password
+ * and the other has not, also after a restart. A former password helps nobody else: a key is good
+ * for one pair of nodes, is replaced as soon as the two share a credential again, and is deleted
+ * when either is forgotten. */
+#ifndef EIR_NODE_AUTH_MEMBER_KEYS_H
+#define EIR_NODE_AUTH_MEMBER_KEYS_H
+
+#include "cluster/codec/auth.h"
+
+struct node;
+
+#define CREDENTIALS_MAX (SECRETS_MAX - 1) /* an authenticator has room for the kept key too */
+
+/* Digests, the strongest first. */
+struct member_credentials {
+    size_t count;
+    uint8_t digests[CREDENTIALS_MAX][SHA256_SIZE];
+};
+
+/* ---- credentials.c ---- */
+
+void credentials_collect(struct node *node, struct member_credentials *into);
+/* Whether requirepass is set, and no ACL rule has given the default user another password. */
+bool credentials_have_requirepass(const struct node *node);
+void credentials_digest_password(struct bytes password, uint8_t digest[SHA256_SIZE]);
+
+/* ---- member_keys.c ---- */
+
+void member_key_derive(const struct node *node, const uint8_t credential[SHA256_SIZE],
+                       const struct node_id *peer, uint8_t key[SHA256_SIZE]);
+/* Borrowed until the next change; NULL if there is none. */
+const uint8_t *member_key_find(const struct node *node, const struct node_id *peer);
+/* The peer must be known. The file follows in the background. */
+void member_key_put(struct node *node, const struct node_id *peer, const uint8_t key[SHA256_SIZE]);
+void member_key_remove(struct node *node, const struct node_id *peer);
+
+extern const struct service member_keys_service;
+
+#endif
