@@ -17,7 +17,10 @@
 #include <stdatomic.h>
 #include <unistd.h>
 
-#define HEAD_SIZE_MAX      8192 /* the usual limit of browsers and proxies */
+/* A browser sends the cookies of all programs on localhost, whatever their ports, each of up to
+ * 4 KiB. All clients together can take 4 MiB. */
+#define HEAD_SIZE_MAX (64 * KIB)
+
 #define CLIENTS_MAX        64
 #define CLIENTS_MIN        4 /* the two probes and two monitors */
 #define EVENTS_MAX         64
@@ -132,7 +135,7 @@ static void take_request(struct http *http, struct client *client, const struct 
     struct http_answer answer = { .status = 200 };
     struct socket_address remote = { .port = 0 }, local;
     (void)loop_names(http->loop, client->handle, &remote, &local);
-    const struct http_request request = { head->path, head->host, remote.ip };
+    const struct http_request request = { head->path, head->host, remote.ip, head->is_forwarded };
     if (http->pages.answer(http->pages.context, &request, &answer)) {
         client_answer(http, client, &answer);
     } else {

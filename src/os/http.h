@@ -18,6 +18,7 @@ struct http_request {
     struct bytes path;
     struct bytes host;     /* as in struct http_head */
     const char *remote_ip; /* empty: unknown */
+    bool is_forwarded;     /* as in struct http_head */
 };
 
 struct http_answer {

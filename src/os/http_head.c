@@ -72,6 +72,29 @@ struct hosts {
     size_t count;
 };
 
+/* Forwarded and Via are standard (RFC 7239, RFC 9110). The others are the habits of proxies. */
+static bool is_added_by_proxies(struct bytes name)
+{
+    static const char *const names[] = {
+        "forwarded",
+        "via",
+        "forwarded-for",
+        "x-forwarded",
+        "x-real-ip",
+        "x-client-ip",
+        "client-ip",
+        "true-client-ip",
+        "cf-connecting-ip",
+        "x-cluster-client-ip",
+        "x-original-forwarded-for",
+        "x-envoy-external-address",
+    };
+    static const char prefix[] = "x-forwarded-";
+    for (size_t i = 0; i < COUNT_OF(names); i++)
+        if (bytes_is_word(name, names[i])) return true;
+    return bytes_is_word(bytes_of(name.data, MIN(name.size, sizeof(prefix) - 1)), prefix);
+}
+
 /* "Name: value". */
 static bool read_field(struct bytes line, struct http_head *head, struct hosts *hosts)
 {
@@ -81,6 +104,7 @@ static bool read_field(struct bytes line, struct http_head *head, struct hosts *
     if (bytes_is_word(name, "x-prometheus-scrape-timeout-seconds"))
         head->timeout_ms = read_timeout(value);
     if (bytes_is_word(name, "host")) *hosts = (struct hosts){ value, hosts->count + 1 };
+    head->is_forwarded |= is_added_by_proxies(name);
     return true;
 }
 

@@ -87,8 +87,8 @@ static void answer_status_json(struct pages *pages, struct http_answer *answer)
 static bool answer_status(struct pages *pages, const struct http_request *request,
                           const struct status_file *file, struct http_answer *answer)
 {
-    const char *refusal =
-        status_refusal(atomic_load(&pages->audience), request->remote_ip, request->host);
+    const char *refusal = status_refusal(atomic_load(&pages->audience), request->remote_ip,
+                                         request->host, request->is_forwarded);
     answer->fields = STATUS_FIELDS;
     if (refusal != NULL) {
         answer->status = 403;

@@ -2,8 +2,8 @@
  *
  * The port has no TLS, so the page takes no password. Where the data are protected it is shown only
  * to this machine instead. A loopback peer is not enough for that: a web site can make its own name
- * resolve to 127.0.0.1 (DNS rebinding), and a proxy on this machine speaks for strangers. Both show
- * in the Host field. */
+ * resolve to 127.0.0.1 (DNS rebinding), and a proxy on this machine speaks for strangers. The first
+ * shows in the Host field. A proxy may rewrite that field, but most add others. */
 #include "admin/status/access.h"
 
 #include "node/core/options.h"
@@ -44,11 +44,16 @@ static bool is_loopback_host(struct bytes host)
            is_loopback_ipv4(name);
 }
 
-const char *status_refusal(enum status_audience audience, const char *remote_ip, struct bytes host)
+const char *status_refusal(enum status_audience audience, const char *remote_ip, struct bytes host,
+                           bool is_forwarded)
 {
     if (audience == AUDIENCE_EVERYBODY) return NULL;
     if (audience == AUDIENCE_NOBODY) return "The status page is switched off by http-status no.";
-    if (ip_is_loopback(remote_ip) && is_loopback_host(host)) return NULL;
+    if (is_forwarded)
+        return "This node has a password or is in protected mode, so it does not show its status "
+               "page through a proxy.\n"
+               "If the proxy admits only those who may see the page, set http-status public.";
+    if (clients_is_loopback(remote_ip) && is_loopback_host(host)) return NULL;
     return "This node has a password or is in protected mode, so it shows its status page only on "
            "its own machine, as http://localhost:PORT/.\n"
            "Reach it by ssh -L or kubectl port-forward, or set http-status public.";

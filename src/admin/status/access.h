@@ -10,6 +10,7 @@ enum status_audience { AUDIENCE_NOBODY, AUDIENCE_LOOPBACK, AUDIENCE_EVERYBODY };
 
 enum status_audience status_audience_of(const struct node *node);
 /* NULL if the request is admitted, else the reason. `host` is its Host field. Needs no node. */
-const char *status_refusal(enum status_audience audience, const char *remote_ip, struct bytes host);
+const char *status_refusal(enum status_audience audience, const char *remote_ip, struct bytes host,
+                           bool is_forwarded);
 
 #endif

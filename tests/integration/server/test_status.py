@@ -10,6 +10,7 @@ from pages import PATIENT, PagesCase, ask, give_pages, status
 
 PATHS = "/", "/status.js", "/status.css", "/icon.svg", "/status.json"
 FOREIGN = {"Host": "127.0.0.1.example.com", **PATIENT}
+PROXIED = {"X-Forwarded-For": "192.0.2.1", **PATIENT}
 
 
 def entry(viewer, node):
@@ -24,8 +25,10 @@ class Access(PagesCase):
         for path in PATHS:
             self.assertEqual(ask(server.pages, path, headers=PATIENT)[0], local, path)
             self.assertEqual(ask(server.pages, path, headers=FOREIGN)[0], foreign, path)
+            self.assertEqual(ask(server.pages, path, headers=PROXIED)[0], foreign, path)
         for path in "/metrics", "/live", "/ready":
             self.assertEqual(ask(server.pages, path, headers=FOREIGN)[0], 200, path)
+            self.assertEqual(ask(server.pages, path, headers=PROXIED)[0], 200, path)
 
     def test_a_password_or_protected_mode_keeps_the_page_on_this_machine(self):
         server = self.start_with_pages(protected_mode="yes")
@@ -40,6 +43,13 @@ class Access(PagesCase):
         self.expect(server, 200, 200)
         client.call("CONFIG", "SET", "http-status", "no")
         self.expect(server, 403, 403)
+
+    def test_the_cookies_of_other_programs_on_localhost_do_no_harm(self):
+        server = self.start_with_pages()
+        cookies = "; ".join("session%d=%s" % (number, "x" * 4096) for number in range(12))
+        for path in PATHS:
+            code, _ = ask(server.pages, path, headers={"Cookie": cookies, **PATIENT})
+            self.assertEqual(code, 200, path)
 
     def test_no_other_site_may_use_the_responses(self):
         server = self.start_with_pages()

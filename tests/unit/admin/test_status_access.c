@@ -5,7 +5,7 @@
 
 static bool admits(enum status_audience audience, const char *ip, const char *host)
 {
-    return status_refusal(audience, ip, bytes_text(host)) == NULL;
+    return status_refusal(audience, ip, bytes_text(host), false) == NULL;
 }
 
 START_TEST(loopback_peers_are_admitted_under_loopback_names)
@@ -40,7 +40,14 @@ START_TEST(other_names_are_refused_however_much_they_look_like_loopback)
         ck_assert_msg(!admits(AUDIENCE_LOOPBACK, "127.0.0.1", hosts[i]), "%s", hosts[i]);
         ck_assert(admits(AUDIENCE_EVERYBODY, "10.0.0.7", hosts[i]));
     }
-    ck_assert_ptr_nonnull(status_refusal(AUDIENCE_LOOPBACK, "::1", BYTES("127.0.0.1\0.a")));
+    ck_assert_ptr_nonnull(status_refusal(AUDIENCE_LOOPBACK, "::1", BYTES("127.0.0.1\0.a"), false));
+}
+END_TEST
+
+START_TEST(a_proxy_on_this_machine_gets_only_a_public_page)
+{
+    ck_assert_ptr_nonnull(status_refusal(AUDIENCE_LOOPBACK, "::1", BYTES("localhost"), true));
+    ck_assert_ptr_null(status_refusal(AUDIENCE_EVERYBODY, "::1", BYTES("localhost"), true));
 }
 END_TEST
 
@@ -49,5 +56,6 @@ int main(void)
     TCase *tests = tcase_create("status_access");
     tcase_add_test(tests, loopback_peers_are_admitted_under_loopback_names);
     tcase_add_test(tests, other_names_are_refused_however_much_they_look_like_loopback);
+    tcase_add_test(tests, a_proxy_on_this_machine_gets_only_a_public_page);
     return suite_run("admin/status_access", tests);
 }

@@ -100,6 +100,24 @@ START_TEST(a_request_has_one_host_or_none)
 }
 END_TEST
 
+static bool is_forwarded(const char *field)
+{
+    char request[100];
+    snprintf(request, sizeof(request), "GET / HTTP/1.1\r\n%s: a\r\nHost: b\r\n\r\n", field);
+    ck_assert_int_eq(parse(request), HTTP_COMPLETE);
+    return head.is_forwarded;
+}
+
+START_TEST(a_proxy_shows_in_the_fields_that_it_adds)
+{
+    static const char *const added[] = { "X-Forwarded-For", "x-forwarded-proto", "Forwarded", "VIA",
+                                         "X-Real-IP" };
+    static const char *const others[] = { "Cookie", "X", "X-Forward", "Viable", "Referer" };
+    for (size_t i = 0; i < COUNT_OF(added); i++) ck_assert(is_forwarded(added[i]));
+    for (size_t i = 0; i < COUNT_OF(others); i++) ck_assert(!is_forwarded(others[i]));
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("http_head");
@@ -108,5 +126,6 @@ int main(void)
     tcase_add_test(tests, what_is_no_request_is_malformed);
     tcase_add_test(tests, prometheus_says_how_long_it_waits);
     tcase_add_test(tests, a_request_has_one_host_or_none);
+    tcase_add_test(tests, a_proxy_shows_in_the_fields_that_it_adds);
     return suite_run("os/http_head", tests);
 }
