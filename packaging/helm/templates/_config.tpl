@@ -37,6 +37,30 @@ maxmemory-policy allkeys-lru
 cluster-accept-loss yes
 {{- end }}
 {{ range $name, $value := .Values.config }}
+{{- if not (include "eir.isSecretOption" $name) }}
+{{- include "eir.option" (list $name $value) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The options of `config` that belong in a Secret. Empty if there are none. */}}
+{{- define "eir.secretConfig" -}}
+{{- range $name, $value := .Values.config }}
+{{- if include "eir.isSecretOption" $name }}
+{{- include "eir.option" (list $name $value) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Not empty for an option that the server keeps out of its log. checks.yaml refuses the other such options. */}}
+{{- define "eir.isSecretOption" -}}
+{{ if has . (list "sentinel-password" "tls-key-file-pass" "tls-client-key-file-pass" "primaryuser" "masteruser") }}yes{{ end }}
+{{- end }}
+
+{{/* Takes a name and a value, and begins a new line. */}}
+{{- define "eir.option" -}}
+{{- $name := first . }}
+{{- $value := last . }}
 {{- /* YAML reads yes and no as booleans, and Helm prints large numbers with an exponent. */}}
 {{- if kindIs "bool" $value }}
 {{ $name }} {{ ternary "yes" "no" $value }}
@@ -44,6 +68,5 @@ cluster-accept-loss yes
 {{ $name }} {{ default "\"\"" $value }}
 {{- else }}
 {{ $name }} {{ int64 $value }}
-{{- end }}
 {{- end }}
 {{- end }}

@@ -5,6 +5,7 @@
 {{- $sets = append $sets (dict "role" "witness" "name" (printf "%s-witness" $name) "pods" 1
   "resources" .Values.witness.resources "size" .Values.witness.size) }}
 {{- end }}
+{{- $secretConfig := include "eir.secretConfig" . }}
 {{- range $set := $sets }}
 {{- with $ }}
 ---
@@ -29,7 +30,7 @@ spec:
         {{- $own := include "eir.nodeSelector" . | fromYaml | merge (dict "eir/role" $set.role) }}
         {{- merge $own .Values.podLabels | toYaml | nindent 8 }}
       annotations:
-        checksum/config: {{ print (include "eir.config" .) (.Files.Get "files/start.sh") | sha256sum | quote }}
+        checksum/config: {{ print (include "eir.config" .) $secretConfig (.Files.Get "files/start.sh") | sha256sum | quote }}
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -54,8 +55,13 @@ spec:
         - name: eir
           {{- include "eir.container" . | nindent 10 }}
           command: [sh, /etc/eir/start]
-          {{- if eq $set.role "witness" }}
-          args: [--cluster-voter-only, "yes"]
+          {{- $args := ternary (list "--cluster-voter-only" "yes") (list) (eq $set.role "witness") }}
+          {{- /* Not in eir.conf, which the pods of the former revision read too, without this mount. */}}
+          {{- if $secretConfig }}
+          {{- $args = concat $args (list "--include" "/secrets/options/secret.conf") }}
+          {{- end }}
+          {{- with $args }}
+          args: {{ toJson . }}
           {{- end }}
           env:
             - {name: DOMAIN, value: {{ include "eir.domain" . | quote }}}
@@ -92,6 +98,9 @@ spec:
             {{- if .Values.auth.usersSecret }}
             - {name: users, mountPath: /secrets/users, readOnly: true}
             {{- end }}
+            {{- if $secretConfig }}
+            - {name: options, mountPath: /secrets/options, readOnly: true}
+            {{- end }}
       volumes:
         - name: config
           configMap:
@@ -103,6 +112,9 @@ spec:
         {{- include "eir.tlsVolume" . | nindent 8 }}
         {{- with .Values.auth.usersSecret }}
         {{- include "eir.secretVolume" (list "users" . "users.acl") | nindent 8 }}
+        {{- end }}
+        {{- if $secretConfig }}
+        {{- include "eir.secretVolume" (list "options" (printf "%s-secret-options" $name) "secret.conf") | nindent 8 }}
         {{- end }}
   {{- if not .Values.persistence.enabled }}
         # Voters need a disk, even in a cache.

@@ -1,5 +1,6 @@
 """Tests the chart in packaging/helm without Kubernetes: what it renders, what it refuses, and its
 scripts. tests/kubernetes/scenario.py runs it on a real one."""
+import base64
 import json
 import os
 import pathlib
@@ -108,13 +109,28 @@ class Templates(unittest.TestCase):
                 "allowPrivilegeEscalation": False, "readOnlyRootFilesystem": True,
                 "capabilities": {"drop": ["ALL"]}})
 
-    def test_secrets_are_files_that_the_chart_never_makes(self):
+    def test_credentials_are_files_that_the_chart_never_makes(self):
         text = json.dumps(self.full)
         for word in ('"kind": "Secret"', "secretKeyRef", "subPath"):
             self.assertNotIn(word, text)
         self.assertEqual(render(**EVERYTHING), self.full)
         for name, pod in pods_of(self.full).items():
             self.assertEqual('"key": "cluster-secret"' in json.dumps(pod), name in self.NODES)
+
+    def test_passwords_among_the_options_stand_only_in_a_secret(self):
+        for name in "sentinel-password", "tls-key-file-pass", "tls-client-key-file-pass":
+            objects = render(**EVERYTHING, config={name: "hunter2", "timeout": 5})
+            secret = objects.pop("Secret/eir-secret-options")["data"]["secret.conf"]
+            self.assertEqual(base64.b64decode(secret).decode(), name + " hunter2\n")
+            self.assertNotIn("hunter2", json.dumps(objects))
+            self.assertIn("\ntimeout 5", objects["ConfigMap/eir"]["data"]["eir.conf"])
+        pods = pods_of(objects)
+        changed = pods_of(render(**EVERYTHING, config={name: "other", "timeout": 5}))
+        for owner, pod in pods.items():
+            self.assertEqual("eir-secret-options" in json.dumps(pod), owner in self.NODES)
+            self.assertEqual(pod != changed[owner], owner in self.NODES)
+        self.assertEqual(pods["StatefulSet/eir-witness"]["spec"]["containers"][0]["args"][:2],
+                         ["--cluster-voter-only", "yes"])
 
     def test_the_seed_has_all_nodes_and_clients_get_only_data_pods(self):
         seed, service = (self.full["Service/" + name]["spec"] for name in ("eir-nodes", "eir"))
@@ -172,13 +188,19 @@ class Start(eirtest.TestCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        config = {"cluster-rebalance": True, "repl-backlog-size": 20000000}
-        cls.data = render(shards=1, config=config)["ConfigMap/eir"]["data"]
+        config = {"cluster-rebalance": True, "repl-backlog-size": 20000000,
+                  "sentinel-password": "watch"}
+        objects = render(shards=1, config=config)
+        cls.data = objects["ConfigMap/eir"]["data"]
+        cls.secret = base64.b64decode(objects["Secret/eir-secret-options"]["data"]["secret.conf"])
+        cls.args = pods_of(objects)["StatefulSet/eir"]["spec"]["containers"][0]["args"]
 
     def pod(self, password, name="eir-0", seed="{port}"):
+        args = [re.sub("^/", "{folder}/", word) for word in self.args]
         node = self.new_server(
-            program="sh", words=["{folder}/etc/eir/start", "--port", "{port}", "--http-port", "0",
-                                 "--bind", "127.0.0.1", "--cluster-seeds", "127.0.0.1:%s" % seed],
+            program="sh", words=["{folder}/etc/eir/start", *args, "--port", "{port}",
+                                 "--http-port", "0", "--bind", "127.0.0.1",
+                                 "--cluster-seeds", "127.0.0.1:%s" % seed],
             environment={"POD_NAME": name, "DOMAIN": "nodes", "POD_IP": "127.0.0.1",
                          "NODE_NAME": "host-a", "MEMORY_LIMIT": str(10 << 30),
                          "MAXMEMORY_PERCENT": "60",
@@ -187,6 +209,7 @@ class Start(eirtest.TestCase):
                                            node.folder + r"\g<0>", text)
                  for file, text in self.data.items()}
         files.update({"secrets/auth/password": password, "secrets/auth/cluster-secret": "secret",
+                      "secrets/options/secret.conf": self.secret.decode(),
                       "secrets/users/users.acl": "user app on >app +ping", "run/eir/users.acl": ""})
         for file, text in files.items():
             path = pathlib.Path(node.folder, file)
@@ -203,7 +226,8 @@ class Start(eirtest.TestCase):
             client.call("AUTH", "two")
             for name, value in {"maxmemory": str(6 << 30), "availability-zone": "host-a",
                                 "cluster-shards": "1", "cluster-rebalance": "yes",
-                                "repl-backlog-size": "20000000"}.items():
+                                "repl-backlog-size": "20000000",
+                                "sentinel-password": "watch"}.items():
                 self.assertEqual(client.call("CONFIG", "GET", name)[1].decode(), value)
 
     def test_only_a_removed_node_starts_afresh(self):
