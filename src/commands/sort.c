@@ -314,6 +314,36 @@ static struct quicklist *list_of(struct sort *sort, const struct sort_items *ite
     return list;
 }
 
+#define PUSHED_MAX 128 /* elements in one RPUSH */
+
+static void propagate_list(struct call *call, struct bytes key, const struct quicklist *list)
+{
+    struct bytes argv[2 + PUSHED_MAX] = { BYTES("DEL"), key };
+    struct buffer texts = { 0 }; /* an item is valid only until the cursor moves */
+    struct quicklist_cursor cursor;
+    call_propagate(call, 2, argv);
+    argv[0] = BYTES("RPUSH");
+    quicklist_cursor_init(&cursor, list, 0, false);
+    for (size_t left = quicklist_count(list), count; left > 0; left -= count) {
+        count = MIN(left, (size_t)PUSHED_MAX);
+        buffer_clear(&texts);
+        buffer_reserve(&texts, 1); /* empty elements need an address too */
+        for (size_t i = 0; i < count; i++) {
+            struct listpack_item item;
+            struct scratch scratch;
+            bool is_there = quicklist_next(&cursor, &item);
+            ensure(is_there);
+            argv[2 + i] = listpack_text(&item, &scratch);
+            buffer_append(&texts, argv[2 + i]);
+        }
+        for (size_t i = 0, at = 0; i < count; at += argv[2 + i++].size)
+            argv[2 + i].data = texts.data + at;
+        call_propagate(call, 2 + (uint32_t)count, argv);
+    }
+    quicklist_cursor_fini(&cursor);
+    buffer_fini(&texts);
+}
+
 static void store_items(struct sort *sort, const struct sort_items *items, size_t start, size_t end)
 {
     struct call *call = sort->call;
@@ -322,6 +352,7 @@ static void store_items(struct sort *sort, const struct sort_items *items, size_
     size_t count = quicklist_count(list);
     if (count > 0) {
         keyspace_put_value(call->keyspace, call->access, &key, VALUE_LIST, list, PUT_PLAIN);
+        if (sort->is_irreproducible) propagate_list(call, key.bytes, list);
         call_notify(call, NOTIFY_LIST, "sortstore", &key);
     } else {
         quicklist_destroy(list);
@@ -352,6 +383,8 @@ static void run(struct sort *sort, const struct entry *entry, size_t count)
 static void order_stored_set(struct sort *sort, const struct entry *entry)
 {
     if (entry == NULL || entry_type(entry) != VALUE_SET) return;
+    /* Members with equal texts stay in the order of this node's table. */
+    sort->is_irreproducible = !sort->is_unordered && sort->is_alpha && sort->by.data != NULL;
     if (!sort->is_unordered) return;
     if (sort->store == 0 && sort->call->session->kind != SESSION_SCRIPT) return;
     sort->is_unordered = false;

@@ -12,6 +12,7 @@ struct sort {
     bool is_unordered;
     bool is_descending;
     bool is_alpha;
+    bool is_irreproducible; /* a replica that ran the request might get another result */
     int64_t offset;
     int64_t count;      /* negative: all */
     uint32_t get_count; /* of the GET patterns in the request */

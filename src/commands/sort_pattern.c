@@ -15,7 +15,7 @@ static struct bytes split_field(struct bytes pattern, size_t star, struct bytes 
     return pattern;
 }
 
-static bool find_in(const struct sort *sort, const struct entry *entry, struct bytes field,
+static bool find_in(struct sort *sort, const struct entry *entry, struct bytes field,
                     struct sort_found *found, struct bytes *text)
 {
     if (field.data == NULL) {
@@ -24,7 +24,12 @@ static bool find_in(const struct sort *sort, const struct entry *entry, struct b
         return true;
     }
     if (entry_type(entry) != VALUE_HASH) return false;
-    if (!hash_find(entry_value(entry), field, hash_now(sort->call), &found->item)) return false;
+    if (!hash_find(entry_value(entry), field, hash_now(sort->call), &found->item)) {
+        /* Replicas still see a field that has expired. */
+        if (sort->store > 0 && hash_find(entry_value(entry), field, HASH_SEES_ALL, &found->item))
+            sort->is_irreproducible = true;
+        return false;
+    }
     *text = found->item.value;
     return true;
 }

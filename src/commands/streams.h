@@ -89,9 +89,9 @@ bool call_group_for_claims(struct call *call, struct group_place *place);
 /* How long ago this was, 0 if it is to come. Claims and snapshots bring any time at all. */
 int64_t call_stream_idle_ms(const struct call *call, time_ms then_ms);
 
-/* The consumer of this name, made if there is none, and seen now. */
+/* The consumer of this name, seen now. If there is none it is made, and that is propagated. */
 struct stream_consumer *call_consumer(struct call *call, const struct group_place *place,
-                                      struct bytes name, bool *is_new);
+                                      struct bytes name);
 /* What is pending was changed; watchers of the key are not concerned. */
 void call_group_changed(struct call *call);
 /* Entries were acknowledged or claimed: the consumer of released entries goes with its last one.
@@ -103,7 +103,6 @@ void propagate_claim(struct call *call, const struct group_place *place,
                      const struct stream_pending *pending);
 void propagate_ack(struct call *call, const struct group_place *place, struct stream_id id);
 void propagate_group_id(struct call *call, const struct group_place *place);
-void propagate_consumer(struct call *call, const struct group_place *place, struct bytes name);
 
 /* For XINFO and XPENDING: pairs of a map. */
 static inline void reply_field_integer(struct call *call, const char *name, int64_t value)

@@ -231,15 +231,36 @@ int64_t call_stream_idle_ms(const struct call *call, time_ms then_ms)
     return MAX(0, idle_ms);
 }
 
+static void propagate_consumer(struct call *call, const struct group_place *place,
+                               struct bytes name)
+{
+    struct bytes argv[] = {
+        BYTES("XGROUP"), BYTES("CREATECONSUMER"), place->key.bytes, place->group->name, name,
+    };
+    call_propagate(call, COUNT_OF(argv), argv);
+}
+
+/* No entry has the id 0-0, so this claim only marks the consumer as seen. */
+static void propagate_seen(struct call *call, const struct group_place *place, struct bytes name)
+{
+    struct bytes argv[] = {
+        BYTES("XCLAIM"), place->key.bytes, place->group->name, name, BYTES("0"), BYTES("0-0"),
+    };
+    call_propagate(call, COUNT_OF(argv), argv);
+}
+
 struct stream_consumer *call_consumer(struct call *call, const struct group_place *place,
-                                      struct bytes name, bool *is_new)
+                                      struct bytes name)
 {
     struct stream_consumer *consumer = stream_consumer_find(place->group, name);
-    *is_new = consumer == NULL;
-    if (*is_new) {
+    if (consumer == NULL) {
         consumer = stream_consumer_create(place->group, name, call->wall_ms);
+        propagate_consumer(call, place, name);
         call_group_changed(call);
         call_notify(call, NOTIFY_STREAM, "xgroup-createconsumer", &place->key);
+    } else if (stream_consumer_is_for_released(consumer)) {
+        propagate_seen(call, place, name); /* from now on it outlasts its entries */
+        call_group_changed(call);
     }
     consumer->seen_ms = call->wall_ms;
     return consumer;
@@ -304,14 +325,6 @@ void propagate_group_id(struct call *call, const struct group_place *place)
         stream_id_print(place->group->last_id, &id),
         BYTES("ENTRIESREAD"),
         number_text(place->group->entries_read, &read),
-    };
-    call_propagate(call, COUNT_OF(argv), argv);
-}
-
-void propagate_consumer(struct call *call, const struct group_place *place, struct bytes name)
-{
-    struct bytes argv[] = {
-        BYTES("XGROUP"), BYTES("CREATECONSUMER"), place->key.bytes, place->group->name, name,
     };
     call_propagate(call, COUNT_OF(argv), argv);
 }

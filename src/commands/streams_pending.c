@@ -236,8 +236,8 @@ static bool claim_one(struct call *call, const struct group_place *place, const 
     struct stream_walk walk;
     if (!stream_find(place->stream, id, &walk)) {
         if (pending == NULL) return false;
+        *is_told |= !stream_consumer_is_for_released(pending->consumer); /* XACK has no LASTID */
         drop_pending(call, place, pending);
-        *is_told = true;
         return false;
     }
     if (pending == NULL && !claim->is_forced) return false;
@@ -265,7 +265,6 @@ static void xclaim(struct call *call)
 {
     struct claim claim;
     struct group_place place;
-    bool is_new;
     if (!find_group(call, &place) || !parse_claim(call, &claim)) return;
     call_propagate_nothing(call);
     bool is_told = true;
@@ -273,7 +272,7 @@ static void xclaim(struct call *call)
         place.group->last_id = claim.last_id;
         is_told = false;
     }
-    struct stream_consumer *consumer = call_consumer(call, &place, call_arg(call, 3), &is_new);
+    struct stream_consumer *consumer = call_consumer(call, &place, call_arg(call, 3));
     struct output_mark mark = resp_begin(call->writer);
     size_t count = 0;
     for (uint32_t i = 5; i < claim.ids_end; i++) {
@@ -394,10 +393,9 @@ static void xautoclaim(struct call *call)
     struct autoclaim claim;
     struct group_place place;
     struct gone_ids gone = { 0 };
-    bool is_new;
     if (!parse_autoclaim(call, &claim) || !find_group(call, &place)) return;
     call_propagate_nothing(call);
-    struct stream_consumer *consumer = call_consumer(call, &place, call_arg(call, 3), &is_new);
+    struct stream_consumer *consumer = call_consumer(call, &place, call_arg(call, 3));
     reply_array(call, 3);
     /* The id to go on from stands in front of the entries, but is known behind them. */
     struct output_mark mark = resp_begin(call->writer);

@@ -242,8 +242,8 @@ static void read_new(struct call *call, const struct reading *reading,
     call_drop_released_consumer(call, place);
 }
 
-/* What the consumer was given and has not acknowledged; of deleted entries the id alone. That it
- * asks again is noted, and not told to replicas. */
+/* What the consumer was given and has not acknowledged; of deleted entries the id alone. Each
+ * counts as a delivery. Valkey does not propagate that, but applications limit deliveries by it. */
 static void read_history(struct call *call, const struct reading *reading,
                          const struct group_place *place, struct stream_consumer *consumer,
                          struct stream_id after)
@@ -261,6 +261,8 @@ static void read_history(struct call *call, const struct reading *reading,
             reply_stream_entry(call, &walk);
             pending->delivered_ms = call->wall_ms;
             stream_pending_count(pending);
+            propagate_claim(call, place, pending);
+            call_group_changed(call);
         } else {
             reply_array(call, 2);
             reply_stream_id(call, *id);
@@ -276,15 +278,13 @@ static bool read_group(struct call *call, const struct reading *reading, uint32_
 {
     struct group_place place = { .key = call_key(call, index) };
     struct stream_walk walk;
-    bool is_new;
     if (!call_stream_for_write(call, &place.key, &place.entry, &place.stream)) return false;
     ensure(place.stream != NULL);
     keyspace_count_lookup(call->keyspace, true); /* as Valkey, which looks for it a second time */
     place.group = stream_group_find(place.stream, call_arg(call, reading->group_index));
     ensure(place.group != NULL);
     struct bytes name = call_arg(call, reading->group_index + 1);
-    struct stream_consumer *consumer = call_consumer(call, &place, name, &is_new);
-    if (is_new && reading->needs_no_ack) propagate_consumer(call, &place, name);
+    struct stream_consumer *consumer = call_consumer(call, &place, name);
     if (!start->is_new) {
         reply_stream_head(call, place.key.bytes);
         read_history(call, reading, &place, consumer, start->after);

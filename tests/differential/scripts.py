@@ -119,6 +119,21 @@ class Listener:
         return inside if is_single and is_filtered else heard
 
 
+def adds_to_groups(ours: list[list[bytes]], theirs: list[list[bytes]], sent: str) -> bool:
+    """Whether ours is Valkey's stream with what only Eir replicates: new consumers, and entries
+    that XREADGROUP delivers again. Those may need a MULTI or SELECT of their own."""
+    framing = b"MULTI", b"EXEC", b"SELECT"
+    missing, added = [words for words in theirs if words[0] not in framing], []
+    for words in ours:
+        if missing[:1] == [words]:
+            del missing[0]
+        elif words[0] not in framing:
+            added.append(words)
+    return bool(added) and not missing and all(
+        words[:2] == [b"XGROUP", b"CREATECONSUMER"]
+        or words[0] == b"XCLAIM" and "xreadgroup" in sent.lower() for words in added)
+
+
 def compare(servers: Any, arguments: argparse.Namespace) -> int:
     comparison = differential.Comparison(servers[0].port, servers[1].port, arguments.seed,
                                          arguments.protocol, is_member=bool(arguments.member))
@@ -133,6 +148,8 @@ def compare(servers: Any, arguments: argparse.Namespace) -> int:
         heard = [listener.until_mark("set_repl" in str(sent)) for listener in listeners]
         records += len(heard[0])
         comparison.compared += 1
+        if adds_to_groups(heard[0], heard[1], str(sent)):
+            heard[0] = heard[1]
         for what, (ours, theirs) in ("reply", answers), ("stream", heard):
             if repr(ours) != repr(theirs):
                 comparison.note(what, [("%s of %r" % (what, sent)).encode()], theirs, ours)

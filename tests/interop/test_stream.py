@@ -1,8 +1,10 @@
-"""The replication stream beside Valkey's: the same commands reach a replica in the same form."""
+"""The replication stream beside Valkey's: the same commands reach a replica in the same form. What
+only Eir propagates has a form that Valkey and earlier releases apply."""
 import re
 import socket
 
 import eirtest
+from mixed import RELEASED, SECOND_RELEASE, THIRD_RELEASE, VALKEY, program_of, wait_caught_up
 from resp_client import encode
 from writing_commands import COMMANDS, words_of
 
@@ -72,6 +74,39 @@ class SameStream(eirtest.TestCase):
                 continue
             with self.subTest(command=mine[0]):
                 self.assertEqual(mine, wanted)
+
+
+def group_and_lists(server):
+    with server.client() as client:
+        pending = client.call("XPENDING", "s", "g", "-", "+", 9)
+        return ([(row[1], row[3]) for row in client.call("XINFO", "CONSUMERS", "s", "g")],
+                [(row[0], row[1], row[3]) for row in pending],
+                client.call("LRANGE", "sorted", 0, -1))
+
+
+@eirtest.needs_peer
+@eirtest.needs_released
+class OursAlone(eirtest.TestCase):
+    def test_other_replicas_get_consumers_delivery_counts_and_sorted_ties(self):
+        primary = self.start_server(repl_diskless_sync_delay=0)
+        replicas = [self.start_server(program=program_of(kind))
+                    for kind in (VALKEY, RELEASED, SECOND_RELEASE, THIRD_RELEASE)]
+        for replica in replicas:
+            replica.call("REPLICAOF", "127.0.0.1", primary.port)
+            wait_caught_up(primary, replica)
+        primary.call("SADD", "set", *("member%d" % number for number in range(300)))
+        for line in ("XADD s 1-1 f v", "XGROUP CREATE s g 0", "XREADGROUP GROUP g a STREAMS s >",
+                     "XREADGROUP GROUP g a STREAMS s 0", "XREADGROUP GROUP g b STREAMS s >",
+                     "XCLAIM s g c 0 9-9", "XAUTOCLAIM s g d 0 9-9",
+                     "SORT set BY none* ALPHA STORE sorted"):
+            primary.call(*line.split())
+        wanted = group_and_lists(primary)
+        self.assertEqual(wanted[:2], ([(b"a", 1), (b"b", 0), (b"c", 0), (b"d", 0)],
+                                      [(b"1-1", b"a", 2)]))
+        self.assertEqual(len(wanted[2]), 300)
+        for replica in replicas:
+            wait_caught_up(primary, replica)
+            self.assertEqual(group_and_lists(replica), wanted)
 
 
 if __name__ == "__main__":

@@ -61,6 +61,17 @@ def naming_changed(words, answer):
     return reply, events, told
 
 
+def creating_consumer(words, answer):
+    """Valkey tells replicas of a new consumer only by what it gets; ours creates it first."""
+    reply, events, stream = answer
+    if words[0] not in (b"XREADGROUP", b"XCLAIM") or \
+            "__keyevent@0__:xgroup-createconsumer s" not in events:
+        return answer
+    told = [[b"XGROUP", b"CREATECONSUMER", b"s", *words[2:4]],
+            *(command for command in stream if command[0] not in (b"MULTI", b"EXEC"))]
+    return reply, events, told if len(told) == 1 else [[b"MULTI"], *told, [b"EXEC"]]
+
+
 def lag_within_length(words, answer, client):
     """Valkey's lag includes entries that were trimmed; ours never exceeds the stream's length."""
     reply, events, stream = answer
@@ -105,7 +116,7 @@ class SameTypes(eirtest.TestCase):
         for number, line in enumerate(SCENARIOS[name]):
             words = twins.split(line)
             ours, theirs = [one.ask(words) for one in watched]
-            theirs = lag_within_length(words, theirs, watched[1].client)
+            theirs = creating_consumer(words, lag_within_length(words, theirs, watched[1].client))
             with self.subTest(scenario=name, protocol=protocol, number=number, line=line[:100]):
                 self.assertEqual(ours, naming_changed(words, theirs))
         for one in watched:

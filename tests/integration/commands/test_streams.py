@@ -13,9 +13,9 @@ def as_map(reply):
     return dict(zip(reply[::2], reply[1::2]))
 
 
-def contents(server, with_consumers=True):
-    """All that XINFO STREAM FULL knows. A consumer that owns nothing may be unknown to a replica,
-    as may the time at which one was seen: then only what is pending is told."""
+def contents(server, with_times=True):
+    """All that XINFO STREAM FULL knows. Each copy has its own times at which a consumer was seen
+    and was active."""
     found = {}
     with server.client() as client:
         for key in client.call("KEYS", "*"):
@@ -23,9 +23,8 @@ def contents(server, with_consumers=True):
             stream[b"groups"] = [as_map(group) for group in stream[b"groups"]]
             for group in stream[b"groups"]:
                 consumers = [as_map(consumer) for consumer in group.pop(b"consumers")]
-                group["consumers"] = consumers if with_consumers else [
-                    (consumer[b"name"], consumer[b"pending"])
-                    for consumer in consumers if consumer[b"pending"]]
+                group["consumers"] = consumers if with_times else [
+                    (consumer[b"name"], consumer[b"pending"]) for consumer in consumers]
             found[key] = stream
     return found
 
@@ -48,6 +47,7 @@ def request(rng):
         ("XGROUP", rng.choice(("CREATECONSUMER", "DELCONSUMER")), key, group, consumer),
         ("XREADGROUP", "GROUP", group, consumer, "COUNT", 5, "STREAMS", key, ">"),
         ("XREADGROUP", "GROUP", group, consumer, "NOACK", "COUNT", 2, "STREAMS", key, ">"),
+        ("XREADGROUP", "GROUP", group, consumer, "COUNT", 3, "STREAMS", key, ids[0]),
         ("XACK", key, group, *ids),
         ("XCLAIM", key, group, consumer, 0, *ids, "FORCE"),
         ("XCLAIM", key, group, consumer, 0, *ids, "JUSTID", "LASTID", ids[0]),

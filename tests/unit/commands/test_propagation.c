@@ -322,6 +322,39 @@ START_TEST(fields_that_have_ended_are_not_named_to_replicas)
 }
 END_TEST
 
+START_TEST(new_consumers_and_repeated_deliveries_go_to_replicas)
+{
+    world_ask(world, "XADD s 1 f v");
+    world_ask(world, "XGROUP CREATE s g 0");
+    world_ask(world, "XREADGROUP GROUP g a STREAMS s >");
+    world_propagated(world);
+    world->clock.wall_ms += 10;
+    expect("XREADGROUP GROUP g a STREAMS s 0",
+           "0: XCLAIM s g a 0 1-0 TIME 1700000000010 RETRYCOUNT 2 FORCE JUSTID LASTID 1-0\n");
+    expect("XREADGROUP GROUP g b STREAMS s >", "0: XGROUP CREATECONSUMER s g b\n");
+    expect("XREADGROUP GROUP g c STREAMS s 0", "0: XGROUP CREATECONSUMER s g c\n");
+    expect("XCLAIM s g d 99 1", "0: XGROUP CREATECONSUMER s g d\n");
+    expect("XAUTOCLAIM s g e 99 0", "0: XGROUP CREATECONSUMER s g e\n");
+    expect("XREADGROUP GROUP g b STREAMS s >", "");
+    expect("XREADGROUP GROUP g b STREAMS s 0", "");
+    expect("XREADGROUP GROUP g f BLOCK 0 STREAMS s >", "0: XGROUP CREATECONSUMER s g f\n");
+}
+END_TEST
+
+START_TEST(a_sort_that_a_replica_could_not_repeat_goes_as_its_result)
+{
+    world_ask(world, "SADD s a");
+    world_ask(world, "HSET h_a dead 1 live 2");
+    world_ask(world, "HPEXPIRE h_a 5 FIELDS 1 dead");
+    world->clock.wall_ms += 10;
+    world_propagated(world);
+    expect("SORT s BY none_* ALPHA STORE d", "-1: MULTI\n0: DEL d\n0: RPUSH d a\n-1: EXEC\n");
+    expect("SORT s ALPHA GET h_*->dead GET # STORE d",
+           "-1: MULTI\n0: DEL d\n0: RPUSH d  a\n-1: EXEC\n");
+    expect("SORT s ALPHA GET h_*->live STORE d", "0: SORT s ALPHA GET h_*->live STORE d\n");
+}
+END_TEST
+
 START_TEST(keys_that_nobody_named_go_one_by_one)
 {
     world_ask(world, "SET a 1 PX 5");
@@ -362,6 +395,8 @@ int main(void)
         fields_that_have_ended_are_not_named_to_replicas,
         a_trim_of_whole_nodes_goes_as_an_exact_one,
         what_is_stored_goes_as_it_was_sent,
+        new_consumers_and_repeated_deliveries_go_to_replicas,
+        a_sort_that_a_replica_could_not_repeat_goes_as_its_result,
     };
     return run_tests("propagation", tests, COUNT_OF(tests), set_up, tear_down);
 }

@@ -252,6 +252,20 @@ START_TEST(a_claim_drops_a_released_entry_that_is_gone_by_xack)
     replay("XDEL s 2");
     EXPECT("XCLAIM s h b 0 2", "");
     EXPECT_EFFECTS("0: XACK s h 2-0\n");
+    replay("XDEL s 3");
+    EXPECT("XCLAIM s h b 0 3 LASTID 6", "");
+    EXPECT_TRANSACTION("0: XACK s h 3-0\n0: XGROUP DELCONSUMER s h \n"
+                       "0: XGROUP SETID s h 6-0 ENTRIESREAD -1\n");
+}
+END_TEST
+
+START_TEST(replicas_learn_that_a_client_has_used_the_empty_name)
+{
+    replay("XNACK s h FAIL IDS 1 2");
+    EXPECT("XCLAIM s h \"\" 0 6", "");
+    EXPECT_EFFECTS("0: XCLAIM s h  0 0-0\n");
+    EXPECT("XCLAIM s h \"\" 0 6", "");
+    EXPECT_EFFECTS("");
 }
 END_TEST
 
@@ -314,6 +328,7 @@ int main(void)
         released_entries_stay_pending_with_their_counts,
         the_consumer_of_released_entries_goes_with_the_last_one,
         a_claim_drops_a_released_entry_that_is_gone_by_xack,
+        replicas_learn_that_a_client_has_used_the_empty_name,
         only_a_client_deletes_released_entries_with_their_consumer,
         many_groups_each_hold_their_own_entries,
     };
