@@ -6,6 +6,7 @@
 #include "commands/overwrite.h"
 #include "commands/rows.h"
 #include "commands/unsupported.h"
+#include "engine/wait/synchronous.h"
 
 static void dump(struct call *call)
 {
@@ -187,6 +188,8 @@ static void restore(struct call *call)
     }
     if (!dump_is_common(payload)) count_losses(call, &outcome.losses);
     set_clock(call, &key, &restore);
+    if (restore.expiry_ms != EXPIRY_NONE)
+        synchronous_note_expiry(call, restore.expiry_ms, !restore.replaces);
     propagate_restore(call, &restore, &key);
     if (is_over) call_notify(call, NOTIFY_NEW, "new", &key);
     call_notify(call, NOTIFY_GENERIC, "restore", &key);

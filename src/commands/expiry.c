@@ -2,6 +2,7 @@
 #include "commands/expiry.h"
 #include "base/number.h"
 #include "commands/rows.h"
+#include "engine/wait/synchronous.h"
 
 int expiry_unit_parse(struct bytes word)
 {
@@ -147,6 +148,7 @@ static void expire_as(struct call *call, enum expiry_unit unit)
         delete_as_expired(call, &key);
     } else {
         keyspace_set_expiry(call->keyspace, call->access, &key, expiry_ms);
+        synchronous_note_expiry(call, expiry_ms, true);
         propagate_expire(call, expiry_ms);
         call_notify(call, NOTIFY_GENERIC, "expire", &key);
     }

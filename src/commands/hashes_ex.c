@@ -3,6 +3,7 @@
 #include "commands/expiry.h"
 #include "commands/hashes.h"
 #include "commands/rows.h"
+#include "engine/wait/synchronous.h"
 
 /* --- HGETDEL ----------------------------------------------------------------------------- */
 
@@ -211,6 +212,8 @@ static void hgetex(struct call *call)
     for (uint32_t i = 0; i < options->words.count; i++)
         get_field(call, &getting, field_word(call, &options->words, i));
     if (getting.changed.count > 0) tell_getting(call, &getting);
+    if (getting.changed.count > 0 && options->set & SETS_TIME)
+        synchronous_note_expiry(call, options->expiry_ms, true);
     field_list_fini(&getting.changed);
 }
 
@@ -320,6 +323,8 @@ static void set_with_options(struct call *call)
         set_in_the_past(call, &edit, &options);
     else
         set_fields(call, &edit, &options);
+    if (options.set & SETS_TIME)
+        synchronous_note_expiry(call, options.expiry_ms, options.set != SETS_TIME);
     reply_integer(call, 1);
 }
 

@@ -3,6 +3,7 @@
 #include "commands/expiry.h"
 #include "commands/hashes.h"
 #include "commands/rows.h"
+#include "engine/wait/synchronous.h"
 
 /* --- HEXPIRE ----------------------------------------------------------------------------- */
 
@@ -105,6 +106,7 @@ static void expire_fields(struct call *call, struct expiring *expiring)
         hash_edit_end(call, edit);
     } else if (expiring->set.count > 0) {
         hash_edit_told(call, edit);
+        synchronous_note_expiry(call, expiring->expiry_ms, true);
         propagate_time(call, expiring);
         call_notify(call, NOTIFY_HASH, "hexpire", &edit->key);
     }

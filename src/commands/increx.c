@@ -4,6 +4,7 @@
 #include "commands/expiry.h"
 #include "commands/long_double.h"
 #include "commands/rows.h"
+#include "engine/wait/synchronous.h"
 #include <float.h>
 #include <math.h>
 
@@ -195,6 +196,7 @@ static void store(struct call *call, const struct key *key, const struct increme
                        .keeps_expiry = !sets_expiry && !increment->persists,
                        .keeps_text = increment->is_float };
     keyspace_put_string(call->keyspace, call->access, key, value, &put);
+    if (sets_expiry) synchronous_note_expiry(call, put.expiry_ms, increment->at[CONDITION] != 0);
     struct bytes argv[] = { BYTES("SET"), key->bytes, value,
                             sets_expiry ? BYTES("PXAT") : BYTES("KEEPTTL"),
                             bytes_of(time, number_print(put.expiry_ms, time)) };

@@ -4,6 +4,7 @@
 #include "commands/expiry.h"
 #include "commands/rows.h"
 #include "commands/unsupported.h"
+#include "engine/wait/synchronous.h"
 
 /* --- reading ----------------------------------------------------------------------------- */
 
@@ -199,6 +200,14 @@ static void notify_set(struct call *call, const struct key *key, bool has_expiry
     if (has_expiry) call_notify(call, NOTIFY_GENERIC, "expire", key);
 }
 
+static void note_expiry(const struct call *call, const struct set_options *options)
+{
+    if (options->expiry_index == 0) return;
+    bool has_condition =
+        options->if_absent || options->if_present || options->comparison != COMPARE_NONE;
+    synchronous_note_expiry(call, options->expiry_ms, has_condition || options->wants_old);
+}
+
 /* Writes the value; a time that has passed removes the key instead. */
 static void set_value(struct call *call, const struct key *key, struct bytes value,
                       const struct set_options *options)
@@ -211,6 +220,7 @@ static void set_value(struct call *call, const struct key *key, struct bytes val
                        .keeps_expiry = options->keeps_expiry,
                        .source = call->source };
     keyspace_put_string(call->keyspace, call->access, key, value, &put);
+    note_expiry(call, options);
     if (options->expiry_index > 0)
         propagate_set_at(call, key->bytes, value, options->expiry_ms);
     else if (options->comparison == COMPARE_UNEQUAL) /* which Valkey 9.1 does not know */
@@ -413,6 +423,7 @@ static void msetex(struct call *call)
     }
     struct put put = { .expiry_ms = options.expiry_ms, .keeps_expiry = options.keeps_expiry };
     put_pairs(call, 2, end, &put);
+    note_expiry(call, &options);
     if (options.expiry_index > 0) propagate_msetex(call, end, &options);
     reply_integer(call, 1);
 }
@@ -503,6 +514,7 @@ static void getex(struct call *call)
         delete_as_expired(call, &key);
     } else if (options.expiry_index > 0) {
         keyspace_set_expiry(call->keyspace, call->access, &key, options.expiry_ms);
+        synchronous_note_expiry(call, options.expiry_ms, true);
         propagate_expiry(call, key.bytes, options.expiry_ms);
         call_notify(call, NOTIFY_GENERIC, "expire", &key);
     } else if (options.persists && entry_expiry_ms(entry) != EXPIRY_NONE) {

@@ -153,6 +153,7 @@ struct session {
     struct resp_writer writer;     /* into output; its protocol is the connection's */
     struct uncommitted_replies *uncommitted; /* owned; NULL: none, see wait/uncommitted.h */
     uint64_t uncommitted_write;         /* the last write that the running request tells of */
+    time_ms reply_expiry_ms;            /* when its reply is out of date; 0: never */
     bool needs_barrier;                 /* that request is synchronous */
     /* Its script is between two slices, and holds marks in the output: nothing is sent, and what
      * was on its way is taken out afterwards. */

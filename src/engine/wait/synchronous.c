@@ -129,3 +129,16 @@ void synchronous_admit(const struct call *call, struct refusal *refusal)
         call->session->needs_barrier = true;
     }
 }
+
+void synchronous_note_expiry(const struct call *call, time_ms expiry_ms, bool is_conditional)
+{
+    struct session *caller = call->engine->running;
+    if (caller == NULL || !caller->needs_barrier || expiry_ms <= call->wall_ms) return;
+    bool is_alone = call->session == caller && !(caller->flags & SESSION_EXECUTING);
+    if (is_alone && !is_conditional) return;
+    /* No reply is withheld for weeks, and the sum must not overflow. */
+    time_ms ttl_ms = MIN(expiry_ms - call->wall_ms, (time_ms)INT32_MAX);
+    time_ms until_ms = call->now_ms + MAX(ttl_ms, (time_ms)SYNCHRONOUS_EXPIRY_MIN_MS);
+    if (caller->reply_expiry_ms == 0 || until_ms < caller->reply_expiry_ms)
+        caller->reply_expiry_ms = until_ms;
+}

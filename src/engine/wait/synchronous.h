@@ -13,6 +13,15 @@ struct refusal;
 /* While a session has so many bytes of withheld replies, its next synchronous request waits. */
 #define SYNCHRONOUS_WITHHELD_MAX (4 * MIB)
 
+/* A reply may be withheld for so long whatever its time to live. Otherwise one of a millisecond
+ * would fail among healthy nodes. */
+#define SYNCHRONOUS_EXPIRY_MIN_MS 100
+
+/* The call has set a time to live, in Unix time. If that can be a lock's, a synchronous reply
+ * expires with it (uncommitted.h): when the reply depends on what the key held, or the call is part
+ * of a script or a transaction. */
+void synchronous_note_expiry(const struct call *call, time_ms expiry_ms, bool is_conditional);
+
 /* cluster-sync-default: also changes the open sessions that have not sent CLIENT SYNC. */
 void engine_set_synchronous_default(struct engine *engine, bool is_default);
 

@@ -27,6 +27,7 @@ struct uncommitted {
 
     uint64_t closed_barrier; /* the open one has the next number */
     uint64_t passed_barrier;
+    time_ms next_expiry_ms; /* no reply expires before this */
     bool wants_barrier;
     bool has_throttled;
 };
@@ -35,6 +36,7 @@ struct uncommitted *uncommitted_create(void)
 {
     struct uncommitted *uncommitted = memory_alloc_zero(sizeof(*uncommitted));
     list_init(&uncommitted->keys);
+    uncommitted->next_expiry_ms = TIME_NEVER;
     return uncommitted;
 }
 
@@ -206,7 +208,7 @@ static bool reply_join(struct session *session, const struct uncommitted_reply *
     if (replies == NULL || replies->first == replies->count) return false;
     struct uncommitted_reply *last = &replies->items[replies->count - 1];
     if (last->turn != reply->turn || last->to != reply->from) return false;
-    if (last->barrier != reply->barrier) return false;
+    if (last->barrier != reply->barrier || last->expiry_ms != reply->expiry_ms) return false;
     last->to = reply->to;
     last->write = MAX(last->write, reply->write);
     last->count++;
@@ -217,6 +219,7 @@ bool reply_depends_on(const struct engine *engine, const struct uncommitted_repl
                       enum dependency dependency)
 {
     if (dependency == DEPENDS_ON_WRITE) return reply->write > engine->uncommitted->committed;
+    if (dependency == DEPENDS_ON_EXPIRED) return reply->barrier == BARRIER_EXPIRED;
     return reply->barrier > engine->uncommitted->passed_barrier;
 }
 
@@ -241,13 +244,18 @@ void uncommitted_note_reply(struct engine *engine, struct session *session, uint
                                        .to = session_output_end(session),
                                        .write = session->uncommitted_write,
                                        .since_ms = engine->clock.now_ms,
+                                       .expiry_ms = session->reply_expiry_ms,
                                        .turn = engine->turn,
                                        .count = 1 };
     session->uncommitted_write = 0;
+    session->reply_expiry_ms = 0;
     engine->uncommitted->last_whole = MAX(engine->uncommitted->last_whole, reply.write);
     if (session->needs_barrier) reply.barrier = take_barrier(engine, session, reply.to > from);
     if (!is_uncommitted(engine, &reply) || reply.to <= reply.from) return;
     if (!reply_join(session, &reply)) *reply_add(session) = reply;
+    if (reply.expiry_ms != 0)
+        engine->uncommitted->next_expiry_ms =
+            MIN(engine->uncommitted->next_expiry_ms, reply.expiry_ms);
     struct uncommitted_replies *replies = session->uncommitted;
     replies->last_write = MAX(replies->last_write, reply.write);
     replies->last_barrier = MAX(replies->last_barrier, reply.barrier);
@@ -269,6 +277,7 @@ const struct uncommitted_reply *session_first_uncommitted(const struct engine *e
 bool session_depends_on(const struct engine *engine, const struct session *session,
                         enum dependency dependency)
 {
+    ensure(dependency != DEPENDS_ON_EXPIRED); /* the highest barrier does not tell */
     const struct uncommitted_replies *replies = session->uncommitted;
     if (replies == NULL) return false;
     struct uncommitted_reply all = { .write = replies->last_write,
@@ -355,6 +364,40 @@ void engine_lose_barriers(struct engine *engine)
         for (size_t i = replies->first; i < replies->count; i++)
             if (reply_depends_on(engine, &replies->items[i], DEPENDS_ON_BARRIER))
                 replies->items[i].barrier = BARRIER_LOST;
+    }
+}
+
+/* Returns when the next of them expires. */
+static time_ms expire_replies(const struct engine *engine, struct uncommitted_replies *replies,
+                              time_ms now_ms)
+{
+    time_ms next_ms = TIME_NEVER;
+    for (size_t i = replies->first; i < replies->count; i++) {
+        struct uncommitted_reply *reply = &replies->items[i];
+        if (reply->expiry_ms == 0 || reply->barrier >= BARRIER_EXPIRED) continue;
+        if (!is_uncommitted(engine, reply)) continue;
+        if (now_ms < reply->expiry_ms) {
+            next_ms = MIN(next_ms, reply->expiry_ms);
+            continue;
+        }
+        reply->barrier = BARRIER_EXPIRED;
+        replies->last_barrier = MAX(replies->last_barrier, reply->barrier);
+    }
+    return next_ms;
+}
+
+/* A reply that is committed in time leaves `next_expiry_ms` too early. That costs one walk for each
+ * SYNCHRONOUS_EXPIRY_MIN_MS. */
+void engine_expire_replies(struct engine *engine, time_ms now_ms)
+{
+    struct uncommitted *uncommitted = engine->uncommitted;
+    if (now_ms < uncommitted->next_expiry_ms) return;
+    uncommitted->next_expiry_ms = TIME_NEVER;
+    LIST_EACH(&engine->sessions, struct session, session, link)
+    {
+        if (session->uncommitted == NULL) continue;
+        time_ms next_ms = expire_replies(engine, session->uncommitted, now_ms);
+        uncommitted->next_expiry_ms = MIN(uncommitted->next_expiry_ms, next_ms);
     }
 }
 

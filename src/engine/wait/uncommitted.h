@@ -10,7 +10,10 @@
  *
  * The reply to a synchronous request depends on a barrier, too. Barriers are numbered: such replies
  * take the number of the open one, until the node closes it and appends it to the replication
- * stream. The node also reports the number up to which barriers have passed. */
+ * stream. The node also reports the number up to which barriers have passed.
+ *
+ * Such a reply may grant a lock, whose time to live runs while the reply is withheld. The reply
+ * then expires with the lock, which another client may be granted from that moment on. */
 #ifndef EIR_ENGINE_WAIT_UNCOMMITTED_H
 #define EIR_ENGINE_WAIT_UNCOMMITTED_H
 
@@ -22,9 +25,11 @@ enum uncommitted_tracking { UNCOMMITTED_NOTHING, UNCOMMITTED_WRITES, UNCOMMITTED
 
 /* In place of a barrier that can no longer pass. */
 #define BARRIER_LOST UINT64_MAX
+/* In place of the barrier of a reply that has expired. */
+#define BARRIER_EXPIRED (UINT64_MAX - 1)
 
-/* What a reply may wait for. */
-enum dependency { DEPENDS_ON_WRITE, DEPENDS_ON_BARRIER };
+/* What a reply may wait for. The last is the special case of a barrier that is BARRIER_EXPIRED. */
+enum dependency { DEPENDS_ON_WRITE, DEPENDS_ON_BARRIER, DEPENDS_ON_EXPIRED };
 
 /* One reply, or `count` consecutive replies of one turn. */
 struct uncommitted_reply {
@@ -32,6 +37,7 @@ struct uncommitted_reply {
     uint64_t write;    /* the last write that it depends on */
     uint64_t barrier;  /* 0: none */
     time_ms since_ms;
+    time_ms expiry_ms; /* on the same clock; 0: none */
     uint64_t turn;
     uint32_t count;
 };
@@ -56,6 +62,8 @@ uint64_t engine_close_barrier(struct engine *engine);
 void engine_pass_barriers(struct engine *engine, uint64_t barrier);
 /* No barrier so far will pass, the open one included: their replies get BARRIER_LOST. */
 void engine_lose_barriers(struct engine *engine);
+/* Uncommitted replies whose time has come get BARRIER_EXPIRED. Call it before any is committed. */
+void engine_expire_replies(struct engine *engine, time_ms now_ms);
 
 bool reply_depends_on(const struct engine *engine, const struct uncommitted_reply *reply,
                       enum dependency dependency);
@@ -69,7 +77,7 @@ const struct uncommitted_reply *session_first_uncommitted(const struct engine *e
                                                           struct session *session);
 /* When that reply was written; TIME_NEVER: there is none. */
 time_ms session_uncommitted_since_ms(const struct engine *engine, const struct session *session);
-/* Replaces each uncommitted reply with this error, up to the first that has only the other
+/* Replaces each uncommitted reply with this error, up to the first that does not have this
  * dependency. All output before them must have been sent. */
 void session_fail_uncommitted(struct engine *engine, struct session *session,
                               enum dependency dependency, const char *error);

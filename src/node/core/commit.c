@@ -39,6 +39,10 @@
     "UNCONFIRMED The command was executed, but the in-sync copies have not confirmed it: it may "  \
     "or may not take effect"
 
+#define EXPIRED_TEXT                                                                               \
+    "UNCONFIRMED The command was executed, but a time to live that it set ran out before it was "  \
+    "confirmed"
+
 /* In place of the offset of a write that a full sync may have discarded. No mark reaches it. */
 #define OFFSET_DISCARDED INT64_MAX
 
@@ -502,6 +506,7 @@ static void release_writes(struct node *node, const struct aof_progress *progres
     struct commit *commit = node->commit;
     if (commit->policy == CONFIG_FSYNC_ALWAYS)
         commit->last_always_write = engine_last_write(node->engine, false);
+    engine_expire_replies(node->engine, node->clock.now_ms);
     engine_commit_writes(node->engine, progress->synced_write);
     /* Writes are released in order, so those that need no sync wait behind those that do. */
     if (commit_is_write_released(node, commit->last_always_write))
@@ -643,6 +648,14 @@ static enum verdict judge_aof(struct node *node, struct link *link)
     return judge_dependency(node, link, DEPENDS_ON_WRITE);
 }
 
+static void fail_unconfirmed(struct node *node, struct session *session, enum dependency dependency,
+                             const char *error)
+{
+    uint64_t count = session_count_unconfirmed(node->engine, session);
+    session_fail_uncommitted(node->engine, session, dependency, error);
+    node->traffic.replies_unconfirmed += count - session_count_unconfirmed(node->engine, session);
+}
+
 /* A primary that is deposed answers with the error too, and at once. If it closed the connection,
  * many clients would send their commands again. */
 static enum verdict judge_barrier(struct node *node, struct link *link)
@@ -650,12 +663,10 @@ static enum verdict judge_barrier(struct node *node, struct link *link)
     struct session *session = link->session;
     const struct uncommitted_reply *reply = find_replaceable(node, link, DEPENDS_ON_BARRIER);
     bool is_late = reply != NULL && node->clock.now_ms - reply->since_ms >= BARRIER_TIMEOUT_MS;
-    if (is_late || (reply != NULL && reply->barrier == BARRIER_LOST)) {
-        uint64_t count = session_count_unconfirmed(node->engine, session);
-        session_fail_uncommitted(node->engine, session, DEPENDS_ON_BARRIER, UNCONFIRMED_TEXT);
-        node->traffic.replies_unconfirmed +=
-            count - session_count_unconfirmed(node->engine, session);
-    }
+    if (is_late || (reply != NULL && reply->barrier == BARRIER_LOST))
+        fail_unconfirmed(node, session, DEPENDS_ON_BARRIER, UNCONFIRMED_TEXT);
+    else if (reply != NULL && reply->barrier == BARRIER_EXPIRED)
+        fail_unconfirmed(node, session, DEPENDS_ON_EXPIRED, EXPIRED_TEXT);
     return judge_dependency(node, link, DEPENDS_ON_BARRIER);
 }
 
@@ -778,6 +789,8 @@ static enum verdict judge_link(struct node *node, struct link *link)
 {
     ensure(link->deferred_for != 0);
     ensure(link->session != NULL);
+    /* A reply can expire after its barrier has passed, while it waits for the AOF. */
+    if (is_deferred(link, CONDITION_AOF)) commit_defer_uncommitted(node, link);
     for (unsigned i = 0; i < CONDITION_COUNT; i++) {
         if (!is_deferred(link, i)) continue;
         enum verdict verdict = conditions[i].judge(node, link);
@@ -791,6 +804,7 @@ void commit_release_replies(struct node *node,
                             void (*close_client)(struct node *node, struct link *link))
 {
     struct number_list *deferred = &node->commit->deferred;
+    engine_expire_replies(node->engine, node->clock.now_ms);
     if (node->commit->tenure != 0) pass_barriers(node);
     if (deferred->count == 0) return;
     size_t kept = 0;

@@ -57,15 +57,11 @@ struct link {
     bool speaks_eir;            /* BUS: a message has shown that the peer runs Eir */
     bool has_spoken;            /* BUS: it has announced its capabilities. CLIENT: bytes came */
     bool takes_logins;          /* BUS: those include EIR_CAN_LOGIN */
-    bool takes_keys;            /* BUS: and EIR_CAN_RECOVERY, which came with proofs by key */
-    bool is_admitted;           /* BUS: see auth/admission.h */
     bool takes_health;          /* BUS: this node sends its health reports on it */
     struct link_secret *secret; /* BUS: owned; NULL until authentication needs it */
     uint64_t repl_link;         /* PRIMARY: the replica core's number */
     struct relayed *relayed;    /* RELAYED, which owns it, and RELAY */
     uint32_t next_free;         /* while free */
-
-    struct link_admission *admission; /* BUS: owned; NULL where there is nothing to decide */
 };
 
 struct links {

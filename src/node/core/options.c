@@ -248,6 +248,8 @@ void options_cluster(const struct node *node, struct cluster_options *options,
         .seeds = seeds,
         .seed_count = config->cluster_seeds.count,
     };
+    options->requires_proof =
+        options->has_password && (options->has_secret || config->requirepass.size > 0);
     options_announced(config, options);
     copy_text(options->name, sizeof(options->name), config->cluster_name);
     copy_text(options->member_name, sizeof(options->member_name), config->cluster_member_name);

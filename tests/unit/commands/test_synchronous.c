@@ -98,6 +98,53 @@ START_TEST(an_error_replaces_no_reply_that_waits_only_for_the_aof)
 }
 END_TEST
 
+/* Whether a reply to these requests is not confirmed by a barrier that passes after `delay_ms`. */
+static bool expires(const char *requests, time_ms delay_ms)
+{
+    struct session *session = world_session(world);
+    world_ask_as(world, session, "FLUSHALL");
+    world_ask_as(world, session, "HSET h f v");
+    world_ask_as(world, session, "CLIENT SYNC ON");
+    world_feed(world, session, bytes_text(requests));
+    ck_assert_uint_gt(session_count_unconfirmed(world->engine, session), 0);
+    world->clock.now_ms += delay_ms;
+    engine_expire_replies(world->engine, world->clock.now_ms);
+    engine_pass_barriers(world->engine, engine_close_barrier(world->engine));
+    bool has_expired = session_count_unconfirmed(world->engine, session) > 0;
+    session_destroy(world->engine, session);
+    return has_expired;
+}
+
+START_TEST(a_reply_that_may_grant_a_lock_expires_with_it)
+{
+    static const char *const locks[] = {
+        "SET k v NX PX 500\r\n",
+        "SET k v GET PX 500\r\n",
+        "SET k v\r\nSET k v IFEQ v PX 500\r\n",
+        "SETNX k v\r\nPEXPIRE k 500\r\n",
+        "SET k v\r\nGETEX k PX 500\r\n",
+        "MSETEX 1 k v NX PX 500\r\n",
+        "HSETEX h FNX PX 500 FIELDS 1 g v\r\n",
+        "HPEXPIRE h 500 FIELDS 1 f\r\n",
+        "HGETEX h PX 500 FIELDS 1 f\r\n",
+        "MULTI\r\nPSETEX k 900 v\r\nPSETEX k 500 v\r\nEXEC\r\n",
+    };
+    for (size_t i = 0; i < COUNT_OF(locks); i++)
+        ck_assert_msg(!expires(locks[i], 499) && expires(locks[i], 500), "%s", locks[i]);
+    ck_assert(!expires("SET k v NX PX 1\r\n", SYNCHRONOUS_EXPIRY_MIN_MS - 1));
+    ck_assert(expires("SET k v NX PX 1\r\n", SYNCHRONOUS_EXPIRY_MIN_MS));
+}
+END_TEST
+
+START_TEST(a_reply_that_grants_nothing_outlasts_its_time_to_live)
+{
+    ck_assert(!expires("SET k v PX 500\r\n", 5000));
+    ck_assert(!expires("SET k v XX PX 500\r\n", 5000));
+    ck_assert(!expires("SET k v NX\r\nPEXPIRE k -1\r\n", 5000));
+    ck_assert(!expires("HSETEX h PX 500 FIELDS 1 g v\r\n", 5000));
+}
+END_TEST
+
 START_TEST(without_copies_a_command_waits_briefly_and_is_refused)
 {
     permit->sync = SYNC_LACKS_COPIES;
@@ -143,6 +190,8 @@ int main(void)
         the_replies_of_a_turn_share_a_barrier_and_barriers_overlap,
         a_barrier_of_a_later_tenure_confirms_no_lost_reply,
         an_error_replaces_no_reply_that_waits_only_for_the_aof,
+        a_reply_that_may_grant_a_lock_expires_with_it,
+        a_reply_that_grants_nothing_outlasts_its_time_to_live,
         without_copies_a_command_waits_briefly_and_is_refused,
         reads_wait_while_their_slot_or_the_shard_is_handed_over,
     };
