@@ -2,7 +2,6 @@
 #include "admin/cluster_health.h"
 #include "admin/info.h"
 #include "cluster/view.h"
-#include "node/auth/admission.h"
 #include "node/auth/secret.h"
 #include "node/bus/bus.h"
 #include "node/bus/health_watch.h"
@@ -24,9 +23,6 @@ static void print_link_kinds(const struct node *node, struct info_sink *sink)
     const struct info_row rows[] = {
         { "cluster_links_unproved", INT(secret_count_unproved(node)),
           GAUGE("eir_links_unproved", "Cluster bus links not authenticated by the secret") },
-        { "eir_links_unauthenticated", INT(admission_count_unauthenticated(node)),
-          GAUGE("eir_links_unauthenticated",
-                "Cluster bus links without a proof of a present password, secret or certificate") },
         { "eir_links_plain", INT(plain), GAUGE("eir_links_plain",
                                                "Cluster bus links without TLS") },
     };

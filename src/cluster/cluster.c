@@ -299,6 +299,7 @@ static void (*const handlers[])(struct cluster *, const struct cluster_event *) 
     [CLUSTER_LINK_UP] = on_link_up,
     [CLUSTER_LINK_DOWN] = on_link_down,
     [CLUSTER_LINK_REFUSED] = on_link_refused,
+    [CLUSTER_LINK_PROVED] = admission_on_proved,
     [CLUSTER_RESOLVED] = on_resolved,
     [CLUSTER_FACTS] = on_facts,
     [CLUSTER_SUSPENDED] = on_suspended,

@@ -90,13 +90,11 @@ static void apply_common(struct cluster *cluster, const struct arrival *arrival)
 {
     struct peer *sender = arrival->sender;
     ensure(sender != NULL && sender != cluster->me);
-    if (arrival->link->is_inbound && arrival->link->peer != sender) {
-        tombstone_on_call(cluster, sender);
-        link_bind(cluster, arrival->link, sender);
-    }
+    if (arrival->link->is_inbound) link_bind(cluster, arrival->link, sender);
     sender->data_received_ms = cluster->now_ms;
     identity_adopt(cluster, arrival->message);
     evidence_on_message(cluster, sender, arrival->message);
+    sender->is_proved |= arrival->link->is_proved;
     /* An epoch on disk would make a node that is still forming look like a member at a restart. */
     bool is_outsider = formation_is_open(cluster) && arrival->message->eir.cluster_id == 0;
     if (!is_outsider && !identity_is_apart(cluster, arrival->message))
@@ -187,19 +185,24 @@ static void apply_claims(struct cluster *cluster, const struct arrival *arrival)
 
 /* --- PING, MEET, PONG --- */
 
+static bool is_loopback(const char *ip)
+{
+    return strncmp(ip, "127.", 4) == 0 || strcmp(ip, "::1") == 0;
+}
+
 /* A member has reached this node at `seen`. The address that it announces is stale when no member
  * uses it any more; with several addresses in use it stays, so that it does not change with every
  * PING. A loopback address is no replacement while members run on other hosts. */
 static bool is_own_ip_stale(const struct cluster *cluster, const char *seen)
 {
     const char *mine = cluster->me->address.ip;
-    bool is_narrower = ip_is_loopback(seen) && !ip_is_loopback(mine);
+    bool is_narrower = is_loopback(seen) && !is_loopback(mine);
     ensure(mine[0] != 0);
     PEERS_EACH(cluster, peer)
     {
         if (peer == cluster->me || !peer_is_placed(peer)) continue;
         if (peer->inbound != NULL && strcmp(link_local_ip(peer->inbound), mine) == 0) return false;
-        if (is_narrower && !ip_is_loopback(peer->address.ip)) return false;
+        if (is_narrower && !is_loopback(peer->address.ip)) return false;
     }
     return true;
 }
@@ -236,6 +239,7 @@ static void on_meet_of_unknown(struct cluster *cluster, const struct arrival *ar
     if (formation_stays_out(cluster, message, is_again)) return;
     if (is_again && ban_has(cluster, &message->sender)) return;
     if (is_again && tombstone_exists(cluster, &message->sender)) return;
+    if (is_again && admission_awaits_proof(cluster, arrival->link, message)) return;
     if (!cluster->mode->admits(cluster, message, false)) return;
     struct address address = address_of_message(arrival->link, message);
     if (address.ip[0] == 0 || address.bus_port == 0) return;
@@ -260,7 +264,6 @@ static void on_ping(struct cluster *cluster, const struct arrival *arrival)
     if (!lineage_is_mute(cluster))
         introduction_send(cluster, arrival->link, arrival->sender, arrival->message);
     gossip_answer(cluster, arrival->link, arrival->sender, arrival->message);
-    if (arrival->sender == NULL) tombstone_on_stranger(cluster, arrival->link, arrival->message);
 }
 
 /* This process has answered at a peer's address, so the two may have exchanged theirs, as
@@ -310,13 +313,17 @@ static void take_promise(struct cluster *cluster, struct peer *peer,
 }
 
 /* A PONG on our own link: from the node that we pinged, or it proves that it is another. False
- * when the link is gone. */
+ * when the link is gone, or the answer does not count yet. */
 static bool on_answer(struct cluster *cluster, struct arrival *arrival)
 {
     struct peer *expected = arrival->link->peer;
     ensure(expected != NULL);
     bool is_stranger = (expected->flags & NODE_HANDSHAKE) &&
                        peers_find(cluster, &arrival->message->sender) == NULL;
+    admission_on_answer(cluster, arrival->link, arrival->message);
+    if (is_stranger && expected->is_own_idea &&
+        admission_awaits_proof(cluster, arrival->link, arrival->message))
+        return false;
     bool is_refused =
         is_stranger && !cluster->mode->admits(cluster, arrival->message, !expected->is_own_idea);
     if (is_refused || !seeds_on_answer(cluster, expected, arrival->message)) {
@@ -446,7 +453,7 @@ static void on_eir(struct cluster *cluster, struct arrival *arrival)
     case EIR_HAND_OVER: manual_on_eir(cluster, arrival->sender, message); break;
     case EIR_FAILOVER_REQUEST: failover_request_on_eir(cluster, message); break;
     case EIR_LINEAGE: lineage_on_request(cluster, arrival->sender, message); break;
-    case EIR_TOMBSTONE: tombstone_on_eir(cluster, arrival->link, arrival->sender, message); break;
+    case EIR_TOMBSTONE: tombstone_on_eir(cluster, arrival->sender, message); break;
     case EIR_LOSSES: losses_on_eir(cluster, arrival->link, message); break;
     case EIR_DUPLICATE_ID: duplicate_id_on_eir(cluster, arrival->sender, message); break;
     default: break; /* of a later version */
@@ -567,6 +574,7 @@ static void receive_light(struct cluster *cluster, struct arrival *arrival)
     }
     ensure(arrival->sender != cluster->me);
     arrival->sender->data_received_ms = cluster->now_ms;
+    arrival->sender->is_proved |= arrival->link->is_proved;
     if (handlers[arrival->message->type] != NULL)
         handlers[arrival->message->type](cluster, arrival);
 }
@@ -617,6 +625,7 @@ void receive(struct cluster *cluster, const struct cluster_event *event)
     if (duplicate_id_is_out(cluster)) return;
     ensure(event->message->type < MESSAGE_TYPE_COUNT);
     arrival.link->received_ms = cluster->now_ms;
+    arrival.link->is_proved = event->is_proved;
     cluster->counters.received[event->message->type]++;
     if (!is_plausible(event->message)) return;
     if (arrival.link->is_for_heartbeats) {

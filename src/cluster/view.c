@@ -189,7 +189,7 @@ static bool serves(const struct cluster *cluster, const char **why_not)
 {
     ensure(cluster->me != NULL);
     if (!duplicate_id_serves(cluster, why_not)) return false;
-    if (!formation_serves(cluster, why_not) || !tombstone_serves(cluster, why_not)) return false;
+    if (!formation_serves(cluster, why_not)) return false;
     if (!lineage_serves(cluster)) {
         *why_not = group_why_restarting(cluster);
         return false;

@@ -11,8 +11,6 @@
 #include "node/aof/aof.h"
 #include "node/aof/reload.h"
 #include "node/auth/login.h"
-#include "node/auth/admission.h"
-#include "node/auth/member_keys.h"
 #include "node/auth/secret.h"
 #include "node/backup/cut.h"
 #include "node/backup/download.h"
@@ -146,8 +144,6 @@ static const struct service *const services[] = {
     &health_watch_service,
     &peer_stats_service,
     &secret_service,
-    &admission_service,
-    &member_keys_service,
     &slot_stats_service,
     &sentinel_service,
 };

@@ -10,7 +10,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    for (int variant = 0; variant < 8; variant++) {
+    for (int variant = 0; variant < 6; variant++) {
         struct authenticator authenticator = { .count = 2, .secrets = { "one", "two" } };
         struct auth proof = { .is_caller = variant & 1, .kind = (enum auth_kind)(variant / 2) };
         struct buffer output = { 0 };
@@ -19,7 +19,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             char message[PROOF_SIZE];
             memcpy(message, output.data + output.size - PROOF_SIZE, PROOF_SIZE);
             if (data[at] & 8) memcpy(message + HEADER_SIZE, data + at, BODY_SIZE);
-            message[HEADER_SIZE] = (char)((data[at] & 7) | (variant < 2 ? 0 : 8 << variant / 2));
+            message[HEADER_SIZE] = (char)((data[at] & 7) | variant / 2 * 16);
             ensure(auth_receive(&proof, &authenticator, bytes_of(message, PROOF_SIZE), &output) !=
                    AUTH_ACCEPTED);
             ensure(!proof.is_proved);

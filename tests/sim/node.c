@@ -343,6 +343,7 @@ static void node_do(struct sim *sim, struct sim_node *node, struct cluster_effec
     case CLUSTER_CHECK_KEYS: node_check_keys(node, effect->slots); break;
     case CLUSTER_MEASURE_LOAD: node->shape.is_load_wanted = true; break;
     case CLUSTER_EXPORT_SLOTS: exports_order(sim, node, &effect->node, effect->slots); break;
+    case CLUSTER_PROVE: break; /* nobody has a password here */
     case CLUSTER_SET_ASIDE:
         sim_note(sim, node, "-- data are set aside");
         node->data.set_aside_count++;

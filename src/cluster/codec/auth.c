@@ -4,7 +4,7 @@
  *   | RCmb | 92    | 1  | 0  | c571 | 0  | step | zero | id | nonce or proof |
  *
  * The steps of a round for the password have STEP_OF_PASSWORD added, those for primaryauth
- * STEP_OF_PRIMARYAUTH, and those for a key STEP_OF_KEY. */
+ * STEP_OF_PRIMARYAUTH. */
 #include "cluster/codec/auth.h"
 
 #include "base/ensure.h"
@@ -14,7 +14,7 @@
 #include <stdlib.h>
 
 enum step { STEP_ASK = 1, STEP_HELLO, STEP_PROOF, STEP_REFUSED };
-enum { STEP_OF_PASSWORD = 16, STEP_OF_PRIMARYAUTH = 32, STEP_OF_KEY = 64, TICKET_WINDOW = 64 };
+enum { STEP_OF_PASSWORD = 16, STEP_OF_PRIMARYAUTH = 32, TICKET_WINDOW = 64 };
 enum { AT_STEP = 16, AT_ID = 20, AT_VALUE = 60, TICKET_DIGITS = 16 };
 enum purpose { BY_CALLER = 1, BY_CALLED, AS_KEY };
 
@@ -29,32 +29,13 @@ bool auth_is_message(struct bytes message)
 enum auth_kind auth_kind_of(struct bytes message)
 {
     ensure(auth_is_message(message));
-    if (message.data[AT_STEP] & STEP_OF_KEY) return AUTH_BY_KEY;
     if (message.data[AT_STEP] & STEP_OF_PASSWORD) return AUTH_BY_PASSWORD;
     return message.data[AT_STEP] & STEP_OF_PRIMARYAUTH ? AUTH_BY_PRIMARYAUTH : AUTH_BY_SECRET;
 }
 
 static const int step_of_kind[] = { [AUTH_BY_SECRET] = 0,
                                     [AUTH_BY_PASSWORD] = STEP_OF_PASSWORD,
-                                    [AUTH_BY_PRIMARYAUTH] = STEP_OF_PRIMARYAUTH,
-                                    [AUTH_BY_KEY] = STEP_OF_KEY };
-
-static int step_of(struct bytes message)
-{
-    return message.data[AT_STEP] & ~step_of_kind[auth_kind_of(message)];
-}
-
-bool auth_is_request(struct bytes message)
-{
-    return step_of(message) == STEP_ASK;
-}
-
-struct node_id auth_claimed_id(const struct auth *auth, struct bytes message)
-{
-    struct node_id id = auth->is_caller ? auth->called.id : auth->caller.id;
-    if (step_of(message) == STEP_HELLO) memcpy(id.hex, message.data + AT_ID, NODE_ID_SIZE);
-    return id;
-}
+                                    [AUTH_BY_PRIMARYAUTH] = STEP_OF_PRIMARYAUTH };
 
 static void say(const struct auth *auth, enum step step, const struct node_id *id,
                 const uint8_t *value, struct buffer *out)
@@ -90,10 +71,12 @@ static void say_hello(struct auth *auth, struct authenticator *authenticator, st
     say(auth, STEP_HELLO, &ours->id, ours->nonce, out);
 }
 
-static void say_proof(const struct auth *auth, const uint8_t *secret, struct buffer *out)
+static void say_proof(const struct auth *auth, const struct authenticator *authenticator,
+                      struct buffer *out)
 {
+    ensure(authenticator->count > 0);
     uint8_t digest[SHA256_SIZE];
-    sign(auth, secret, auth->is_caller ? BY_CALLER : BY_CALLED, digest);
+    sign(auth, authenticator->secrets[0], auth->is_caller ? BY_CALLER : BY_CALLED, digest);
     say(auth, STEP_PROOF, NULL, digest, out);
 }
 
@@ -132,7 +115,7 @@ static enum auth_result on_hello(struct auth *auth, struct authenticator *authen
     memcpy(theirs->nonce, message + AT_VALUE, SHA256_SIZE);
     auth->phase = AUTH_AWAITS_PROOF;
     if (auth->is_caller) {
-        say_proof(auth, authenticator->secrets[0], out);
+        say_proof(auth, authenticator, out);
         sign(auth, authenticator->secrets[0], AS_KEY, auth->key);
     } else {
         say_hello(auth, authenticator, out);
@@ -149,13 +132,11 @@ static enum auth_result on_proof(struct auth *auth, const struct authenticator *
         sign(auth, authenticator->secrets[i], auth->is_caller ? BY_CALLED : BY_CALLER, digest);
         if (!digest_equal(digest, message + AT_VALUE, SHA256_SIZE)) continue;
         if (!auth->is_caller) {
-            /* A caller tries its keys one by one, and accepts only the one that it has tried. */
-            say_proof(auth, authenticator->secrets[auth->kind == AUTH_BY_KEY ? i : 0], out);
+            say_proof(auth, authenticator, out);
             sign(auth, authenticator->secrets[i], AS_KEY, auth->key);
         }
         auth->peer = auth->is_caller ? auth->called.id : auth->caller.id;
         auth->is_proved = true;
-        auth->matched = (uint8_t)i;
         auth->phase = AUTH_IDLE;
         return AUTH_ACCEPTED;
     }
@@ -167,7 +148,7 @@ enum auth_result auth_receive(struct auth *auth, struct authenticator *authentic
 {
     ensure(auth_kind_of(message) == auth->kind);
     enum auth_result result = AUTH_CONTINUES;
-    switch (step_of(message)) {
+    switch (message.data[AT_STEP] & ~step_of_kind[auth->kind]) {
     case STEP_ASK: auth->wants_another = auth->is_caller; break;
     case STEP_HELLO: result = on_hello(auth, authenticator, message.data, out); break;
     case STEP_PROOF: result = on_proof(auth, authenticator, message.data, out); break;

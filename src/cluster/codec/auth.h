@@ -11,8 +11,7 @@
  * and cannot be sent back. The caller proves first, so that whoever merely reaches the port gets
  * nothing to guess secrets against. What follows on the link is not protected; only TLS does that.
  *
- * A link can prove four things by separate rounds: cluster-secret, requirepass, primaryauth, and a
- * key of the two nodes (node/auth/member_keys.h).
+ * A link can prove three things by separate rounds: cluster-secret, requirepass and primaryauth.
  */
 #ifndef EIR_CLUSTER_CODEC_AUTH_H
 #define EIR_CLUSTER_CODEC_AUTH_H
@@ -21,7 +20,7 @@
 #include "base/digest.h"
 #include "cluster/codec/types.h"
 
-#define SECRETS_MAX      5
+#define SECRETS_MAX      2
 #define PROOF_SIZE       92 /* of a message */
 #define AUTH_TICKET_SIZE (16 + 2 * SHA256_SIZE)
 
@@ -36,7 +35,7 @@ struct authenticator {
     } nonces;
 };
 
-enum auth_kind { AUTH_BY_SECRET, AUTH_BY_PASSWORD, AUTH_BY_PRIMARYAUTH, AUTH_BY_KEY };
+enum auth_kind { AUTH_BY_SECRET, AUTH_BY_PASSWORD, AUTH_BY_PRIMARYAUTH };
 enum auth_phase { AUTH_IDLE, AUTH_AWAITS_HELLO, AUTH_AWAITS_PROOF };
 
 struct auth_side {
@@ -50,7 +49,6 @@ struct auth {
     bool is_caller;
     bool is_proved; /* by the last round that ended */
     bool wants_another;
-    uint8_t matched; /* which of the authenticator's secrets that round has proved */
     enum auth_phase phase;
     struct auth_side caller, called; /* of the current round */
     struct node_id peer;             /* the authenticated node */
@@ -63,12 +61,8 @@ struct auth {
 void auth_begin(struct auth *auth, struct authenticator *authenticator, struct buffer *out);
 /* Whether this complete bus message belongs to auth_receive. */
 bool auth_is_message(struct bytes message);
-/* What such a message is about. */
+/* Whether such a message is about the secret or one of the passwords. */
 enum auth_kind auth_kind_of(struct bytes message);
-/* Whether it asks the caller for a round. */
-bool auth_is_request(struct bytes message);
-/* The id that the other end claims in the round to which such a message belongs. */
-struct node_id auth_claimed_id(const struct auth *auth, struct bytes message);
 enum auth_result { AUTH_CONTINUES, AUTH_ACCEPTED, AUTH_WRONG, AUTH_REFUSED };
 enum auth_result auth_receive(struct auth *auth, struct authenticator *authenticator,
                               struct bytes message, struct buffer *out);

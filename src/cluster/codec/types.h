@@ -39,11 +39,6 @@ struct address {
     uint16_t bus_port;
 };
 
-static inline bool ip_is_loopback(const char *ip)
-{
-    return strncmp(ip, "127.", 4) == 0 || strcmp(ip, "::1") == 0;
-}
-
 /* The client port of this kind, or the only one that it has. */
 static inline uint16_t address_port(const struct address *address, bool is_tls)
 {

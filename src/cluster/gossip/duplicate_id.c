@@ -45,7 +45,10 @@ static void refuse(struct cluster *cluster, const struct peer *peer, struct link
     eir_duplicate_id_write(
         &(struct eir_duplicate_id){ .incarnation = peer->incarnation, .address = peer->address },
         &payload);
-    send_eir_on_link(cluster, link, EIR_DUPLICATE_ID, buffer_bytes(&payload));
+    struct cluster_message *message = message_start(cluster, MESSAGE_EIR);
+    message->eir_type = EIR_DUPLICATE_ID;
+    message_set_body(message, BYTES_EMPTY, buffer_bytes(&payload));
+    send_on_link(cluster, link, message);
     buffer_fini(&payload);
 }
 

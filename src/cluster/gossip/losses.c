@@ -114,8 +114,12 @@ static void send_message(struct cluster *cluster, struct link *link, uint32_t ve
     struct buffer payload = { 0 };
     put_number(&payload, version, 4);
     if (records != NULL) loss_records_write(records, &payload);
-    send_eir_on_link(cluster, link, EIR_LOSSES, buffer_bytes(&payload));
+    struct cluster_message *message = message_start(cluster, MESSAGE_EIR);
+    message->eir_type = EIR_LOSSES;
+    message->body = bytes_copy_text(buffer_bytes(&payload));
+    message->payload = bytes_of(message->body, payload.size);
     buffer_fini(&payload);
+    send_on_link(cluster, link, message);
 }
 
 static void send_records(struct cluster *cluster, struct link *link, uint32_t capabilities)

@@ -87,8 +87,6 @@ static time_ms retry_ms(struct cluster *cluster, const struct peer *peer)
 static bool may_greet_later(const struct cluster *cluster, const struct peer *peer)
 {
     if (IS_CLASSIC(cluster) || cluster->peer_count <= CROWD) return false;
-    /* The greeting begins the link's authentication, for which other messages wait. */
-    if (cluster->options.has_password || cluster->options.has_secret) return false;
     if (!peer->may_wait || peer->answered_ms != 0 || peer->flags & NODE_MEET) return false;
     if (!peer_is_healthy(peer) || formation_is_open(cluster)) return false;
     return !peers_share_shard(peer, cluster->me);

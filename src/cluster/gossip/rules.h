@@ -20,6 +20,16 @@ void gossip_ping_inbound(struct cluster *cluster, struct peer *peer);
 /* Sends a PONG to all nodes, or only to the group for which one is due. */
 void gossip_broadcast_pong(struct cluster *cluster);
 
+/* --- admission.c --- */
+
+/* Whether the unknown sender of a message that no operator has asked for must stay unknown. */
+bool admission_awaits_proof(struct cluster *cluster, const struct link *link,
+                            const struct cluster_message *message);
+/* A PONG on an outbound link: proves the password there, if either end may need that. */
+void admission_on_answer(struct cluster *cluster, struct link *link,
+                         const struct cluster_message *message);
+void admission_on_proved(struct cluster *cluster, const struct cluster_event *event);
+
 /* --- collision.c --- */
 
 /* Two primaries have one config epoch: the one with the smaller id takes a new one. */

@@ -1,6 +1,6 @@
 /* Tombstones: a node removed by CLUSTER FORGET stays out until an operator runs CLUSTER MEET.
  *
- * Valkey's blacklist expires after a minute, and the removed node, which is not told, rejoins
+ * Valkey's blacklist expires after a minute, and the removed node, which was never told, rejoins
  * through its own PINGs. Here every member keeps a counter for it that only grows: odd after
  * FORGET, even after MEET. The greater counter is the later command regardless of clocks, so
  * members that were down, or hear of both in the wrong order, converge. Tombstones are sent to each
@@ -131,7 +131,7 @@ static void obey(struct cluster *cluster, const struct eir_tombstone *tombstone)
     peer_forget(cluster, peer);
 }
 
-void tombstone_on_eir(struct cluster *cluster, const struct link *link, struct peer *sender,
+void tombstone_on_eir(struct cluster *cluster, struct peer *sender,
                       const struct cluster_message *message)
 {
     struct eir_tombstone *heard;
@@ -139,10 +139,6 @@ void tombstone_on_eir(struct cluster *cluster, const struct link *link, struct p
     if (eir_tombstones_read(message->payload, &heard, &count) != ERR_NONE) return;
     bool has_news = false;
     for (uint32_t i = 0; i < count; i++) {
-        if (!link->is_inbound && node_id_equal(&heard[i].id, &cluster->me->id)) {
-            sender->has_forgotten_me = is_away(&heard[i]);
-            cluster_changed(cluster);
-        }
         const struct eir_tombstone *known = find(cluster, &heard[i].id);
         if (known != NULL && known->count >= heard[i].count) continue;
         /* A node never removes itself. A later MEET corrects the sender. */
@@ -161,38 +157,6 @@ void tombstones_clear(struct cluster *cluster)
     memory_free(cluster->tombstones.items);
     cluster->tombstones = (struct tombstones){ 0 };
     PEERS_EACH(cluster, peer) peer->knows_tombstones = false;
-}
-
-/* --- the removed node --- */
-
-void tombstone_on_stranger(struct cluster *cluster, struct link *link,
-                           const struct cluster_message *message)
-{
-    const struct eir_header *eir = &message->eir;
-    if (IS_CLASSIC(cluster) || !eir->is_present || !(eir->capabilities & EIR_CAN_RECOVERY)) return;
-    if (message->type == MESSAGE_MEET && !(eir->flags & EIR_AGAIN)) return;
-    if (!tombstone_exists(cluster, &message->sender)) return;
-    struct buffer payload = { 0 };
-    eir_tombstones_write(find(cluster, &message->sender), 1, &payload);
-    send_eir_on_link(cluster, link, EIR_TOMBSTONE, buffer_bytes(&payload));
-    buffer_fini(&payload);
-}
-
-void tombstone_on_call(struct cluster *cluster, struct peer *caller)
-{
-    if (!tombstone_serves(cluster, &(const char *){ NULL })) cluster_changed(cluster);
-    caller->has_forgotten_me = false;
-}
-
-/* Its keys, users and functions get older for ever. One node's word is not enough while others
- * still connect to this one: that node may be the one that has missed a MEET. */
-bool tombstone_serves(const struct cluster *cluster, const char **why_not)
-{
-    int balance = 0;
-    PEERS_EACH(cluster, peer) balance += peer->inbound != NULL ? 1 : -(int)peer->has_forgotten_me;
-    if (balance >= 0) return true;
-    *why_not = "This node was removed from the cluster";
-    return false;
 }
 
 /* --- nodes.conf --- */

@@ -28,15 +28,8 @@ void tombstone_remove(struct cluster *cluster, const struct node_id *id);
 bool tombstone_exists(const struct cluster *cluster, const struct node_id *id);
 /* Sends the tombstones to a peer that does not have the current ones. */
 void tombstones_send(struct cluster *cluster, struct peer *peer);
-void tombstone_on_eir(struct cluster *cluster, const struct link *link, struct peer *sender,
+void tombstone_on_eir(struct cluster *cluster, struct peer *sender,
                       const struct cluster_message *message);
-/* A PING or MEET of an unknown node: tells it if it was removed. */
-void tombstone_on_stranger(struct cluster *cluster, struct link *link,
-                           const struct cluster_message *message);
-/* A known node has opened a link, which is about to be bound to it. */
-void tombstone_on_call(struct cluster *cluster, struct peer *caller);
-/* False on a node that has been told that it was removed. */
-bool tombstone_serves(const struct cluster *cluster, const char **why_not);
 /* Drops all tombstones when this node leaves the cluster. */
 void tombstones_clear(struct cluster *cluster);
 

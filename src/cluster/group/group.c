@@ -368,7 +368,7 @@ void group_on_peer(struct cluster *cluster, struct peer *peer)
 
 void group_on_peer_restarted(struct cluster *cluster, struct peer *peer)
 {
-    peer->is_downgraded = peer->says_minority = false;
+    peer->is_downgraded = peer->is_proved = peer->says_minority = false;
     memory_free(peer->group.name);
     peer->group = (struct group_peer){ .silent_ms = peer->group.silent_ms,
                                        .is_succeeded = peer->group.is_succeeded,

@@ -39,6 +39,7 @@ static bool is_fresh_with_name(const struct cluster *cluster, const struct peer 
 {
     const struct peer_name *its = peer->group.name;
     if (its == NULL || peer->is_member || !its->has_my_cluster_name) return false;
+    if (cluster->options.requires_proof && !peer->is_proved) return false;
     return group_peer_says(cluster, peer, GROUP_IS_FRESH) && strcmp(its->text, name) == 0 &&
            !group_peer_is_silent(cluster, peer);
 }

@@ -22,6 +22,8 @@ static void refuse(struct cluster *cluster, struct peer *peer, const struct meta
         cause = "it has another cluster-name";
     else if (!group_peer_says(cluster, peer, GROUP_IS_FRESH))
         cause = "it has keys";
+    else if (cluster->options.requires_proof && !peer->is_proved)
+        cause = "it has not proved the password or cluster-secret";
     struct event_node member = event_peer(peers_find(cluster, &holder->identity.node));
     member.id = holder->identity.node.hex;
     cluster_emit(cluster, EVENT_NAME_REFUSED, .node = event_peer(peer), .other = member,

@@ -136,8 +136,6 @@ static void print_seeds_in(const struct cluster *cluster, struct report *report,
         print_address(report, seed->host, seed->port);
         if (probe->address.ip[0] != 0 && strcmp(probe->address.ip, seed->host) != 0)
             buffer_printf(&report->text, " (%s)", probe->address.ip);
-        if (state == SEED_OTHER_SECRET)
-            buffer_printf(&report->text, " has another %s,", probe->unproved);
         buffer_printf(&report->text, " %s", text);
     }
     if (count == 0) return;
@@ -156,7 +154,7 @@ static void print_seeds(const struct cluster *cluster, struct report *report)
         enum seed_state state;
         const char *text;
     } rows[] = {
-        { SEED_OTHER_SECRET, "or only one side has one" },
+        { SEED_OTHER_SECRET, "has another cluster-secret, or only one side has one" },
         { SEED_NO_BUS, "accepts clients but no connection to its cluster bus port, and may be a "
                        "member: if it has a cluster-port, write the seed as host:port@busport" },
         { SEED_SILENT, "accepts connections but does not answer, and may be a member" },
@@ -171,8 +169,8 @@ static void print_seeds(const struct cluster *cluster, struct report *report)
     };
     const struct seeds *seeds = &cluster->formation.seeds;
     if (seeds->unproved_ms != 0 && cluster->now_ms - seeds->unproved_ms < UNPROVED_MS)
-        buffer_printf(&report->text, "; a node at %s connects with another %s", seeds->unproved_ip,
-                      seeds->unproved);
+        buffer_printf(&report->text, "; a node at %s connects with another cluster-secret",
+                      seeds->unproved_ip);
     for (size_t i = 0; i < COUNT_OF(rows); i++)
         print_seeds_in(cluster, report, rows[i].state, rows[i].text);
     if (cluster->options.seed_count == 0 && cluster->peer_count == 1)

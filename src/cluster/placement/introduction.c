@@ -67,7 +67,10 @@ static void introduce_on(struct cluster *cluster, struct link *link)
     struct buffer payload;
     buffer_init(&payload);
     eir_introduction_write(&me, &payload);
-    send_eir_on_link(cluster, link, EIR_INTRODUCTION, buffer_bytes(&payload));
+    struct cluster_message *message = message_start(cluster, MESSAGE_EIR);
+    message->eir_type = EIR_INTRODUCTION;
+    message_set_body(message, BYTES_EMPTY, buffer_bytes(&payload));
+    send_on_link(cluster, link, message);
     buffer_fini(&payload);
 }
 

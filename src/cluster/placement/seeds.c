@@ -299,8 +299,7 @@ void seeds_on_link_event(struct cluster *cluster, const struct cluster_event *ev
         return;
     }
     if (link->is_inbound) {
-        if (event->unproved == NULL) return;
-        seeds->unproved = event->unproved;
+        if (!event->is_unproved) return;
         memcpy(seeds->unproved_ip, link->remote_ip, strlen(link->remote_ip) + 1);
         seeds->unproved_ms = cluster->now_ms;
         return;
@@ -309,14 +308,12 @@ void seeds_on_link_event(struct cluster *cluster, const struct cluster_event *ev
     for (size_t i = 0; i < seeds->probe_count; i++) {
         struct seed_probe *probe = &seeds->probes[i];
         if (!is_same_place(&probe->address, &link->peer->address)) continue;
-        if (event->type == CLUSTER_LINK_UP) {
+        if (event->type == CLUSTER_LINK_UP)
             probe_accepted(cluster, probe);
-        } else if (event->type == CLUSTER_LINK_REFUSED) {
+        else if (event->type == CLUSTER_LINK_REFUSED)
             probe_refused(cluster, probe, event->cause);
-        } else if (event->unproved != NULL && link->received_ms == 0) {
+        else if (event->is_unproved && link->received_ms == 0)
             probe->state = SEED_OTHER_SECRET;
-            probe->unproved = event->unproved;
-        }
     }
 }
 

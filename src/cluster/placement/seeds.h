@@ -14,7 +14,7 @@ enum seed_state {
     SEED_REFUSES,
     SEED_NO_BUS,       /* only its client port accepts connections; derived by seeds_state */
     SEED_SILENT,       /* it has accepted a connection and has not answered */
-    SEED_OTHER_SECRET, /* ... because the password or cluster secret was not proved */
+    SEED_OTHER_SECRET, /* ... because the cluster secret was not proved */
     /* From here on it has answered. */
     SEED_OTHER_NAME,
     SEED_REMOVED,
@@ -28,7 +28,6 @@ struct seed_probe {
     size_t seed_index;
     struct address address;
     enum seed_state state;
-    const char *unproved; /* SEED_OTHER_SECRET: which of the two; static */
     time_ms created_ms;
     time_ms accepted_ms; /* of the first connection since its last answer; 0: none */
     bool is_guess;       /* at this node's own bus port, beside the probe at the default one */
@@ -45,8 +44,7 @@ struct seeds {
     unsigned tries;
     unsigned addressless_count; /* known nodes without an address, at the last look */
     time_ms search_until_ms;    /* a member tries its seeds until then, even if it has peers */
-    char unproved_ip[ADDRESS_IP_SIZE]; /* of the last caller that was not admitted, */
-    const char *unproved;              /* and what it did not prove; static */
+    char unproved_ip[ADDRESS_IP_SIZE]; /* of the last caller that did not prove the secret */
     time_ms unproved_ms;
 };
 

@@ -187,22 +187,16 @@ void send_to_all(struct cluster *cluster, struct cluster_message *message)
     message_destroy(message);
 }
 
-void send_eir_on_link(struct cluster *cluster, struct link *link, enum eir_type type,
-                      struct bytes payload)
-{
-    ensure(type != 0);
-    struct cluster_message *message = message_start(cluster, MESSAGE_EIR);
-    message->eir_type = (uint8_t)type;
-    message_set_body(message, BYTES_EMPTY, payload);
-    send_on_link(cluster, link, message);
-}
-
 bool send_eir(struct cluster *cluster, struct peer *peer, enum eir_type type, struct bytes payload)
 {
-    ensure(peer != cluster->me);
-    if (IS_CLASSIC(cluster) || !peer->is_eir || !peer_is_connected(peer)) return false;
-    send_eir_on_link(cluster, peer->outbound, type, payload);
-    return true;
+    ensure(type != 0);
+    if (IS_CLASSIC(cluster) || !peer->is_eir) return false;
+    struct cluster_message *message = message_start(cluster, MESSAGE_EIR);
+    message->eir_type = (uint8_t)type;
+    message->body = memory_alloc(payload.size + 1);
+    memcpy(message->body, payload.data, payload.size);
+    message->payload = bytes_of(message->body, payload.size);
+    return send_to_peer(cluster, peer, message);
 }
 
 void cluster_changed(struct cluster *cluster)

@@ -38,6 +38,7 @@ enum cluster_effect_type {
     /* Move `slots` to the primary `node`, as CLUSTER MIGRATESLOTS does. The fact `exports_slots` is
      * true from now until that has ended. The planner orders a move that has failed again. */
     CLUSTER_EXPORT_SLOTS,
+    CLUSTER_PROVE,       /* link: begin a round for the password; CLUSTER_LINK_PROVED may follow */
     CLUSTER_SET_ASIDE,   /* keep a copy of the data on disk; then `set_aside_count` rises */
     CLUSTER_ANSWER,      /* ticket, answer: the outcome of an order that was pending */
     CLUSTER_EMIT,        /* event: log and record it */

@@ -109,6 +109,7 @@ struct cluster_options {
     bool rebalances;              /* cluster-rebalance */
     bool has_secret;              /* cluster-secret is set, required or not */
     bool has_password;            /* clients must authenticate */
+    bool requires_proof;          /* and it can be proved on the bus: gossip/admission.c */
     bool skips_random_ping;       /* tests: only what is due is pinged, */
     bool skips_reconnection;      /* and a link that is down stays down */
 
@@ -214,6 +215,7 @@ enum cluster_event_type {
     CLUSTER_METADATA_SAVED, /* the oldest CLUSTER_SAVE_METADATA has ended: has_failed */
     CLUSTER_KEYS_CHECKED,   /* has_keys: in one of those slots, or a script is half done */
     CLUSTER_LOAD_MEASURED,  /* load */
+    CLUSTER_LINK_PROVED,    /* link: a round for the secret or the password has succeeded */
 };
 
 struct cluster_event {
@@ -226,7 +228,8 @@ struct cluster_event {
     const char *remote_ip; /* borrowed text */
     const char *local_ip;
     enum close_cause cause;
-    const char *unproved; /* LINK_DOWN: what was asked for on it and not proved; static, or NULL */
+    bool is_unproved; /* LINK_DOWN: the cluster secret was asked for on it and not proved */
+    bool is_proved;   /* RECEIVED: its sender has proved the secret, a password or a certificate */
     size_t seed_index;
     const char (*addresses)[ADDRESS_IP_SIZE];
     size_t address_count;

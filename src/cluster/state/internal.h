@@ -126,6 +126,7 @@ struct cluster {
     uint32_t gossip_round;
 
     time_ms foreign_logged_ms;  /* a node of another cluster was last refused */
+    time_ms unproved_logged_ms; /* so was one without a proof */
     bool is_ok;                 /* cluster_state */
     bool state_is_due;          /* look at it again before the step ends */
     time_ms state_started_ms;

@@ -56,6 +56,8 @@ struct link {
     bool is_for_heartbeats; /* one of peer->beat: no evidence, and none of the peer's two links */
     bool is_port_check; /* to a seed's client port: it has no peer, and is closed once it is up */
     uint32_t greet_after_ms; /* outbound: its first PING is due so long after created_ms; 0: sent */
+    bool is_proved;         /* gossip/admission.c */
+    bool has_offered_proof; /* outbound: this node has begun a round for the password */
     bool has_extensions; /* a message with MESSAGE_HAS_EXTENSIONS arrived on it */
     bool is_of_valkey;   /* ... and one with NODE_LIGHT_PUBLISH, which Redis does not have */
     time_ms created_ms;
@@ -146,7 +148,7 @@ struct peer {
     bool is_member;     /* the metadata decide its role, and whether it is known at all */
     bool is_downgraded; /* a member without consensus mode, which stays on: it counts as failed */
     bool is_witness;    /* it only votes, and takes no data */
-    bool has_forgotten_me; /* it has said so, and has not called since: gossip/tombstones.c */
+    bool is_proved;     /* the process that runs now has spoken on a proved link */
     bool has_in_sync_set; /* its shard has one, by the metadata */
     uint8_t vote_right; /* enum vote_right; voters.c */
     uint8_t eir_flags;

@@ -25,8 +25,6 @@ void send_on_link(struct cluster *cluster, struct link *link, struct cluster_mes
 void send_to_all(struct cluster *cluster, struct cluster_message *message);
 /* A MESSAGE_EIR with this payload (copied); nothing is sent to a node that is not Eir. */
 bool send_eir(struct cluster *cluster, struct peer *peer, enum eir_type type, struct bytes payload);
-void send_eir_on_link(struct cluster *cluster, struct link *link, enum eir_type type,
-                      struct bytes payload);
 /* Roles, slots, state or addresses changed: one CLUSTER_CHANGED when the step ends. */
 void cluster_changed(struct cluster *cluster);
 /* TIME_NEVER cancels the deadline. */

@@ -50,7 +50,7 @@ void secret_forget(struct link *link)
     link->secret = NULL;
 }
 
-void secret_send(struct node *node, struct link *link, struct buffer *out)
+static void send_buffer(struct node *node, struct link *link, struct buffer *out)
 {
     if (out->size == 0) return;
     output_append(&link->output, buffer_bytes(out));
@@ -82,7 +82,7 @@ bool secret_check_link(struct node *node, struct link *link)
     if (may_begin && secret->version != node->secret->version) {
         struct buffer out = { 0 };
         auth_begin(&secret->proof, &node->secret->authenticator, &out);
-        secret_send(node, link, &out);
+        send_buffer(node, link, &out);
         secret->version = node->secret->version;
         secret->due_ms = node->clock.now_ms + SECRET_ROUND_MS;
     }
@@ -119,46 +119,34 @@ static bool receive_for_password(struct node *node, struct link *link, struct by
     if (secret_blocks(node, link)) return false;
     struct buffer out = { 0 };
     (void)auth_receive(&round->proof, password_for(node, round), message, &out);
-    secret_send(node, link, &out);
+    send_buffer(node, link, &out);
     return true;
 }
 
 bool secret_receive(struct node *node, struct link *link, struct bytes message)
 {
     struct link_secret *secret = secret_of(node, link);
-    ensure(auth_kind_of(message) != AUTH_BY_KEY);
+    if (secret_blocks(node, link) &&
+        secret->early.size + message.size + link->output.size > SECRET_EARLY_MAX)
+        return false;
+    if (!auth_is_message(message)) {
+        if (!link->speaks_eir) return handle_failed_round(node, link, "it is not an Eir node");
+        buffer_append(&secret->early, message);
+        return secret_check_link(node, link);
+    }
     if (auth_kind_of(message) != AUTH_BY_SECRET) return receive_for_password(node, link, message);
-    link->speaks_eir = secret->was_asked = true;
+    link->speaks_eir = true;
     if (secret->version == 0) secret->version = node->secret->version; /* the peer began */
     struct buffer out = { 0 };
     enum auth_result result =
         auth_receive(&secret->proof, &node->secret->authenticator, message, &out);
-    secret_send(node, link, &out);
+    send_buffer(node, link, &out);
     if (result != AUTH_CONTINUES) secret->due_ms = 0;
     if (result == AUTH_WRONG)
         return handle_failed_round(node, link, "its response to the challenge is wrong");
     if (result == AUTH_REFUSED)
         return handle_failed_round(node, link, "it has no secret or a different one");
     return true;
-}
-
-bool secret_has_room(const struct link *link, size_t size)
-{
-    size_t early_size = link->secret != NULL ? link->secret->early.size : 0;
-    return early_size + size + link->output.size <= SECRET_EARLY_MAX;
-}
-
-bool secret_defer(struct node *node, struct link *link, struct bytes message)
-{
-    if (secret_blocks(node, link) && !link->speaks_eir)
-        return handle_failed_round(node, link, "it is not an Eir node");
-    buffer_append(&secret_of(node, link)->early, message);
-    return secret_check_link(node, link);
-}
-
-bool secret_has_waiting(const struct link *link)
-{
-    return link->secret != NULL && link->secret->early.size + link->secret->late.size > 0;
 }
 
 void secret_queue(struct node *node, struct link *link, struct bytes message)
@@ -168,8 +156,8 @@ void secret_queue(struct node *node, struct link *link, struct bytes message)
 
 struct buffer secret_unblock(struct node *node, struct link *link)
 {
-    ensure(link->secret != NULL && !secret_blocks(node, link));
-    secret_send(node, link, &link->secret->late);
+    if (link->secret == NULL || secret_blocks(node, link)) return (struct buffer){ 0 };
+    send_buffer(node, link, &link->secret->late);
     struct buffer early = link->secret->early;
     buffer_init(&link->secret->early);
     return early;
@@ -216,7 +204,7 @@ void secret_prove_password(struct node *node, struct link *link, enum auth_kind 
     ensure(round->proof.is_caller);
     struct buffer out = { 0 };
     auth_begin(&round->proof, password_for(node, round), &out);
-    secret_send(node, link, &out);
+    send_buffer(node, link, &out);
 }
 
 void secret_offer_password(struct node *node, struct link *link)
@@ -224,4 +212,13 @@ void secret_offer_password(struct node *node, struct link *link)
     if (node->config->requirepass.size == 0 || !link->takes_logins) return;
     if (link->secret == NULL || link->secret->password.proof.phase == AUTH_IDLE)
         secret_prove_password(node, link, AUTH_BY_PASSWORD);
+}
+
+/* This is asked for every message, so a password that has changed since the round still counts. */
+bool secret_admits(struct node *node, struct link *link)
+{
+    if (link->names.is_tls) return true; /* the bus always demands a certificate */
+    if (link->secret == NULL) return false;
+    return link->secret->password.proof.is_proved ||
+           secret_proved(node, link, AUTH_BY_SECRET) != NULL;
 }

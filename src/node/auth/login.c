@@ -10,7 +10,6 @@
 #include "cluster/shared_view.h"
 #include "cluster/view.h"
 #include "engine/acl/acl.h"
-#include "node/auth/admission.h"
 #include "node/auth/secret.h"
 #include "node/core/state.h"
 
@@ -45,17 +44,13 @@ static bool make_ticket(struct login *login, struct auth *proof, const struct no
 
 /* Returns false while an authentication round is running. */
 static bool try_link(struct node *node, struct login *login, struct link *link,
-                     const struct node_id *peer, enum login_purpose purpose)
+                     const struct node_id *peer)
 {
-    if (!link->is_admitted || secret_is_proving(node, link)) return false;
+    if (secret_is_proving(node, link)) return false;
     if (make_ticket(login, secret_proved(node, link, AUTH_BY_SECRET), peer)) return true;
     if (node->config->requirepass.size == 0 || !link->takes_logins) return true;
     if (make_ticket(login, secret_proved(node, link, AUTH_BY_PASSWORD), peer)) return true;
-    if (login->has_asked) {
-        /* The peer has another password. If that was this node's too, their key shows it. */
-        if (purpose == LOGIN_REPLICATES) (void)make_ticket(login, admission_proof(link), peer);
-        return true;
-    }
+    if (login->has_asked) return true; /* the peer has a different password */
     login->has_asked = true;
     secret_prove_password(node, link, AUTH_BY_PASSWORD);
     return false;
@@ -75,13 +70,7 @@ bool login_prepare(struct node *node, struct login *login, const struct node_id 
     if (link == NULL) return waited_ms >= LINK_TIMEOUT_MS;
     /* An earlier release lets a connection with a ticket replicate, but not import slots. */
     if (purpose == LOGIN_EXPORTS && !link->takes_logins) return true;
-    return try_link(node, login, link, peer, purpose) || waited_ms >= SECRET_ROUND_MS;
-}
-
-bool login_may_send_keys(const struct node *node, const struct node_id *peer)
-{
-    const struct link *link = link_to(node, peer);
-    return link == NULL || admission_shares_credential(node, link);
+    return try_link(node, login, link, peer) || waited_ms >= SECRET_ROUND_MS;
 }
 
 struct credentials login_credentials(const struct node *node, const struct login *login)
@@ -102,18 +91,6 @@ static bool has_issued(struct node *node, enum auth_kind kind, struct bytes tick
     return false;
 }
 
-static bool has_issued_by_key(struct node *node, struct bytes ticket)
-{
-    struct bytes password = config_secret_bytes(&node->config->requirepass);
-    for (uint32_t place = 0; place < node->links.count; place++) {
-        struct link *link = node->links.items[place];
-        struct auth *proof = node_link_is_open_bus(link) ? admission_proof(link) : NULL;
-        if (proof != NULL && auth_take_ticket(proof, ticket))
-            return admission_is_by_password(node, link, password);
-    }
-    return false;
-}
-
 /* False also if an ACL rule has taken requirepass from the default user. */
 static bool admits_requirepass(const struct node *node)
 {
@@ -127,8 +104,7 @@ enum member_proof login_take_ticket(void *host, struct bytes ticket)
     if (has_issued(node, AUTH_BY_SECRET, ticket)) return MEMBER_BY_SECRET;
     /* A ticket grants no access that AUTH with the password itself would not grant. */
     if (!admits_requirepass(node)) return MEMBER_NOT;
-    bool is_valid = has_issued(node, AUTH_BY_PASSWORD, ticket) || has_issued_by_key(node, ticket);
-    return is_valid ? MEMBER_BY_PASSWORD : MEMBER_NOT;
+    return has_issued(node, AUTH_BY_PASSWORD, ticket) ? MEMBER_BY_PASSWORD : MEMBER_NOT;
 }
 
 /* ---- the relay ----------------------------------------------------------------------------- */

@@ -22,9 +22,6 @@ struct login {
 bool login_prepare(struct node *node, struct login *login, const struct node_id *peer,
                    enum login_purpose purpose);
 
-/* False for a member that lacks this node's password, and would show its keys to anybody. */
-bool login_may_send_keys(const struct node *node, const struct node_id *peer);
-
 /* The arguments of AUTH, borrowed from the login or the configuration. An empty password means no
  * AUTH, an empty user the default one. */
 struct credentials {

@@ -10,7 +10,6 @@
 
 #include <ctype.h>
 
-#define VALUES_MAX     2
 #define FILE_SIZE_MAX  (4 * KIB)
 #define READ_PERIOD_MS 2000
 
@@ -22,7 +21,7 @@ static const char *parse(struct bytes text, struct authenticator *into)
         size_t start = at;
         while (at < text.size && !isspace((unsigned char)text.data[at])) at++;
         if (at == start) continue;
-        if (into->count == VALUES_MAX) return "cluster-secret holds two values at most";
+        if (into->count == SECRETS_MAX) return "cluster-secret holds two values at most";
         sha256(bytes_of(text.data + start, at - start), into->secrets[into->count++]);
     }
     return NULL;

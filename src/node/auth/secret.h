@@ -33,7 +33,6 @@ struct password_round {
 /* The authentication state of a bus link, allocated when it is first needed. */
 struct link_secret {
     struct auth proof;
-    bool was_asked;      /* a message of a round for the secret has come */
     uint64_t version;    /* of the values for which the last round began */
     time_ms due_ms;      /* a round must succeed by then; 0: none is awaited */
     struct buffer early; /* received messages that wait for authentication */
@@ -59,21 +58,14 @@ struct authenticator *secret_password(struct node *node, enum auth_kind kind);
 bool secret_blocks(const struct node *node, const struct link *link);
 /* Starts a round if one is due, and checks its deadline. Returns false if the link must close. */
 bool secret_check_link(struct node *node, struct link *link);
-/* Takes a message of a round for the secret or a password. False if the link must close. */
+/* Takes an authentication message, or any message while the link is blocked. Returns false if the
+ * link must close. */
 bool secret_receive(struct node *node, struct link *link, struct bytes message);
-/* Sends the messages of a round, and releases `out`. */
-void secret_send(struct node *node, struct link *link, struct buffer *out);
-
-/* The queues of a link that is blocked or not admitted (admission.h). */
-bool secret_has_room(const struct link *link, size_t size);
-bool secret_has_waiting(const struct link *link);
-/* Queues a received message. Returns false if the link must close. */
-bool secret_defer(struct node *node, struct link *link, struct bytes message);
-/* Queues an outgoing message. */
+/* Queues an outgoing message for a blocked link. */
 void secret_queue(struct node *node, struct link *link, struct bytes message);
-/* Sends the queued messages, and returns the received ones. The caller owns the buffer. */
+/* Once the link is unblocked: sends the queued messages, and returns those that were received
+ * meanwhile. The caller owns the buffer. */
 struct buffer secret_unblock(struct node *node, struct link *link);
-
 /* Whether a message's sender differs from the node that authenticated on this link. */
 bool secret_is_other_sender(const struct link *link, const struct node_id *sender);
 /* Frees the link's authentication state. */
@@ -89,6 +81,8 @@ bool secret_is_proving(const struct node *node, const struct link *link);
 void secret_prove_password(struct node *node, struct link *link, enum auth_kind kind);
 /* The same for requirepass, if there is one and no such round is running. */
 void secret_offer_password(struct node *node, struct link *link);
+/* Whether the other end has proved the secret, the password or a certificate. */
+bool secret_admits(struct node *node, struct link *link);
 
 extern const struct service secret_service;
 

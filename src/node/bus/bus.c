@@ -12,7 +12,6 @@
 #include "cluster/group_view.h"
 #include "cluster/view.h"
 #include "node/aof/aof.h"
-#include "node/auth/admission.h"
 #include "node/auth/secret.h"
 #include "node/bus/health_watch.h"
 #include "node/bus/heartbeat_links.h"
@@ -86,10 +85,10 @@ static void bus_send(struct node *node, const struct cluster_effect *effect)
     else
         wire_encode(effect->message, &bytes);
     if (is_publication(effect->message)) node->bus->pubsub_bytes_out += bytes.size;
-    if (admission_lets_out(node, link, effect->message))
-        output_append(&link->output, buffer_bytes(&bytes));
-    else
+    if (secret_blocks(node, link))
         secret_queue(node, link, buffer_bytes(&bytes));
+    else
+        output_append(&link->output, buffer_bytes(&bytes));
     buffer_fini(&bytes);
     node_link_wants_send(node, link);
 }
@@ -101,7 +100,6 @@ static void bus_connect(struct node *node, const struct cluster_effect *effect)
     link->is_for_heartbeats = effect->is_for_heartbeats;
     if (link->is_for_heartbeats) node->links.bus_count--; /* tools expect two for each node */
     number_map_put(&node->bus->bus_links, effect->link, link);
-    admission_on_created(node, link, &effect->node);
     struct node_effect *connect = node_add_effect(node, NODE_CONNECT);
     connect->connection = link->number;
     connect->kind = CONNECTION_BUS;
@@ -192,6 +190,12 @@ static void bus_check_keys(struct node *node, const struct slot_set *slots)
     bus_step(node, &event);
 }
 
+static void bus_prove(struct node *node, const struct cluster_effect *effect)
+{
+    struct link *link = number_map_find(&node->bus->bus_links, effect->link);
+    if (link != NULL && node_link_is_open_bus(link)) secret_offer_password(node, link);
+}
+
 /* The core or a client waits for the outcome of these, even if nodes.conf cannot be saved. */
 static bool is_awaited(const struct cluster_effect *effect)
 {
@@ -210,6 +214,7 @@ static void bus_perform_one(struct node *node, struct cluster_effect *effect)
     case CLUSTER_SEND: bus_send(node, effect); break;
     case CLUSTER_CONNECT: bus_connect(node, effect); break;
     case CLUSTER_CLOSE: bus_close(node, effect); break;
+    case CLUSTER_PROVE: bus_prove(node, effect); break;
     case CLUSTER_RESPOND: bus_hand_to_responder(node, effect); break;
     case CLUSTER_RESOLVE: bus_resolve(node, effect); break;
     case CLUSTER_FOLLOW:
@@ -381,22 +386,16 @@ static void bus_take_accepted(struct node *node)
     if (node->bus->accepted.count > 0) bus_watch_password(node);
     for (size_t i = 0; i < node->bus->accepted.count; i++) {
         struct link *link = node_link_find(node, node->bus->accepted.items[i]);
-        if (link == NULL) continue;
-        admission_on_created(node, link, NULL);
-        bus_link_up(node, link, true);
+        if (link != NULL) bus_link_up(node, link, true);
     }
     node->bus->accepted.count = 0;
 }
-
-static bool bus_catch_up(struct node *node, struct link *link);
 
 static void bus_connected(struct node *node, struct link *link)
 {
     link->is_up = true;
     (void)secret_check_link(node, link); /* nothing is overdue yet */
-    admission_on_connected(node, link);
-    if (bus_link_find(node, link->bus_link) == NULL) return; /* admission's own */
-    if (bus_catch_up(node, link)) bus_link_up(node, link, false);
+    bus_link_up(node, link, false);
 }
 
 static struct cluster_event bus_link_down(const struct node *node, const struct link *link,
@@ -407,10 +406,8 @@ static struct cluster_event bus_link_down(const struct node *node, const struct 
     event.cause = cause;
     /* A caller that has said nothing may be a health check. */
     bool is_node = link->speaks_eir || (link->bus_link & 1) != 0;
-    if (!is_node || (link->names.is_tls && !link->is_secured)) return event;
-    bool lacks_secret = link->secret != NULL && !link->secret->proof.is_proved &&
-                        (secret_blocks(node, link) || link->secret->was_asked);
-    event.unproved = lacks_secret ? "cluster-secret" : admission_unproved(link);
+    bool was_asked = link->secret != NULL && (!link->names.is_tls || link->is_secured);
+    event.is_unproved = is_node && was_asked && !link->secret->proof.is_proved;
     return event;
 }
 
@@ -472,6 +469,7 @@ static bool bus_message(struct node *node, connection_number number,
     struct cluster_event event = bus_event(node, CLUSTER_RECEIVED);
     event.link = link->bus_link;
     event.message = message;
+    event.is_proved = secret_admits(node, link);
     event.remote_ip = link->names.remote_ip;
     event.local_ip = link->names.local_ip;
     bus_step(node, &event);
@@ -482,71 +480,57 @@ static bool bus_message(struct node *node, connection_number number,
 /* Only members of the cluster may send something large. */
 static bool bus_claims_too_much(const struct node *node, connection_number number, size_t size)
 {
-    if (admission_holds(node, node_link_find(node, number))) return size > SECRET_EARLY_MAX;
+    if (secret_blocks(node, node_link_find(node, number))) return size > SECRET_EARLY_MAX;
     if (size <= WIRE_MESSAGE_MAX) return false;
     struct node_id id;
     return !cluster_link_peer(node->cluster, node_link_find(node, number)->bus_link, &id);
 }
 
-static bool bus_deliver_received(struct node *node, struct link *link, struct bytes bytes,
-                                 struct cluster_message *message)
-{
-    if (is_publication(message)) node->bus->pubsub_bytes_in += bytes.size;
-    if (message != NULL) return bus_message(node, link->number, message);
-    peer_stats_receive(node, link, bytes);
-    health_watch_receive(node, link, bytes);
-    return true;
-}
-
-static size_t bus_decode(struct node *node, connection_number number, struct bytes bytes);
-
-/* Lets the messages pass that have waited, if they may by now; false when the link is gone. */
+/* Messages that came before the link had proved the secret; false when it is gone. */
 static bool bus_catch_up(struct node *node, struct link *link)
 {
-    if (!secret_has_waiting(link) || admission_holds(node, link)) return true;
+    connection_number number = link->number;
     struct buffer early = secret_unblock(node, link);
-    bool is_there = bus_decode(node, link->number, buffer_bytes(&early)) != SIZE_MAX;
+    bool is_there = true;
+    for (size_t at = 0, used = 0; is_there && at < early.size; at += used) {
+        struct cluster_message *message;
+        if (wire_decode(bytes_from(buffer_bytes(&early), at), &message, &used) == WIRE_MESSAGE)
+            is_there = bus_message(node, number, message);
+        else
+            health_watch_receive(node, link, bytes_of(early.data + at, used));
+    }
     buffer_fini(&early);
     return is_there;
-}
-
-/* False if the link must close. */
-static bool bus_note_sender(struct node *node, struct link *link,
-                            const struct cluster_message *message)
-{
-    if (message->eir.is_present) link->speaks_eir = true;
-    if (message->is_light) return true;
-    link->has_spoken = true;
-    link->takes_logins = message->eir.is_present && message->eir.capabilities & EIR_CAN_LOGIN;
-    link->takes_keys = message->eir.is_present && message->eir.capabilities & EIR_CAN_RECOVERY;
-    return admission_on_header(node, link, message);
-}
-
-/* A message of a round, or one that must wait. False if the link must close. */
-static bool bus_authenticate(struct node *node, struct link *link, struct bytes bytes)
-{
-    if (admission_holds(node, link) && !secret_has_room(link, bytes.size)) return false;
-    bool is_of_round = auth_is_message(bytes);
-    if (is_of_round && auth_kind_of(bytes) != AUTH_BY_KEY) return secret_receive(node, link, bytes);
-    link->speaks_eir |= is_of_round;
-    if (!is_of_round || secret_blocks(node, link)) return secret_defer(node, link, bytes);
-    admission_receive(node, link, bytes);
-    return true;
 }
 
 /* A whole message, and what the codec made of it, which may be NULL. False as above. */
 static bool bus_admit(struct node *node, struct link *link, struct bytes bytes,
                       struct cluster_message *message)
 {
-    bool stays = message == NULL || bus_note_sender(node, link, message);
-    bool may_pass = !admission_holds(node, link) && !secret_has_waiting(link);
-    if (stays && may_pass && !auth_is_message(bytes))
-        return bus_deliver_received(node, link, bytes, message);
-    message_destroy(message);
-    if (stays && bus_authenticate(node, link, bytes) && admission_review(node, link))
-        return bus_catch_up(node, link);
-    bus_cut(node, link);
-    return false;
+    if (message != NULL && message->eir.is_present) link->speaks_eir = true;
+    if (message != NULL && !message->is_light) {
+        link->has_spoken = true;
+        link->takes_logins = message->eir.is_present && message->eir.capabilities & EIR_CAN_LOGIN;
+    }
+    if (!secret_blocks(node, link) && !auth_is_message(bytes)) {
+        if (message != NULL) return bus_message(node, link->number, message);
+        peer_stats_receive(node, link, bytes);
+        health_watch_receive(node, link, bytes);
+        return true;
+    }
+    if (message != NULL) message_destroy(message);
+    bool was_proved = secret_admits(node, link);
+    if (!secret_receive(node, link, bytes)) {
+        bus_cut(node, link);
+        return false;
+    }
+    if (was_proved || !secret_admits(node, link)) return bus_catch_up(node, link);
+    connection_number number = link->number;
+    struct cluster_event event = bus_event(node, CLUSTER_LINK_PROVED);
+    event.link = link->bus_link;
+    bus_step(node, &event);
+    link = node_link_find(node, number);
+    return link != NULL && bus_catch_up(node, link);
 }
 
 /* Here and not where a message is added: closing steps the core, whose effects are then running. */
@@ -563,21 +547,21 @@ static void bus_cut_backlogs(struct node *node)
     }
 }
 
-/* Closes links over cluster-link-sendbuf-limit. Has links prove the credentials, and closes those
- * that must and do not. */
+/* Closes links over cluster-link-sendbuf-limit. Has links prove the secret, and closes those that
+ * must and do not. */
 static void bus_cron(struct node *node)
 {
     if (node->cluster == NULL) return;
     bus_watch_password(node);
     bus_cut_backlogs(node);
     heartbeat_links_review_grants(node);
+    if (node->secret->version == 0) return;
     secret_watch(node);
-    admission_watch(node);
     for (uint32_t place = 0; place < node->links.count; place++) {
         struct link *link = node->links.items[place];
         if (link->number == 0 || link->kind != CONNECTION_BUS) continue;
-        if (secret_check_link(node, link) && admission_review(node, link))
-            (void)bus_catch_up(node, link);
+        if (secret_check_link(node, link))
+            (void)bus_catch_up(node, link); /* it may no longer be required */
         else
             bus_cut(node, link);
     }
@@ -602,6 +586,7 @@ static size_t bus_decode(struct node *node, connection_number number, struct byt
         }
         struct bytes whole = bytes_of(bytes.data + used_all, used);
         used_all += used;
+        if (is_publication(message)) node->bus->pubsub_bytes_in += used;
         if (!bus_admit(node, node_link_find(node, number), whole, message)) return SIZE_MAX;
     }
 }
@@ -823,7 +808,6 @@ static void bus_released(struct node *node, struct link *link)
 {
     if (link->bus_link != 0) number_map_remove(&node->bus->bus_links, link->bus_link);
     secret_forget(link);
-    admission_forget(link);
 }
 
 static const struct connection_handler bus_connections = {

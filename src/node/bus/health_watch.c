@@ -10,7 +10,6 @@
 #include "cluster/codec/eir_messages.h"
 #include "cluster/health_view.h"
 #include "cluster/view.h"
-#include "node/auth/admission.h"
 #include "node/auth/secret.h"
 #include "node/bus/metadata_file.h"
 #include "node/bus/nodes_conf.h"
@@ -78,7 +77,7 @@ static void send_report(struct node *node, struct link *link, const struct healt
 {
     struct buffer message = { 0 };
     health_report_write(report, node->clock.now_ms, &message);
-    if (admission_holds(node, link))
+    if (secret_blocks(node, link))
         secret_queue(node, link, buffer_bytes(&message));
     else
         output_append(&link->output, buffer_bytes(&message));

@@ -3,7 +3,6 @@
 #include "node/bus/heartbeat_links.h"
 
 #include "cluster/codec/wire.h"
-#include "node/auth/admission.h"
 #include "node/auth/secret.h"
 #include "node/bus/bus.h"
 #include "node/core/effects.h"
@@ -18,7 +17,7 @@ static void write_and_destroy(struct cluster_message *message, struct buffer *ou
 
 void heartbeat_links_hand_out(struct node *node, struct link *link, struct lease_grant *grant)
 {
-    ensure(!admission_holds(node, link));
+    ensure(!secret_blocks(node, link));
     struct node_effect *effect = node_add_effect(node, NODE_RESPOND);
     effect->connection = link->number;
     effect->grant = lease_grant_share(grant);

@@ -11,7 +11,7 @@
 
 #include "base/memory.h"
 #include "cluster/view.h"
-#include "node/auth/admission.h"
+#include "node/auth/secret.h"
 #include "node/bus/own_stats.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
@@ -94,7 +94,7 @@ static bool may_ask(const struct node *node, const struct link *link)
 {
     bool is_outbound = (link->bus_link & 1) != 0;
     return node_link_is_open_bus(link) && is_outbound && link->takes_logins &&
-           !link->is_for_heartbeats && !admission_holds(node, link);
+           !link->is_for_heartbeats && !secret_blocks(node, link);
 }
 
 static time_ms urgency_of(const struct row *row, time_ms now_ms)

@@ -29,6 +29,11 @@ static void refuse_client(struct node *node, struct link *link, const char *text
     node->traffic.connections_rejected++;
 }
 
+bool clients_is_loopback(const char *ip)
+{
+    return strncmp(ip, "127.", 4) == 0 || strcmp(ip, "::1") == 0;
+}
+
 /* Protected mode keeps strangers out, and a replica is none. What shows that is an open link of the
  * bus with a member at the same address: more than an address in the table, for somebody answers
  * there. Others on that machine may replicate too, but their own node has these data already. */
@@ -37,7 +42,7 @@ static bool member_speaks_from(const struct node *node, const char *ip)
     for (uint32_t place = 0; place < node->links.count && node->cluster != NULL; place++) {
         const struct link *link = node->links.items[place];
         struct node_id id;
-        if (!node_link_is_open_bus(link) || !link->is_admitted) continue;
+        if (link->number == 0 || link->kind != CONNECTION_BUS || link->is_closing) continue;
         if (strcmp(link->names.remote_ip, ip) != 0) continue;
         if (!cluster_link_peer(node->cluster, link->bus_link, &id)) continue;
         size_t index = (size_t)cluster_peer_find(node->cluster, &id);
@@ -115,7 +120,7 @@ static void admit(struct node *node, struct link *link)
     }
     bool is_protected =
         node->config->protected_mode && engine_acl(node->engine)->default_user->takes_any_password;
-    bool is_local = names->is_unix || ip_is_loopback(names->remote_ip);
+    bool is_local = names->is_unix || clients_is_loopback(names->remote_ip);
     if (!is_protected || (is_local && !link->session->has_remote_hop)) return;
     if (!link->wants_primary && member_speaks_from(node, names->remote_ip))
         link->session->flags |= SESSION_REPLICATES;

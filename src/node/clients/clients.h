@@ -32,6 +32,7 @@ struct primary_client {
 void clients_adopt(struct node *node, struct link *link, const struct primary_client *client);
 /* More connections are open than maxclients allows, if `more` are added. */
 bool clients_exceed_limit(const struct node *node, unsigned more);
+bool clients_is_loopback(const char *ip);
 
 void clients_fini(struct node *node);
 void clients_close(struct node *node, struct link *link);

@@ -96,12 +96,6 @@ static void lock_slots(struct node *node, struct slot_job *job, enum slot_lock l
 
 static void establish(struct node *node, struct slot_job *job, struct link *link)
 {
-    if (!login_may_send_keys(node, &job->target)) {
-        slot_job_decide(job, END_REFUSED,
-                        "The target has not proved this node's password. Give both the same "
-                        "requirepass, or set primaryauth to the target's password");
-        return;
-    }
     struct buffer command = { 0 };
     slot_job_write_establish(&command, job);
     output_append(&link->output, buffer_bytes(&command));

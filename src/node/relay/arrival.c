@@ -90,7 +90,7 @@ static void take_introduction(struct node *node, struct relayed *relayed)
         config->tls_auth_clients_user != CONFIG_TLS_USER_OFF &&
         config->tls_auth_clients_user == introduction.user_field)
         buffer_append(&relayed->users, introduction.users);
-    relayed->has_remote_hop = !link->names.is_unix && !ip_is_loopback(link->names.remote_ip);
+    relayed->has_remote_hop = !link->names.is_unix && !clients_is_loopback(link->names.remote_ip);
     introduction.names.fd = link->names.fd;
     link->names = introduction.names;
     buffer_fini(&relayed->early);

@@ -88,7 +88,7 @@ static const char *find_refusal(const struct node *node, const struct link *link
     if (count > (config->maxclients + 1) / 2 || clients_exceed_limit(node, 0))
         return "-ERR max number of clients reached\r\n";
     bool is_protected = config->protected_mode && config->standalone.sentinel_password.size == 0;
-    return is_protected && !ip_is_loopback(link->names.remote_ip) ? DENIED : NULL;
+    return is_protected && !clients_is_loopback(link->names.remote_ip) ? DENIED : NULL;
 }
 
 static void sentinel_accepted(struct node *node, struct link *link)

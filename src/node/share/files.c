@@ -182,6 +182,7 @@ static void propose_from_files(struct node *node, struct proposal *proposal,
                                const struct note_entry *entry)
 {
     const struct own_files *files = &share_of(node)->files;
+    size_t count_before = proposal->change.count;
     if (bytes_equal(entry->setting, BYTES(SHARED_USERS))) {
         shared_users_replace(proposal, &files->users);
         shared_option_propose(node, proposal, files->config, "requirepass");
@@ -193,13 +194,15 @@ static void propose_from_files(struct node *node, struct proposal *proposal,
     share_of(node)->is_refusal_logged = is_repeated;
     check(node, proposal, entry->setting);
     shared_change_reduce(&proposal->change, proposal->base);
-    if (proposal->change.count > 0 && !is_repeated)
+    if (proposal->change.count > count_before && !is_repeated)
         node_emit(node, EVENT_SHARED_FILES_AGREE, .name = entry->setting);
     shared_change_settle(&proposal->change, entry->setting, entry->digest);
 }
 
+/* One setting at a time, but the sync options together. Those stay due while they are refused. */
 static void propose_due(struct node *node, struct proposal *proposal)
 {
+    bool has_sync_option = false;
     SHARED_EACH(proposal->base, SHARED_AGREED, item)
     {
         struct note_entry entry;
@@ -208,8 +211,14 @@ static void propose_due(struct node *node, struct proposal *proposal)
         if (share_is_guarantee(item->name) ? share_is_founders_time(node)
                                            : !share_bus_is_protected(node->config))
             continue;
+        bool is_sync_option = sync_option_is_one(item->name);
+        if (is_sync_option
+                ? !sync_options_may_follow_files(node, cluster_shared_metadata(node->cluster))
+                : has_sync_option)
+            continue;
         propose_from_files(node, proposal, &entry);
-        return;
+        if (!is_sync_option) return;
+        has_sync_option = true;
     }
 }
 

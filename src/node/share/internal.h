@@ -2,7 +2,7 @@
  *
  *   share.c      the service: follows the metadata, and proposes one change at a time
  *   files.c      changes that no client asks for: founding, and files that most members agree on
- *   sync_options.c   cluster-sync-copies and cluster-sync-default never fall without a command
+ *   sync_options.c   cluster-sync-copies and cluster-sync-default, which change as a pair
  *   options.c    CONFIG SET, and the list itself
  *   users.c      ACL SETUSER, DELUSER and LOAD;  functions.c: the FUNCTION command
  *   source_commands.c   CLUSTER SOURCE and CLUSTER CUTOVER
@@ -18,6 +18,8 @@
 #include "node/core/state.h"
 #include "node/share/share.h"
 #include "script/scripts.h"
+
+#define SYNC_REASON_SIZE 160
 
 /* A change in the making. */
 struct proposal {
@@ -77,6 +79,9 @@ struct share {
 
     struct own_files files;
     struct sync_settings configured; /* at the last change of the configuration */
+    bool keeps_sync_options;         /* its own, while the metadata have none yet */
+    bool is_sync_refusal_logged;
+    char reason[SYNC_REASON_SIZE]; /* of the last refusal of these two options */
 };
 
 static inline struct share *share_of(const struct node *node)
@@ -140,6 +145,7 @@ bool shared_options_apply(struct node *node, const struct shared_items *items);
 /* --- sync_options.c --- */
 #define SYNC_OPTION_COUNT 2
 extern const char *const sync_options[SYNC_OPTION_COUNT];
+bool sync_option_is_one(struct bytes setting);
 /* Whether `setting` is one of them, and `config` has a weaker value than the items. */
 bool sync_option_is_weaker(const struct config *config, const struct shared_items *items,
                            struct bytes setting);
@@ -149,6 +155,15 @@ void sync_options_on_configure(struct node *node);
 /* Whether an earlier group had more than the items; the second proposes that. */
 bool sync_options_are_missing(const struct node *node, const struct shared_items *items);
 void sync_options_propose_missing(struct node *node, struct proposal *proposal);
+/* Whether the metadata may be about to get this node's values, which it must then keep. */
+bool sync_options_are_awaited(const struct node *node, const struct metadata *metadata);
+/* Whether what most files ask for can take effect now. If not, it logs the reason once. */
+bool sync_options_may_follow_files(struct node *node, const struct metadata *metadata);
+/* For a CONFIG SET that would result in `config`: NULL, or why it is refused. */
+const char *sync_options_refusal(const struct node *node, const struct config *before,
+                                 const struct config *config, const char **blamed);
+/* The other option, if the value that `config` has for `setting` makes sense only with it. */
+const char *sync_option_implied(const struct config *config, const char *setting);
 
 /* --- source_commands.c --- */
 void source_run_replicaof(struct call *call);

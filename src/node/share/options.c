@@ -31,7 +31,8 @@ const char *share_check_config(const struct node *node, const struct config *bef
                                const char **blamed)
 {
     const struct config *config = node->config;
-    if (node->cluster == NULL) return NULL;
+    const char *refusal = sync_options_refusal(node, before, config, blamed);
+    if (refusal != NULL || node->cluster == NULL) return refusal;
     const struct metadata *metadata = cluster_shared_metadata(node->cluster);
     *blamed = "cluster-consensus";
     if (config->cluster_consensus == CONFIG_CONSENSUS_NO &&
@@ -94,14 +95,13 @@ bool shared_options_apply(struct node *node, const struct shared_items *items)
     }
     node->config->is_voter_preference_implied =
         shared_items_find(items, SHARED_OPTION, BYTES(SHARED_VOTER_PREFERENCE)) == NULL;
-    /* The founder proposes its own values. Until they arrive, clients that expect synchronous
-     * commands must get an error and no asynchronous one, so that default stays. */
+    bool keeps = sync_options_are_awaited(node, cluster_shared_metadata(node->cluster));
+    share_of(node)->keeps_sync_options = keeps;
     for (size_t i = 0; i < shared_guarantee_count; i++) {
         struct bytes name = bytes_text(shared_guarantees[i].name);
         if (shared_items_find(items, SHARED_OPTION, name) != NULL)
             share_of(node)->stored_guarantees |= 1u << i;
-        else if (!share_gives_first_value(node, i) &&
-                 !bytes_equal(name, BYTES(SHARED_SYNC_DEFAULT)))
+        else if (!share_gives_first_value(node, i) && !(keeps && sync_option_is_one(name)))
             set_here(node, name, bytes_text(shared_guarantees[i].absent), false);
     }
     return true;
@@ -206,12 +206,25 @@ static void overrule_files(const struct node *node, struct proposal *proposal, s
     buffer_fini(&own);
 }
 
+static void refuse_sync_options(const struct node *node, struct proposal *proposal,
+                                const struct config *config)
+{
+    const char *blamed, *why = sync_options_refusal(node, node->config, config, &blamed);
+    if (why != NULL)
+        buffer_printf(&proposal->reply,
+                      "-ERR CONFIG SET failed (possibly related to argument '%s') - %s", blamed,
+                      why);
+}
+
 static void compute_set(struct node *node, const struct share_command *command,
                         struct proposal *proposal)
 {
     struct buffer error = { 0 };
     struct config *config = try_pairs(node, command->words, command->word_count / 2, false, &error);
-    if (config == NULL) buffer_printf(&proposal->reply, "-%.*s", (int)error.size, error.data);
+    if (config == NULL)
+        buffer_printf(&proposal->reply, "-%.*s", (int)error.size, error.data);
+    else
+        refuse_sync_options(node, proposal, config);
     for (size_t i = 0; config != NULL && i < command->word_count; i += 2) {
         if (proposal->reply.size > 0) break;
         const char *name = config_row_find(command->words[i])->name;
@@ -220,6 +233,11 @@ static void compute_set(struct node *node, const struct share_command *command,
         else
             shared_option_propose(node, proposal, config, name);
         overrule_files(node, proposal, bytes_text(name));
+        const char *implied = sync_option_implied(config, name);
+        if (implied != NULL) {
+            shared_option_propose(node, proposal, config, implied);
+            overrule_files(node, proposal, bytes_text(implied));
+        }
         bool is_of_user = strcmp(name, "requirepass") == 0 && proposal->reply.size == 0;
         if (is_of_user && share_is_in(proposal->base, SHARED_USERS))
             shared_users_require_password(node, proposal, command->words[i + 1]);

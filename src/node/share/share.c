@@ -37,6 +37,7 @@ static void notice_change(struct node *node, const struct metadata *metadata)
     share->change_id = change_id;
     share->is_current = share->are_functions_current = false;
     share->have_functions_failed = share->is_refusal_logged = false;
+    share->is_sync_refusal_logged = false;
     share->is_due = true;
 }
 
@@ -252,7 +253,8 @@ static void share_cron(struct node *node)
     if (node->cluster == NULL) return;
     struct share *share = share_of(node);
     share->is_due = true;
-    share->is_current &= share->files.is_compared; /* the founder's time may be over */
+    /* The founder's time may be over. */
+    share->is_current &= share->files.is_compared && !share->keeps_sync_options;
 }
 
 static void share_role_changed(struct node *node)

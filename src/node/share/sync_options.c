@@ -1,12 +1,27 @@
-/* cluster-sync-copies and cluster-sync-default never fall without a command: neither by a file, nor
- * with the metadata or the group (cluster/group/sync_settings.h). */
+/* cluster-sync-copies and cluster-sync-default. They never fall without a command: neither by a
+ * file, nor with the metadata or the group (cluster/group/sync_settings.h).
+ *
+ * The default without enough copies makes every data command fail. So the two are judged as a pair,
+ * and neither a command nor the files bring a cluster that serves into that state. */
+#include "base/memory.h"
 #include "cluster/consensus/in_sync_set.h"
+#include "cluster/view.h"
 #include "engine/wait/synchronous.h"
 #include "node/bus/nodes_conf.h"
 #include "node/core/events.h"
 #include "node/share/internal.h"
+#include <stdio.h>
+
+/* For how long a node that has entered a group waits for a founder that is silent. */
+#define SILENT_FOUNDER_MS 10000
 
 const char *const sync_options[SYNC_OPTION_COUNT] = { SHARED_SYNC_COPIES, SHARED_SYNC_DEFAULT };
+
+bool sync_option_is_one(struct bytes setting)
+{
+    return bytes_equal(setting, BYTES(SHARED_SYNC_COPIES)) ||
+           bytes_equal(setting, BYTES(SHARED_SYNC_DEFAULT));
+}
 
 static struct sync_settings of_config(const struct config *config)
 {
@@ -25,11 +40,18 @@ static bool is_weaker(struct sync_settings one, struct sync_settings other, stru
     return bytes_equal(setting, BYTES(SHARED_SYNC_DEFAULT)) && !one.is_default && other.is_default;
 }
 
+static bool exceeds(struct sync_settings one, struct sync_settings other)
+{
+    return one.copies > other.copies || (one.is_default && !other.is_default);
+}
+
 bool sync_option_is_weaker(const struct config *config, const struct shared_items *items,
                            struct bytes setting)
 {
     return is_weaker(of_config(config), of_items(items), setting);
 }
+
+/* --- what nodes.conf has kept --- */
 
 static void raise_to_kept(const struct node *node, struct config *config)
 {
@@ -69,8 +91,7 @@ void sync_options_on_configure(struct node *node)
 bool sync_options_are_missing(const struct node *node, const struct shared_items *items)
 {
     return cluster_owes_sync_settings(node->cluster) &&
-           (is_below_kept(node, of_items(items), SHARED_SYNC_COPIES) ||
-            is_below_kept(node, of_items(items), SHARED_SYNC_DEFAULT));
+           exceeds(cluster_sync_settings(node->cluster), of_items(items));
 }
 
 void sync_options_propose_missing(struct node *node, struct proposal *proposal)
@@ -78,8 +99,169 @@ void sync_options_propose_missing(struct node *node, struct proposal *proposal)
     if (!sync_options_are_missing(node, proposal->base)) return;
     struct config *config = config_copy(node->config);
     raise_to_kept(node, config);
-    for (size_t i = 0; i < SYNC_OPTION_COUNT; i++)
-        if (is_below_kept(node, of_items(proposal->base), sync_options[i]))
-            shared_option_propose(node, proposal, config, sync_options[i]);
+    for (size_t i = 0; i < SYNC_OPTION_COUNT; i++) {
+        if (!is_below_kept(node, of_items(proposal->base), sync_options[i])) continue;
+        struct bytes name = bytes_text(sync_options[i]);
+        struct buffer value = { 0 };
+        config_print(config, name, &value);
+        shared_items_put(&proposal->change, SHARED_OPTION, name, buffer_bytes(&value));
+        buffer_fini(&value);
+    }
     config_destroy(config);
+}
+
+/* --- values that would stop commands --- */
+
+struct shard_size {
+    unsigned nodes;    /* that are not suspected to have failed */
+    unsigned one_slot; /* names the shard */
+};
+
+/* Of the shards that have slots. Without any, `nodes` is IN_SYNC_MAX. */
+static struct shard_size smallest_shard(const struct node *node, const struct metadata *metadata)
+{
+    unsigned *counts = memory_alloc_zero((metadata->shard_count + 1) * sizeof(*counts));
+    for (size_t i = 0; i < metadata->member_count; i++) {
+        const struct metadata_member *member = &metadata->members[i];
+        if (member->shard == NO_SHARD) continue;
+        ptrdiff_t peer = cluster_peer_find(node->cluster, &member->identity.node);
+        uint16_t flags = peer >= 0 ? cluster_peer_flags(node->cluster, (size_t)peer) : 0;
+        counts[member->shard] += !(flags & (NODE_FAIL | NODE_PFAIL));
+    }
+    struct shard_size smallest = { .nodes = IN_SYNC_MAX };
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        uint16_t owner = metadata->owners[slot];
+        if (owner != NO_SHARD && counts[owner] < smallest.nodes)
+            smallest = (struct shard_size){ counts[owner], slot };
+    }
+    memory_free(counts);
+    return smallest;
+}
+
+static bool lacks_copies(struct sync_settings settings)
+{
+    return settings.is_default && settings.copies == 0;
+}
+
+/* NULL, or why the change would stop commands. A step out of such a state is always possible. */
+static const char *find_obstacle(const struct node *node, const struct metadata *metadata,
+                                 struct sync_settings before, struct sync_settings after)
+{
+    if (lacks_copies(after) && !lacks_copies(before))
+        return "cluster-sync-default yes with cluster-sync-copies 0 would refuse all data "
+               "commands: set both together";
+    if (metadata == NULL || !exceeds(after, before)) return NULL;
+    struct shard_size smallest = smallest_shard(node, metadata);
+    if (smallest.nodes >= after.copies) return NULL;
+    char *reason = share_of(node)->reason;
+    (void)snprintf(reason, SYNC_REASON_SIZE,
+                   "the shard of slot %u has %u running node%s, so it would refuse all synchronous "
+                   "commands with cluster-sync-copies %u",
+                   smallest.one_slot, smallest.nodes, smallest.nodes == 1 ? "" : "s", after.copies);
+    return reason;
+}
+
+static bool knows_slots(const struct node *node)
+{
+    for (size_t i = 0; i < cluster_peer_count(node->cluster); i++)
+        if (cluster_peer_slot_count(node->cluster, i) > 0) return true;
+    return false;
+}
+
+/* A node that knows no slots has no commands to stop, and may be prepared for its cluster. */
+static const char *refusal_without_metadata(const struct node *node, struct sync_settings before,
+                                            struct sync_settings after)
+{
+    bool is_new = node->cluster != NULL && !knows_slots(node);
+    if (!is_new && after.is_default && !before.is_default)
+        return "it would refuse all data commands: synchronous commands need a cluster in "
+               "consensus mode";
+    if (!is_new) return NULL;
+    if (cluster_may_find_metadata(node->cluster) && exceeds(before, after) &&
+        exceeds(of_config(share_of(node)->files.config), after))
+        return "the cluster has not formed yet, and will take its values from the files: try "
+               "again when it has";
+    return find_obstacle(node, NULL, before, after);
+}
+
+const char *sync_options_refusal(const struct node *node, const struct config *before,
+                                 const struct config *config, const char **blamed)
+{
+    struct sync_settings old = of_config(before), after = of_config(config);
+    if (!exceeds(old, after) && !exceeds(after, old)) return NULL;
+    const struct metadata *metadata =
+        node->cluster != NULL ? cluster_shared_metadata(node->cluster) : NULL;
+    bool blames_default =
+        old.copies == after.copies || (metadata == NULL && old.is_default != after.is_default);
+    *blamed = blames_default ? SHARED_SYNC_DEFAULT : SHARED_SYNC_COPIES;
+    return metadata != NULL ? find_obstacle(node, metadata, old, after)
+                            : refusal_without_metadata(node, old, after);
+}
+
+/* The founder's values, or those of most files, may still be on their way. They must not bring the
+ * half of a pair that the command has ruled out. */
+const char *sync_option_implied(const struct config *config, const char *setting)
+{
+    struct sync_settings settings = of_config(config);
+    if (strcmp(setting, SHARED_SYNC_COPIES) == 0 && settings.copies == 0)
+        return SHARED_SYNC_DEFAULT;
+    bool needs_copies = strcmp(setting, SHARED_SYNC_DEFAULT) == 0 && settings.is_default;
+    return needs_copies ? SHARED_SYNC_COPIES : NULL;
+}
+
+/* --- files --- */
+
+/* Most files have changed the option to what this node's says. */
+static bool is_due(const struct node *node, const struct shared_items *items, const char *name)
+{
+    const struct shared_item *agreed = shared_items_find(items, SHARED_AGREED, bytes_text(name));
+    if (agreed == NULL || !shared_is_due(agreed)) return false;
+    struct buffer value = { 0 };
+    config_print(share_of(node)->files.config, bytes_text(name), &value);
+    bool is_own = shared_digest(buffer_bytes(&value)) == shared_agreed_digest(agreed);
+    buffer_fini(&value);
+    return is_own;
+}
+
+static struct sync_settings with_due(const struct node *node, const struct shared_items *items)
+{
+    struct sync_settings settings = of_items(items), own = of_config(share_of(node)->files.config);
+    if (is_due(node, items, SHARED_SYNC_COPIES)) settings.copies = MAX(settings.copies, own.copies);
+    if (is_due(node, items, SHARED_SYNC_DEFAULT)) settings.is_default |= own.is_default;
+    return settings;
+}
+
+bool sync_options_may_follow_files(struct node *node, const struct metadata *metadata)
+{
+    const struct shared_items *items = &metadata->shared.items;
+    struct sync_settings before = of_items(items), after = with_due(node, items);
+    const char *obstacle = find_obstacle(node, metadata, before, after);
+    if (obstacle == NULL) return true;
+    const char *name = after.copies > before.copies ? SHARED_SYNC_COPIES : SHARED_SYNC_DEFAULT;
+    if (!share_of(node)->is_sync_refusal_logged)
+        node_emit(node, EVENT_SHARED_REFUSED, .name = bytes_text(name), .cause = obstacle);
+    share_of(node)->is_sync_refusal_logged = true;
+    return false;
+}
+
+/* The founder proposes its first values before its note, and writes one as soon as any member has.
+ * A node that has restarted in its group is past all that. */
+static bool awaits_founder(const struct node *node, const struct metadata *metadata)
+{
+    time_ms entered_ms = share_of(node)->entered_ms;
+    if (entered_ms == 0 || node->clock.now_ms - entered_ms >= SILENT_FOUNDER_MS) return false;
+    const struct node_id *founder = &metadata->group.founder;
+    return share_is_founders_time(node) || (metadata_find_member(metadata, founder) != NULL &&
+                                            shared_note_of(metadata, founder).size == 0);
+}
+
+/* Meanwhile clients that expect synchronous commands get an error, and no asynchronous command. */
+bool sync_options_are_awaited(const struct node *node, const struct metadata *metadata)
+{
+    const struct shared_items *items = &metadata->shared.items;
+    struct sync_settings shared = of_items(items);
+    if (!exceeds(of_config(node->config), shared)) return false;
+    if (sync_options_are_missing(node, items) || awaits_founder(node, metadata)) return true;
+    struct sync_settings due = with_due(node, items);
+    return exceeds(due, shared) && find_obstacle(node, metadata, shared, due) == NULL;
 }

@@ -119,6 +119,24 @@ class Replies(Case):
         reader.call("CLIENT", "SYNC", "OFF")
         self.assertEqual(reader.call("GET", "text"), b"old")
 
+    def test_a_lock_that_expires_while_its_reply_is_withheld_is_not_granted(self):
+        primary, _, replica = self.start_shard(3, **PATIENT)
+        late, scripted, holder = (synchronous(primary) for _ in range(3))
+        script = "for i = 1, 1e6 do end return redis.call('SET', KEYS[1], 1, 'PX', 200)"
+        with not_applying(replica):
+            late.send_bytes(encode("INCR", "n") + encode("SET", "lock", "late", "NX", "PX", 200)
+                            + encode("INCR", "n"))
+            scripted.send("EVAL", script, 1, "scripted")
+            wait_until(lambda: primary.call("GET", "n") == b"2")
+            self.assertEqual(code_of(scripted.read()), "UNCONFIRMED")
+            wait_until(lambda: not primary.call("EXISTS", "lock"))
+            holder.send("SET", "lock", "holder", "NX", "PX", 600000)
+            wait_until(lambda: primary.call("EXISTS", "lock"))
+        self.assertEqual([code_of(late.read()) for _ in range(3)], [1, "UNCONFIRMED", 2])
+        self.assertEqual(holder.read(), "OK")
+        self.assertEqual(late.call("GET", "lock"), b"holder")
+        self.assertEqual(field(primary, "eir_sync_replies_unconfirmed"), 2)
+
     def test_a_member_that_must_stay_causes_unconfirmed_and_then_noreplicas(self):
         primary, _, replica = self.start_shard(3)
         client = synchronous(primary)
@@ -140,6 +158,19 @@ class Replies(Case):
         self.assertEqual(field(primary, "eir_sync_replies_unconfirmed"), 3)
         wait_copies(primary, 3)
         self.assertEqual(client.call("INCR", "n"), 3)
+
+    def test_delivery_counts_and_idle_consumers_survive_a_failover(self):
+        primary, _, _ = self.start_shard(2, cluster_sync_default="yes")
+        client = primary.client()
+        client.call("XGROUP", "CREATE", "s", "g", "$", "MKSTREAM")
+        client.call("XADD", "s", "1-1", "job", "poison")
+        for consumer, start in ("one", ">"), ("idle", ">"), ("one", 0), ("one", 0):
+            client.call("XREADGROUP", "GROUP", "g", consumer, "STREAMS", "s", start)
+        primary.kill()
+        client = voters.wait_writer(self.cluster.running()).client()
+        self.assertEqual(client.call("XPENDING", "s", "g", "-", "+", 1)[0][3], 3)
+        self.assertEqual([row[1] for row in client.call("XINFO", "CONSUMERS", "s", "g")],
+                         [b"idle", b"one"])
 
     def test_a_deposed_primary_confirms_nothing(self):
         primary, _, replica = self.start_shard(3)
@@ -245,6 +276,10 @@ class Refusals(Case, one_shard.TestCase):
     def test_nothing_runs_without_consensus_mode_or_with_no_copies(self):
         server = self.start_server(cluster_sync_default="yes")
         self.assertRegex(str(server.client().ask("SET", "a", 1)), "^NOREPLICAS.*consensus mode")
+        server.call("CONFIG", "SET", "cluster-sync-default", "no")
+        self.assertRegex(str(server.client().ask("CONFIG", "SET", "cluster-sync-default", "yes")),
+                         "^ERR CONFIG SET failed.*consensus mode")
+        self.assertEqual(server.call("SET", "a", 1), "OK")
         primary = self.form(1, 3).primary_of(0)
         client = synchronous(primary)
         self.assertRegex(str(client.ask("SET", "a", 1)), "^NOREPLICAS.*cluster-sync-copies")

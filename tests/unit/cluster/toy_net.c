@@ -270,6 +270,7 @@ void toy_perform(struct toy *toy, int index)
         case CLUSTER_SAVE_METADATA: toy_save_begin(toy, index, buffer_bytes(&effect->file)); break;
         case CLUSTER_CHECK_KEYS: checks++; break;
         case CLUSTER_MEASURE_LOAD: measures = true; break;
+        case CLUSTER_PROVE:
         case CLUSTER_SET_ASIDE:
         case CLUSTER_EXPORT_SLOTS: break;
         case CLUSTER_ANSWER:
