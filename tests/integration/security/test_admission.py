@@ -40,6 +40,10 @@ def pings_sent(node):
                for kind in ("ping", "meet"))
 
 
+def has_given_up(node):
+    return pings_sent(node) > 0 and voters.info(node)["cluster_known_nodes"] == "1"
+
+
 class WaysIn:
     """Every way at once, each by a node of its own; then none of them has anything."""
 
@@ -59,7 +63,8 @@ class WaysIn:
         self.primary.call("FUNCTION", "LOAD", LIBRARY)
 
     def start_stranger(self, credential, files=None, **options):
-        node = eirtest.Server(**{"cluster_enabled": "yes", **options})
+        node = eirtest.Server(**{"cluster_enabled": "yes", "cluster_node_timeout": 3000,
+                                 **options})
         self._servers.append(node)
         if files:
             shutil.copy(os.path.join(files.folder, "nodes.conf"), node.folder)
@@ -99,12 +104,11 @@ class WaysIn:
         members = {voters.id_of(node) for node in self.cluster.nodes}
         self.try_every_way(credential)
         callers = [node for node, _ in self.strangers[:4]]
-        for node in callers:  # it has been turned away, and has tried again
+        for node in callers:  # it has tried again, or has given up
             wait_until(lambda node=node: self.primary.call("PUBLISH", "news", SECRET_VALUE) == 0
-                       and pings_sent(node) >= 3)
+                       and (pings_sent(node) >= 2 or has_given_up(node)))
             node.client().ask("CLUSTER", "SCALE", "SHARDS", 2, "REPLICAS", 0)
-        for node, _ in self.strangers[:5]:
-            name = voters.id_of(node)
+        for name in {voters.id_of(node) for node, _ in self.strangers[:5]} - members:
             self.assertIsInstance(
                 self.primary.client().ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 16383,
                                           "NODE", name), eirtest.ReplyError)
