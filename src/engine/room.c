@@ -6,6 +6,8 @@
  * One look at a counter before each command that may need memory; the rest only above the limit.
  * A round of eviction ends after its budget of time even when there is no room yet: then commands
  * go on meanwhile, and the next turn evicts further. Refused is only when nothing may go. */
+#include "engine/room.h"
+
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "engine/internal.h"
@@ -20,8 +22,8 @@ static size_t memory_over(const struct engine *engine)
     return used > limit ? used - limit : 0;
 }
 
-/* A hand-over or a paused server must not change: its replicas count offsets. A restore must not
- * lose keys. */
+/* A hand-over or a paused server must not change: its replicas count offsets. A restore
+ * counts the keys that it loses (room.h). */
 static bool may_evict(const struct engine *engine)
 {
     return !engine_is_paused(engine) && !restore_mark_is_closed(&engine->permit.restore_mark);
@@ -87,6 +89,24 @@ void room_check(struct engine *engine)
     engine->room.is_lacking = engine->permit.is_loading; /* what is not here yet cannot be chosen */
     if (engine->permit.is_loading || !may_evict(engine)) return;
     make_room(engine);
+}
+
+void engine_evict_excess(struct engine *engine, struct engine_clock clock)
+{
+    if (engine->settings.memory_max == 0 || !engine->settings.may_evict) return;
+    if (engine_is_paused(engine)) return;
+    engine->clock = clock;
+    struct access access = { .wall_ms = clock.wall_ms,
+                             .may_expire = true,
+                             .changes = &engine->changes };
+    /* The DEL of a small key takes as much as the key until it is in the stream, so the excess is
+     * not read again. */
+    for (int64_t excess = (int64_t)memory_over(engine); excess > 0;) {
+        int64_t before = (int64_t)memory_lasting();
+        if (!keyspace_evict(engine->keyspace, &access, &engine->settings.evict)) return;
+        excess -= before - (int64_t)memory_lasting();
+        propagation_of_changes(engine);
+    }
 }
 
 void room_forget(struct engine *engine)

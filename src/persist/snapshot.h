@@ -215,6 +215,8 @@ bool snapshot_reader_is_refused(const struct snapshot_reader *reader);
 NODISCARD enum err snapshot_reader_end(struct snapshot_reader *reader);
 const struct snapshot_result *snapshot_reader_result(const struct snapshot_reader *reader);
 const struct snapshot_error *snapshot_reader_error(const struct snapshot_reader *reader);
+/* Bytes of its buffers, which grow with the longest string. */
+size_t snapshot_reader_buffer_bytes(const struct snapshot_reader *reader);
 
 enum snapshot_part {
     SNAPSHOT_START,

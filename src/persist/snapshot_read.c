@@ -114,6 +114,12 @@ const struct snapshot_error *snapshot_reader_error(const struct snapshot_reader 
     return &reader->error;
 }
 
+size_t snapshot_reader_buffer_bytes(const struct snapshot_reader *reader)
+{
+    return reader->waiting.capacity + reader->key.capacity + reader->room.capacity +
+           reader->decoder.room.capacity + reader->decoder.second.capacity;
+}
+
 struct snapshot_place snapshot_reader_place(const struct snapshot_reader *reader)
 {
     const struct rdb_codec *codec = rdb_codec_at(reader->result.version, reader->type);

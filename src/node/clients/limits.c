@@ -12,6 +12,7 @@
 #include "node/core/events.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
+#include "node/restore/restore.h"
 
 #define IDLE_PERIOD_MS 1000
 #define OUTPUT_SMALL   (1 * KIB)
@@ -123,7 +124,7 @@ static void check_idle(struct node *node)
             session->active_ms = MAX(session->active_ms, node->clock.now_ms - 1);
         if (node->clock.now_ms - session->active_ms <= timeout_ms) continue;
         if (session->kind != SESSION_CLIENT || session_is_subscriber(session)) continue;
-        if (session->flags & SESSION_MONITOR) continue;
+        if (session->flags & SESSION_MONITOR || restore_uses_session(node, session->id)) continue;
         if (session->blocked.reason != BLOCK_NONE || session->close != SESSION_STAYS) continue;
         log_verbose("Closing idle client");
         session_close(node->engine, session, SESSION_CLOSES_NOW);

@@ -1,26 +1,51 @@
-/* Loading one part of a backup. */
+/* Loading the parts of a backup, or only measuring them. */
 #include "node/restore/part.h"
 
+#include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
+#include "node/core/data.h"
 #include "node/core/reading.h"
 #include "node/core/state.h"
 #include "persist/dump.h"
 #include "persist/snapshot.h"
 
 #define PAYLOAD_KEEP_MAX (256 * KIB)
+/* What the tables of keys take (base/table.h): at least a line and a header, which is much for a
+ * slot with few keys, and then so much for each key. */
+#define TABLE_BYTES_MIN     96
+#define TABLE_BYTES_PER_KEY 10
+
+struct restore_parts {
+    struct node *node; /* borrowed */
+    bool is_dry_run;
+    /* Owned. In a dry run it has the key that is being measured; otherwise the names of the keys
+     * that the owners of open slots had. */
+    struct keyspace *scratch;
+    struct footprint footprint;
+    struct slot_set slots_with_keys;
+    size_t count;                                  /* of those that have begun and not ended */
+    struct restore_part *items[RESTORE_PARTS_MAX]; /* owned */
+};
 
 struct restore_part {
+    struct restore_parts *parts; /* borrowed */
+    size_t index;
     struct snapshot_reader *reader; /* owned */
     struct slot_set slots, open;
     struct call *call; /* borrowed while bytes are fed */
     struct buffer payload;
+    bool has_finished_value; /* in these bytes */
+    size_t unfinished_bytes;
 };
+
+/* ---- one key ---- */
 
 static bool wants_key(void *context, struct bytes key)
 {
-    const struct restore_part *part = context;
+    struct restore_part *part = context;
     unsigned slot = key_slot(key);
+    part->has_finished_value = true; /* the one before this key */
     return slot_set_has(&part->slots, slot) || slot_set_has(&part->open, slot);
 }
 
@@ -33,9 +58,8 @@ static enum snapshot_duplicate on_duplicate(void *context, struct bytes key)
     return slot_set_has(&part->slots, slot) ? DUPLICATE_REPLACES : DUPLICATE_IS_SKIPPED;
 }
 
-static void propagate_key(void *context, uint32_t db, const struct entry *entry)
+static void propagate_key(struct restore_part *part, uint32_t db, const struct entry *entry)
 {
-    struct restore_part *part = context;
     char number[NUMBER_TEXT_MAX];
     bool expires = entry_expiry_ms(entry) != EXPIRY_NONE;
     /* To RESTORE, 0 is no expiry. The reader has dropped keys that ended as early as that. */
@@ -58,27 +82,80 @@ static void propagate_key(void *context, uint32_t db, const struct entry *entry)
     buffer_trim(&part->payload, PAYLOAD_KEEP_MAX);
 }
 
-struct restore_part *restore_part_create(struct node *node, const struct slot_set *slots,
-                                         const struct slot_set *open)
+static void measure_key(struct restore_parts *parts, const struct entry *entry)
 {
-    struct restore_part *part = memory_alloc_zero(sizeof(*part));
-    part->slots = *slots;
-    part->open = *open;
-    struct snapshot_reader_options options = reading_options(node, node->keyspace);
+    uint64_t bytes = entry_memory(entry, 0) + TABLE_BYTES_PER_KEY;
+    unsigned slot = keyspace_is_clustered(parts->scratch) ? key_slot(entry_key(entry)) : 0;
+    if (!slot_set_has(&parts->slots_with_keys, slot)) bytes += TABLE_BYTES_MIN;
+    slot_set_add(&parts->slots_with_keys, slot);
+    footprint_add(&parts->footprint, bytes, entry_expiry_ms(entry) != EXPIRY_NONE);
+}
+
+static void drop_key(struct keyspace *keyspace, uint32_t db, const struct entry *entry,
+                     enum change_kind kind)
+{
+    struct key key = keyspace_key(keyspace, db, entry_key(entry));
+    bool existed =
+        keyspace_delete_as(keyspace, &(struct access){ .ignores_expiry = true }, &key, kind);
+    ensure(existed);
+}
+
+/* If the owner's copy of a key in an open slot has been evicted, the importer's older copy must
+ * not take its place. */
+static bool is_outdated(struct restore_part *part, uint32_t db, struct bytes name)
+{
+    unsigned slot = key_slot(name);
+    if (!slot_set_has(&part->open, slot)) return false;
+    struct keyspace *names = part->parts->scratch;
+    struct key key = keyspace_key(names, db, name);
+    struct access access = { 0 };
+    if (!slot_set_has(&part->slots, slot)) return keyspace_peek(names, &access, &key) != NULL;
+    keyspace_put_integer(names, &access, &key, 0);
+    return false;
+}
+
+static void take_key(void *context, uint32_t db, const struct entry *entry)
+{
+    struct restore_part *part = context;
+    struct restore_parts *parts = part->parts;
+    part->has_finished_value = true;
+    measure_key(parts, entry);
+    if (parts->is_dry_run)
+        drop_key(parts->scratch, db, entry, CHANGE_DELETED);
+    else if (is_outdated(part, db, entry_key(entry)))
+        drop_key(parts->node->keyspace, db, entry, CHANGE_EVICTED);
+    else
+        propagate_key(part, db, entry);
+}
+
+/* ---- one part ---- */
+
+void restore_part_begin(struct restore_parts *parts, size_t index, const struct slot_set *slots,
+                        const struct slot_set *open)
+{
+    ensure(restore_parts_find(parts, index) == NULL);
+    struct restore_part *part = memory_alloc(sizeof(*part));
+    *part = (struct restore_part){ .parts = parts, .index = index, .slots = *slots, .open = *open };
+    struct snapshot_reader_options options =
+        reading_options(parts->node, parts->is_dry_run ? parts->scratch : parts->node->keyspace);
     options.ignores_checksum = false;
     options.wants_key = wants_key;
     options.on_duplicate = on_duplicate;
-    options.has_put = propagate_key;
+    options.has_put = take_key;
     options.visit_context = part;
     part->reader = snapshot_reader_create(&options);
-    return part;
+    parts->items[index] = part;
+    parts->count++;
 }
 
-void restore_part_destroy(struct restore_part *part)
+static void destroy_part(struct restore_part *part)
 {
     if (part == NULL) return;
+    part->parts->items[part->index] = NULL;
+    part->parts->count--;
     snapshot_reader_destroy(part->reader);
     buffer_fini(&part->payload);
+    memory_waits_now(MEMORY_QUERIES, &part->unfinished_bytes, 0);
     memory_free(part);
 }
 
@@ -89,12 +166,26 @@ static bool refuse(struct restore_part *part, struct call *call)
     return false;
 }
 
+/* Like a request that is being received, an unfinished value evicts no key and refuses no write.
+ * Its size is known from what the memory has grown by since the last value. */
+static void note_unfinished(struct restore_part *part, int64_t growth)
+{
+    size_t bytes = part->has_finished_value
+                       ? snapshot_reader_buffer_bytes(part->reader) + part->payload.capacity
+                       : (size_t)MAX((int64_t)part->unfinished_bytes + growth, 0);
+    memory_waits_now(MEMORY_QUERIES, &part->unfinished_bytes, bytes);
+    part->has_finished_value = false;
+}
+
 bool restore_part_feed(struct restore_part *part, struct call *call, struct bytes bytes)
 {
     size_t consumed;
+    int64_t before = (int64_t)memory_lasting();
     part->call = call;
     enum err err = snapshot_reader_feed(part->reader, bytes, &consumed);
     part->call = NULL;
+    garbage_destroy(keyspace_garbage_take(part->parts->scratch));
+    note_unfinished(part, (int64_t)memory_lasting() - before);
     if (err) return refuse(part, call);
     reply_ok(call);
     return true;
@@ -104,9 +195,50 @@ bool restore_part_end(struct restore_part *part, struct call *call)
 {
     if (snapshot_reader_end(part->reader)) return refuse(part, call);
     const struct snapshot_result *result = snapshot_reader_result(part->reader);
-    reading_log_skipped(node_of(call), result);
+    if (!part->parts->is_dry_run) reading_log_skipped(node_of(call), result);
     reply_array(call, 2);
     reply_integer(call, (int64_t)result->keys_loaded);
     reply_integer(call, (int64_t)result->keys_expired);
+    destroy_part(part);
     return true;
+}
+
+size_t restore_part_unfinished_bytes(const struct restore_part *part)
+{
+    return part->unfinished_bytes;
+}
+
+/* ---- all parts ---- */
+
+struct restore_parts *restore_parts_create(struct node *node, bool is_dry_run)
+{
+    struct restore_parts *parts = memory_alloc_zero(sizeof(*parts));
+    parts->node = node;
+    parts->is_dry_run = is_dry_run;
+    parts->scratch = data_create_keyspace(node);
+    return parts;
+}
+
+void restore_parts_destroy(struct restore_parts *parts)
+{
+    if (parts == NULL) return;
+    for (size_t i = 0; parts->count > 0; i++) destroy_part(parts->items[i]);
+    keyspace_destroy(parts->scratch);
+    memory_free(parts);
+}
+
+struct restore_part *restore_parts_find(const struct restore_parts *parts, size_t index)
+{
+    ensure(index < RESTORE_PARTS_MAX);
+    return parts->items[index];
+}
+
+bool restore_parts_have_ended(const struct restore_parts *parts)
+{
+    return parts->count == 0;
+}
+
+const struct footprint *restore_parts_footprint(const struct restore_parts *parts)
+{
+    return &parts->footprint;
 }

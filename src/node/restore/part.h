@@ -1,22 +1,37 @@
-/* One part of a backup, an RDB file, on its way into the keyspace. Its keys are replicated as
+/* The parts of a backup, RDB files, on their way into the keyspace. Their keys are replicated as
  * ordinary writes. */
 #ifndef EIR_NODE_RESTORE_PART_H
 #define EIR_NODE_RESTORE_PART_H
 
 #include "cluster/codec/types.h"
+#include "node/restore/footprint.h"
+
+#define RESTORE_PARTS_MAX SLOT_COUNT /* one for each shard */
 
 struct call;
 struct node;
 struct restore_part;
+struct restore_parts;
+
+/* In a dry run each key is built as this node would keep it, measured, and dropped. */
+struct restore_parts *restore_parts_create(struct node *node, bool is_dry_run);
+void restore_parts_destroy(struct restore_parts *parts); /* NULL is allowed */
+/* Borrowed; NULL unless it has begun and not ended. */
+struct restore_part *restore_parts_find(const struct restore_parts *parts, size_t index);
+bool restore_parts_have_ended(const struct restore_parts *parts);
+/* Of all keys so far, be they evicted since. */
+const struct footprint *restore_parts_footprint(const struct restore_parts *parts);
 
 /* Only keys of `slots` and `open` are loaded; functions and auxiliary fields are not. An open slot
  * was moving, and has keys in two parts. If both have a key, the one with it in `slots` wins. */
-struct restore_part *restore_part_create(struct node *node, const struct slot_set *slots,
-                                         const struct slot_set *open);
-void restore_part_destroy(struct restore_part *part); /* NULL is allowed */
+void restore_part_begin(struct restore_parts *parts, size_t index, const struct slot_set *slots,
+                        const struct slot_set *open);
 /* These answer the call, and return false if that was an error. */
 bool restore_part_feed(struct restore_part *part, struct call *call, struct bytes bytes);
-/* The reply is the number of keys that were loaded, and of those that had expired. */
+/* Destroys the part if it succeeds. The reply is the number of keys that were loaded, and of those
+ * that had expired. */
 bool restore_part_end(struct restore_part *part, struct call *call);
+/* The memory of its buffers and its unfinished value, which does not count for maxmemory. */
+size_t restore_part_unfinished_bytes(const struct restore_part *part);
 
 #endif

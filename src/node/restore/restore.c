@@ -1,7 +1,12 @@
 /* LOADBACKUP: one primary's share of a restore.
  *
+ *   VERSION                   of these steps: 2. Release 0.3 lacks those marked with +
  *   CHECK policy code...      would these libraries load? The policy is FLUSH or REPLACE
+ * + MEASURE                   begins a dry run: the next parts are measured, and change nothing
+ * + FITS                      ends it; answers 1 or 0, the bytes needed, and those after eviction
  *   CLOSE run slots [FORCE]   clients get LOADING from now on; answers the number of keys
+ * + FLUSH                     deletes all keys, also where FLUSHALL is disabled
+ * + EVICT                     keys may be evicted while they are loaded
  *   PART n slots [open]       part n begins (part.h); slots are a bitmap of 2,048 bytes
  *   DATA n bytes              parts may be interleaved
  *   END n
@@ -11,11 +16,15 @@
  *
  * From CLOSE to SEAL or CANCEL the restore belongs to one connection, which alone may read and
  * write keys. It loses that right to the next CLOSE, and when the node loses its role or a slot.
- * Nothing is ever resumed: the next run closes again, flushes, and starts over. */
+ * Nothing is ever resumed: the next run closes again, flushes, and starts over.
+ *
+ * A connection that was told that its backup fits is not stopped by maxmemory afterwards, since it
+ * has deleted keys on that word. */
 #include "node/restore/restore.h"
 
 #include "base/memory.h"
 #include "cluster/view.h"
+#include "engine/room.h"
 #include "node/core/commit.h"
 #include "node/core/events.h"
 #include "node/core/state.h"
@@ -27,14 +36,27 @@
 #include "repl/primary.h"
 #include "script/scripts.h"
 
-#define PARTS_MAX SLOT_COUNT /* one for each shard */
+#define STEPS_VERSION 2
+/* While a string is read, it may take twice its size as input, and once more decompressed. */
+#define UNFINISHED_PER_LIMIT 3
+
+struct dry_run {
+    uint64_t session_id;         /* 0: there is none */
+    struct restore_parts *parts; /* owned; NULL after FITS */
+    uint64_t used_bytes;         /* by the node, at MEASURE */
+    bool has_fit;
+};
 
 struct restore {
-    struct restore_part **parts; /* owned; PARTS_MAX of them, or NULL */
-    size_t part_count;           /* that have not ended */
+    struct dry_run dry_run;
+
+    uint64_t closer_id;          /* the session of the last CLOSE */
+    struct restore_parts *parts; /* owned; NULL unless that is still the restorer */
     struct slot_set slots;       /* that the node had at CLOSE */
     struct restore_mark before;  /* the mark that CLOSE replaced */
     bool has_loaded;             /* a part has begun since */
+    bool has_fit;                /* in a dry run of the restorer */
+    bool evicts;
 
     struct restore_mark placed; /* the last mark whose place in the stream is known */
     int64_t offset;             /* at or behind that place */
@@ -50,20 +72,37 @@ static const struct restore_mark *mark_of(const struct node *node)
     return &engine_permit(node->engine)->restore_mark;
 }
 
-static void drop_parts(struct node *node)
+static void end_dry_run(struct restore *restore)
 {
-    struct restore *restore = restore_of(node);
-    for (size_t i = 0; restore->parts != NULL && i < PARTS_MAX; i++)
-        restore_part_destroy(restore->parts[i]);
-    memory_free(restore->parts);
-    restore->parts = NULL;
-    restore->part_count = 0;
+    restore_parts_destroy(restore->dry_run.parts);
+    restore->dry_run = (struct dry_run){ 0 };
 }
 
 static void end_session(struct node *node)
 {
+    struct restore *restore = restore_of(node);
     engine_permit(node->engine)->restorer_id = 0;
-    drop_parts(node);
+    restore_parts_destroy(restore->parts);
+    restore->parts = NULL;
+    restore->evicts = false;
+}
+
+static bool is_restorer(const struct call *call)
+{
+    return engine_permit(call->engine)->restorer_id == call->session->id;
+}
+
+static bool is_in_dry_run(const struct call *call)
+{
+    const struct dry_run *dry_run = &restore_of(node_of(call))->dry_run;
+    return dry_run->session_id == call->session->id && dry_run->parts != NULL;
+}
+
+bool restore_uses_session(const struct node *node, uint64_t session_id)
+{
+    const struct restore *restore = restore_of(node);
+    return session_id == restore->dry_run.session_id ||
+           (session_id == restore->closer_id && restore_mark_is_closed(mark_of(node)));
 }
 
 static void set_mark(struct call *call, struct restore_mark mark)
@@ -119,6 +158,30 @@ static uint64_t count_keys(const struct keyspace *keyspace)
     return count;
 }
 
+static struct footprint_room room_of(const struct call *call, bool may_evict, uint64_t used_bytes)
+{
+    const struct engine_settings *settings = engine_settings(call->engine);
+    struct footprint_room room = { .limit_bytes = settings->memory_max,
+                                   .base_bytes = node_of(call)->memory_at_start,
+                                   .used_bytes = used_bytes };
+    if (may_evict && settings->may_evict)
+        room.eviction = settings->evict.is_volatile_only ? EVICTS_VOLATILE_KEYS : EVICTS_ANY_KEY;
+    return room;
+}
+
+/* A dry run goes on beyond the limit, to say how much is needed, unless one value is too large. */
+static bool has_room(struct call *call, const struct restore *restore,
+                     const struct restore_part *part)
+{
+    struct footprint_room room = room_of(call, restore->evicts, 0);
+    if (room.limit_bytes == 0 || (is_restorer(call) && restore->has_fit)) return true;
+    if (restore_part_unfinished_bytes(part) / UNFINISHED_PER_LIMIT <= room.limit_bytes &&
+        (!is_restorer(call) || footprint_fits(restore_parts_footprint(restore->parts), &room)))
+        return true;
+    reply_error(call, "OOM The backup does not fit into 'maxmemory'");
+    return false;
+}
+
 /* ---- subcommands; false: the connection may not go on with this restore ---- */
 
 static void ignore_library(void *context, struct bytes name, struct bytes code)
@@ -138,6 +201,45 @@ static bool run_check(struct call *call, struct restore *restore)
     else
         reply_error_bytes(call, buffer_bytes(&error), true);
     buffer_fini(&error);
+    return true;
+}
+
+static bool run_version(struct call *call, struct restore *restore)
+{
+    reply_integer(call, STEPS_VERSION);
+    return true;
+}
+
+static bool run_measure(struct call *call, struct restore *restore)
+{
+    if (is_restorer(call)) {
+        reply_error(call, "ERR This connection has a restore in progress");
+        return false;
+    }
+    end_dry_run(restore);
+    restore->dry_run.session_id = call->session->id;
+    restore->dry_run.used_bytes = memory_lasting();
+    restore->dry_run.parts = restore_parts_create(node_of(call), true);
+    reply_ok(call);
+    return true;
+}
+
+static bool run_fits(struct call *call, struct restore *restore)
+{
+    struct dry_run *dry_run = &restore->dry_run;
+    if (!restore_parts_have_ended(dry_run->parts)) {
+        reply_error(call, "ERR The backup is not measured");
+        return false;
+    }
+    const struct footprint *footprint = restore_parts_footprint(dry_run->parts);
+    struct footprint_room room = room_of(call, true, dry_run->used_bytes);
+    dry_run->has_fit = footprint_fits(footprint, &room);
+    reply_array(call, 3);
+    reply_integer(call, dry_run->has_fit);
+    reply_integer(call, (int64_t)(room.base_bytes + footprint->bytes));
+    reply_integer(call, (int64_t)footprint_least_bytes(footprint, &room));
+    restore_parts_destroy(dry_run->parts);
+    dry_run->parts = NULL;
     return true;
 }
 
@@ -162,69 +264,90 @@ static bool run_close(struct call *call, struct restore *restore)
     restore->slots = slots;
     restore->has_loaded = false;
     set_mark(call, mark);
-    engine_permit(call->engine)->restorer_id = call->session->id;
+    engine_permit(call->engine)->restorer_id = restore->closer_id = call->session->id;
+    restore->parts = restore_parts_create(node_of(call), false);
+    bool has_dry_run = restore->dry_run.session_id == call->session->id;
+    restore->has_fit = has_dry_run && restore->dry_run.has_fit;
+    if (has_dry_run) end_dry_run(restore);
     reply_integer(call, (int64_t)key_count);
     return true;
+}
+
+/* Unlike FLUSHALL it needs the restorer, so a run that was displaced deletes nothing of the next.
+ */
+static bool run_flush(struct call *call, struct restore *restore)
+{
+    engine_counters(call->engine)->has_flushed_all = true;
+    keyspace_flush_all(call->keyspace, call->access);
+    call_changed(call);
+    call_propagate_in(call, -1, 2, (struct bytes[]){ BYTES("FLUSHALL"), BYTES("ASYNC") });
+    reply_ok(call);
+    return true;
+}
+
+/* It is asked for, because the tool of release 0.3 would not report the loss. */
+static bool run_evict(struct call *call, struct restore *restore)
+{
+    restore->evicts = true;
+    reply_ok(call);
+    return true;
+}
+
+static struct restore_parts *parts_of(const struct call *call, const struct restore *restore)
+{
+    return is_restorer(call) ? restore->parts : restore->dry_run.parts;
+}
+
+static const char *why_not_loadable(const struct call *call, const struct restore *restore,
+                                    const struct slot_set *slots, const struct slot_set *open)
+{
+    for (size_t i = 0; i < sizeof(slots->bits); i++)
+        if ((slots->bits[i] | open->bits[i]) & ~restore->slots.bits[i])
+            return "ERR This node lacks one of the slots";
+    return !restore->has_loaded && count_keys(call->keyspace) > 0 ? "ERR This node has keys" : NULL;
 }
 
 static bool run_part(struct call *call, struct restore *restore)
 {
     int64_t index;
     struct slot_set slots, open = { { 0 } };
-    if (!read_number(call, PARTS_MAX - 1, &index) || !read_slots(call, 3, &slots)) return false;
+    if (!read_number(call, RESTORE_PARTS_MAX - 1, &index) || !read_slots(call, 3, &slots))
+        return false;
     if (call->argc == 5 && !read_slots(call, 4, &open)) return false;
-    const char *error = NULL;
-    if (!restore->has_loaded && count_keys(call->keyspace) > 0) error = "ERR This node has keys";
-    if (restore->parts != NULL && restore->parts[index] != NULL) error = "ERR This part has begun";
-    for (size_t i = 0; i < sizeof(slots.bits); i++)
-        if ((slots.bits[i] | open.bits[i]) & ~restore->slots.bits[i])
-            error = "ERR This node lacks one of the slots";
+    const char *error = is_restorer(call) ? why_not_loadable(call, restore, &slots, &open) : NULL;
+    if (restore_parts_find(parts_of(call, restore), (size_t)index) != NULL)
+        error = "ERR This part has begun";
     if (error != NULL) {
         reply_error(call, error);
         return false;
     }
-    if (restore->parts == NULL)
-        restore->parts = memory_alloc_zero(PARTS_MAX * sizeof(struct restore_part *));
-    restore->parts[index] = restore_part_create(node_of(call), &slots, &open);
-    restore->part_count++;
-    restore->has_loaded = true;
+    restore_part_begin(parts_of(call, restore), (size_t)index, &slots, &open);
+    restore->has_loaded |= is_restorer(call);
     reply_ok(call);
     return true;
 }
 
-static struct restore_part **find_part(struct call *call, struct restore *restore)
+static struct restore_part *find_part(struct call *call, struct restore *restore)
 {
     int64_t index;
-    if (!read_number(call, PARTS_MAX - 1, &index)) return NULL;
-    if (restore->parts != NULL && restore->parts[index] != NULL) return &restore->parts[index];
-    reply_error(call, "ERR No such part");
-    return NULL;
-}
-
-/* A closed node evicts nothing, and must not be opened only to evict what it has just loaded. */
-static bool has_room(struct call *call)
-{
-    size_t limit = engine_settings(call->engine)->memory_max;
-    if (limit == 0 || memory_lasting() <= limit) return true;
-    reply_error(call, "OOM The backup does not fit into 'maxmemory'");
-    return false;
+    if (!read_number(call, RESTORE_PARTS_MAX - 1, &index)) return NULL;
+    struct restore_part *part = restore_parts_find(parts_of(call, restore), (size_t)index);
+    if (part == NULL) reply_error(call, "ERR No such part");
+    return part;
 }
 
 static bool run_data(struct call *call, struct restore *restore)
 {
     call_hide(call, 3);
-    struct restore_part **part = find_part(call, restore);
-    return part != NULL && has_room(call) && restore_part_feed(*part, call, call_arg(call, 3));
+    struct restore_part *part = find_part(call, restore);
+    return part != NULL && has_room(call, restore, part) &&
+           restore_part_feed(part, call, call_arg(call, 3));
 }
 
 static bool run_end(struct call *call, struct restore *restore)
 {
-    struct restore_part **part = find_part(call, restore);
-    if (part == NULL || !has_room(call) || !restore_part_end(*part, call)) return false;
-    restore_part_destroy(*part);
-    *part = NULL;
-    restore->part_count--;
-    return true;
+    struct restore_part *part = find_part(call, restore);
+    return part != NULL && has_room(call, restore, part) && restore_part_end(part, call);
 }
 
 static bool run_seal(struct call *call, struct restore *restore)
@@ -232,7 +355,8 @@ static bool run_seal(struct call *call, struct restore *restore)
     struct restore_mark mark = { .stage = RESTORE_LOADED, .run = mark_of(node_of(call))->run };
     if (!read_number(call, INT64_MAX, &mark.digest) || !has_slots(call, &restore->slots))
         return false;
-    if (restore->part_count > 0 || (!restore->has_loaded && count_keys(call->keyspace) > 0)) {
+    if (!restore_parts_have_ended(restore->parts) ||
+        (!restore->has_loaded && count_keys(call->keyspace) > 0)) {
         reply_error(call, "ERR The backup is not loaded");
         return false;
     }
@@ -268,17 +392,44 @@ static bool run_cancel(struct call *call, struct restore *restore)
     return true;
 }
 
+/* Which connections may take a step. */
+enum { FOR_RESTORER = 1, FOR_DRY_RUN = 2, FOR_OTHERS = 4, FOR_ALL = 7 };
+
 static const struct subcommand {
     const char *name;
     bool (*run)(struct call *call, struct restore *restore);
     uint32_t argc_min, argc_max;
-    bool is_for_restorer;
+    unsigned callers;
 } subcommands[] = {
-    { "close", run_close, 4, 5, false },  { "part", run_part, 4, 5, true },
-    { "data", run_data, 4, 4, true },     { "end", run_end, 3, 3, true },
-    { "seal", run_seal, 3, 3, true },     { "open", run_open, 3, 3, false },
-    { "cancel", run_cancel, 2, 2, true }, { "check", run_check, 3, UINT32_MAX, false },
+    { "version", run_version, 2, 2, FOR_ALL },
+    { "check", run_check, 3, UINT32_MAX, FOR_ALL },
+    { "measure", run_measure, 2, 2, FOR_ALL },
+    { "fits", run_fits, 2, 2, FOR_DRY_RUN },
+    { "close", run_close, 4, 5, FOR_ALL },
+    { "flush", run_flush, 2, 2, FOR_RESTORER },
+    { "evict", run_evict, 2, 2, FOR_RESTORER },
+    { "part", run_part, 4, 5, FOR_RESTORER | FOR_DRY_RUN },
+    { "data", run_data, 4, 4, FOR_RESTORER | FOR_DRY_RUN },
+    { "end", run_end, 3, 3, FOR_RESTORER | FOR_DRY_RUN },
+    { "seal", run_seal, 3, 3, FOR_RESTORER },
+    { "open", run_open, 3, 3, FOR_ALL },
+    { "cancel", run_cancel, 2, 2, FOR_RESTORER },
 };
+
+static void run_step(struct call *call, const struct subcommand *row)
+{
+    struct node *node = node_of(call);
+    unsigned caller = is_restorer(call)     ? FOR_RESTORER
+                      : is_in_dry_run(call) ? FOR_DRY_RUN
+                                            : FOR_OTHERS;
+    if (!(row->callers & caller)) {
+        reply_error(call, "ERR This connection has no restore in progress");
+        return;
+    }
+    if (row->run(call, restore_of(node))) return;
+    if (caller == FOR_RESTORER) end_session(node);
+    if (caller == FOR_DRY_RUN) end_dry_run(restore_of(node));
+}
 
 static void run_loadbackup(struct call *call)
 {
@@ -286,7 +437,6 @@ static void run_loadbackup(struct call *call)
     const struct subcommand *row = NULL;
     for (size_t i = 0; i < COUNT_OF(subcommands); i++)
         if (call_arg_is(call, 1, subcommands[i].name)) row = &subcommands[i];
-    bool is_restorer = engine_permit(node->engine)->restorer_id == call->session->id;
     call_propagate_nothing(call);
     if (row == NULL || call->argc < row->argc_min || call->argc > row->argc_max)
         reply_syntax_error(call);
@@ -294,10 +444,8 @@ static void run_loadbackup(struct call *call)
         reply_error(call, "LOADING Valkey is loading the dataset in memory");
     else if (node_is_replica(node) || call->session->kind != SESSION_CLIENT)
         reply_error(call, "ERR Only a client of a primary can restore a backup");
-    else if (row->is_for_restorer && !is_restorer)
-        reply_error(call, "ERR This connection has no restore in progress");
-    else if (!row->run(call, restore_of(node)) && is_restorer)
-        end_session(node);
+    else
+        run_step(call, row);
 }
 
 /* clang-format off */
@@ -365,11 +513,23 @@ static void restore_cron(struct node *node)
 {
     uint64_t id = engine_permit(node->engine)->restorer_id;
     if (id == 0 || engine_session_find(node->engine, id) == NULL) end_session(node);
+    id = restore_of(node)->dry_run.session_id;
+    if (id != 0 && engine_session_find(node->engine, id) == NULL) end_dry_run(restore_of(node));
+}
+
+/* Before the clients, when the last turn's keys are in the stream and no longer count twice. */
+static void evict_excess(struct node *node)
+{
+    if (restore_of(node)->evicts && engine_permit(node->engine)->restorer_id != 0 &&
+        node_keyspace_is_consistent(node))
+        engine_evict_excess(node->engine, node_engine_clock(node));
 }
 
 static void restore_role_changed(struct node *node)
 {
-    if (node_is_replica(node)) end_session(node);
+    if (!node_is_replica(node)) return;
+    end_session(node);
+    end_dry_run(restore_of(node));
 }
 
 static void restore_slot_lost(struct node *node, unsigned slot)
@@ -396,11 +556,18 @@ static void restore_read_aux(struct node *node, const struct snapshot_result *re
     engine_set_restore_mark(node->engine, &result->restore_mark);
 }
 
+static void restore_destroy(struct node *node)
+{
+    restore_parts_destroy(restore_of(node)->parts);
+    end_dry_run(restore_of(node));
+}
+
 const struct service restore_service = {
     .name = "restore",
     .size = sizeof(struct restore),
-    .destroy = drop_parts,
+    .destroy = restore_destroy,
     .turn[PHASE_CRON] = restore_cron,
+    .turn[PHASE_BEFORE_CLIENTS] = evict_excess,
     .turn[PHASE_AFTER_CLIENTS] = place_mark,
     .role_changed = restore_role_changed,
     .slot_lost = restore_slot_lost,

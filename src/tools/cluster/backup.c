@@ -216,7 +216,7 @@ static bool save_parts(struct backup *backup)
     bool with_users = backup->run->options->with_users;
     read_cluster_id(backup->primaries[0], &backup->manifest);
     bool is_good = (!with_users || fetch_users(backup->view->servers[0], &users)) &&
-                   backup_writer_begin(writer, &backup->manifest);
+                   backup_writer_begin(writer, &backup->manifest, buffer_bytes(&users));
     for (size_t i = 0; is_good && i < backup->primary_count; i++)
         console_print(backup->view->console, CONSOLE_TITLE, ">>> Node %s -> Saving RDB...\n",
                       backup->primaries[i]->address);
@@ -354,20 +354,12 @@ static void write_content(const struct backup *backup, struct json *json)
     json_close(json, ']');
 }
 
-static void print_json(const struct backup *backup, bool is_good, bool is_complete)
+static void write_result(const struct backup *backup, bool is_complete)
 {
-    struct json json = { 0 };
-    json_open(&json, NULL, '{');
-    json_boolean(&json, "ok", is_good);
-    json_boolean(&json, "complete", is_complete);
-    json_integer(&json, "attempts", backup->attempts);
-    if (is_complete) write_content(backup, &json);
-    json_close(&json, '}');
-    if (backup->view->console->leaves_stdout)
-        console_error("%.*s\n", (int)json.text.size, json.text.data);
-    else
-        json_print(&json);
-    json_fini(&json);
+    struct json *json = &backup->view->console->result;
+    json_boolean(json, "complete", is_complete);
+    json_integer(json, "attempts", backup->attempts);
+    if (is_complete) write_content(backup, json);
 }
 
 static bool save_and_verify(struct backup *backup, uint64_t *key_count)
@@ -382,7 +374,8 @@ static bool save_and_verify(struct backup *backup, uint64_t *key_count)
         (!is_dated || backup_verify_directory(console, backup->writer.path, key_count)))
         return true;
     if (terminal_is_interrupted()) console_print(console, CONSOLE_BAD, "[ERR] Interrupted.\n");
-    console_print(console, CONSOLE_BAD, "[ERR] The backup in %s is not complete.\n", root);
+    if (!backup->writer.is_refused)
+        console_print(console, CONSOLE_BAD, "[ERR] The backup in %s is not complete.\n", root);
     return false;
 }
 
@@ -391,7 +384,7 @@ int subcommand_backup(struct cluster_run *run)
     struct console *console = run->view.console;
     console->leaves_stdout = strcmp(run->options->words[1], "-") == 0;
     if (console->leaves_stdout && run->options->keep > 0) {
-        console_error("[ERR] --cluster-keep needs a directory.\n");
+        console_fail(console, "[ERR] --cluster-keep needs a directory.\n");
         return 1;
     }
     struct backup backup = { .run = run, .view = &run->view };
@@ -404,7 +397,7 @@ int subcommand_backup(struct cluster_run *run)
     if (is_complete && run->options->keep > 0)
         is_good = backup_keep(&backup.writer, (size_t)run->options->keep, key_count,
                               &backup.removed_count);
-    if (console->is_json) print_json(&backup, is_good, is_complete);
+    write_result(&backup, is_complete);
     if (backup.writer.disk != NULL) backup_writer_close(&backup.writer);
     backup_manifest_fini(&backup.manifest);
     memory_free(backup.primaries);

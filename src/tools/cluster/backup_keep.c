@@ -31,7 +31,8 @@ static void consider(void *context, const char *name)
 {
     struct search *search = context;
     const struct backup_manifest *newest = search->writer->manifest;
-    if (!is_date(name)) return;
+    /* A backup that was copied or renamed has two dates. It is older only by both. */
+    if (!is_date(name) || strcmp(name, strrchr(search->writer->path, '/') + 1) >= 0) return;
     char *path = backup_path(search->writer->root, name);
     struct backup_manifest manifest = { 0 };
     if (directory_is_real(path) && backup_manifest_load(search->writer->disk, path, &manifest) &&
@@ -67,7 +68,8 @@ static bool remove_backup(const struct backup_writer *writer, const char *name)
     struct backup_manifest manifest;
     enum err err = backup_manifest_load(writer->disk, path, &manifest) ? ERR_NONE : ERR_MALFORMED;
     for (size_t i = 0; !err && i < manifest.part_count; i++)
-        err = remove_file(writer->disk, path, manifest.parts[i].name);
+        if (!backup_part_is_replaced(path, &manifest.parts[i]))
+            err = remove_file(writer->disk, path, manifest.parts[i].name);
     if (!err) err = remove_file(writer->disk, path, BACKUP_MANIFEST_NAME);
     if (err)
         console_print(writer->console, CONSOLE_BAD, "[ERR] Cannot remove %s: %s\n", path,

@@ -122,8 +122,9 @@ static bool copy(struct cli_transfer *transfer, size_t index, struct backup_writ
     }
     progress_end(&progress);
     if (err)
-        console_error("I/O Error reading RDB payload from socket: %s after %llu bytes\n",
-                      cli_link_reason(transfer->link, err), (unsigned long long)transfer->passed);
+        console_fail(writer->console,
+                     "I/O Error reading RDB payload from socket: %s after %llu bytes\n",
+                     cli_link_reason(transfer->link, err), (unsigned long long)transfer->passed);
     return !err && !writer->has_failed;
 }
 
@@ -137,7 +138,9 @@ static bool read_one(struct server *server, size_t index, struct backup_writer *
     resp_value_destroy(reply);
     server_extend_timeout(server, SNAPSHOT_IDLE_MS);
     struct cli_transfer transfer;
-    bool is_good = cli_transfer_start(&transfer, &server->link) && copy(&transfer, index, writer);
+    bool is_good = cli_transfer_start(&transfer, &server->link);
+    if (!is_good) console_note_failure(writer->console, "SYNC with %s failed\n", server->address);
+    is_good = is_good && copy(&transfer, index, writer);
     cli_transfer_end(&transfer);
     cli_link_close(&server->link);
     if (is_good) console_error("Transfer finished with success.\n");

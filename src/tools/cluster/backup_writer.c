@@ -27,27 +27,6 @@ struct part_output {
     uint64_t written_out;
 };
 
-char *backup_path(const char *directory, const char *name)
-{
-    struct buffer path = { 0 };
-    size_t size;
-    buffer_printf(&path, "%s/%s", directory, name);
-    return buffer_take(&path, &size);
-}
-
-bool backup_manifest_load(struct disk *disk, const char *directory,
-                          struct backup_manifest *manifest)
-{
-    struct buffer text = { 0 };
-    char *path = backup_path(directory, BACKUP_MANIFEST_NAME);
-    *manifest = (struct backup_manifest){ 0 };
-    enum err err = disk_read_whole(disk, path, BACKUP_MANIFEST_SIZE_MAX, &text);
-    if (!err) err = backup_manifest_parse(buffer_bytes(&text), manifest);
-    memory_free(path);
-    buffer_fini(&text);
-    return !err;
-}
-
 static bool check(struct backup_writer *writer, enum err err, const char *path)
 {
     if (err && !writer->has_failed)
@@ -96,21 +75,31 @@ static bool publish_file(struct backup_writer *writer, const char *name)
     return !err;
 }
 
-static bool lists(const struct backup_manifest *manifest, const char *name)
-{
-    for (size_t i = 0; i < manifest->part_count; i++)
-        if (strcmp(manifest->parts[i].name, name) == 0) return true;
-    return false;
-}
-
 /* After a failover a shard's file has another name. The old one would look like a further shard. */
 static void remove_superseded(struct backup_writer *writer, const struct backup_manifest *earlier,
                               const struct backup_manifest *manifest)
 {
     if (!backup_is_of_same_cluster(earlier, manifest)) return;
     for (size_t i = 0; i < earlier->part_count; i++)
-        if (!lists(manifest, earlier->parts[i].name))
+        if (!backup_find_part(manifest, earlier->parts[i].name) &&
+            !backup_part_is_replaced(writer->root, &earlier->parts[i]))
             remove_file(writer->disk, writer->root, earlier->parts[i].name);
+}
+
+static void keep_staging(struct backup_writer *writer)
+{
+    console_print(writer->console, CONSOLE_BAD, "[ERR] The new backup is in %s\n", writer->staging);
+    memory_free(writer->staging); /* so that it is not discarded */
+    writer->staging = NULL;
+}
+
+static bool may_replace(struct backup_writer *writer, const struct backup_manifest *manifest,
+                        uint64_t users_checksum)
+{
+    if (backup_may_replace(writer->console, writer->disk, writer->root, manifest, users_checksum))
+        return true;
+    writer->has_failed = writer->is_refused = true;
+    return false;
 }
 
 static bool publish(struct backup_writer *writer, const struct backup_manifest *manifest,
@@ -125,9 +114,7 @@ static bool publish(struct backup_writer *writer, const struct backup_manifest *
     if (is_good && has_earlier) remove_superseded(writer, &earlier, manifest);
     backup_manifest_fini(&earlier);
     if (is_good) return check(writer, clear_staging(writer), writer->staging);
-    console_print(writer->console, CONSOLE_BAD, "[ERR] The new backup is in %s\n", writer->staging);
-    memory_free(writer->staging); /* so that it is not discarded */
-    writer->staging = NULL;
+    keep_staging(writer);
     return false;
 }
 
@@ -137,7 +124,10 @@ static bool finish_earlier_run(struct backup_writer *writer)
     if (writer->is_dated || !directory_is_real(writer->staging) ||
         !backup_manifest_load(writer->disk, writer->staging, &staged))
         return true;
-    bool is_good = publish(writer, &staged, true);
+    const struct backup_part *users = backup_find_part(&staged, BACKUP_USERS_NAME);
+    bool is_good = may_replace(writer, &staged, users != NULL ? users->checksum : 0);
+    if (!is_good) keep_staging(writer);
+    is_good = is_good && publish(writer, &staged, true);
     backup_manifest_fini(&staged);
     return is_good;
 }
@@ -214,7 +204,8 @@ static bool flush_archive(struct backup_writer *writer)
     return check(writer, err, "standard output");
 }
 
-bool backup_writer_begin(struct backup_writer *writer, struct backup_manifest *manifest)
+bool backup_writer_begin(struct backup_writer *writer, struct backup_manifest *manifest,
+                         struct bytes users)
 {
     ensure(writer->root != NULL || writer->manifest == NULL);
     close_outputs(writer);
@@ -231,6 +222,8 @@ bool backup_writer_begin(struct backup_writer *writer, struct backup_manifest *m
         clock_print_compact(manifest->created_ms, date);
         memory_free(writer->path);
         writer->path = backup_path(writer->root, date);
+    } else if (!may_replace(writer, manifest, backup_checksum(0, users))) {
+        return false;
     }
     enum err err = clear_staging(writer);
     if (!err) err = directory_create_private(writer->staging);

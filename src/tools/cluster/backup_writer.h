@@ -4,9 +4,7 @@
 #ifndef EIR_TOOLS_CLUSTER_BACKUP_WRITER_H
 #define EIR_TOOLS_CLUSTER_BACKUP_WRITER_H
 
-#include "base/disk.h"
-#include "tools/backup/manifest.h"
-#include "tools/cluster/console.h"
+#include "tools/cluster/backup_replace.h"
 
 #define BACKUP_DATE_SIZE 20 /* of the name of a dated sub-directory: 20260101T030000.000Z */
 
@@ -15,6 +13,7 @@ struct backup_writer {
     const char *root;        /* borrowed; NULL: a stream */
     bool is_dated;
     bool has_failed;
+    bool is_refused;   /* it has failed in order to spare what the directory holds */
     struct disk *disk; /* owned */
     int lock;
     char *staging; /* owned: the sub-directory that is written */
@@ -26,12 +25,6 @@ struct backup_writer {
     struct buffer archive; /* of a stream: bytes on their way out */
 };
 
-/* "directory/name", owned by the caller. */
-char *backup_path(const char *directory, const char *name);
-/* Reads the manifest of that directory without printing anything; false: it has no valid one. */
-bool backup_manifest_load(struct disk *disk, const char *directory,
-                          struct backup_manifest *manifest);
-
 /* `root` is a directory, which is created and locked, or "-". Close the writer in any case. */
 bool backup_writer_open(struct backup_writer *writer, struct console *console, const char *root,
                         bool is_dated);
@@ -41,8 +34,10 @@ void backup_writer_close(struct backup_writer *writer);
 bool backup_writer_replaces(const struct backup_writer *writer);
 
 /* The manifest lists all parts; the writer fills in their sizes and checksums. A directory may be
- * begun again, which discards what was written; a stream may not. */
-bool backup_writer_begin(struct backup_writer *writer, struct backup_manifest *manifest);
+ * begun again, which discards what was written; a stream may not. Fails if a commit would harm what
+ * is there (backup_replace.h), for which it needs the content of the part with the users. */
+bool backup_writer_begin(struct backup_writer *writer, struct backup_manifest *manifest,
+                         struct bytes users);
 bool backup_writer_append(struct backup_writer *writer, size_t part_index, struct bytes bytes);
 /* Makes the backup durable and gives it its place. Without a manifest it is marked incomplete. */
 bool backup_writer_commit(struct backup_writer *writer, bool has_manifest);

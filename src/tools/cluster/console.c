@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define FAILURE_SIZE_MAX 4096 /* a thousand nodes may each have an error */
+
 void console_init(struct console *console, bool is_json, bool says_yes)
 {
     const char *terminal = getenv("TERM");
@@ -20,6 +22,34 @@ void console_init(struct console *console, bool is_json, bool says_yes)
 void console_fini(struct console *console)
 {
     buffer_fini(&console->input);
+    json_fini(&console->result);
+    buffer_fini(&console->failure);
+}
+
+static void note_failure(struct console *console, const char *format, va_list arguments)
+{
+    char text[1024];
+    vsnprintf(text, sizeof(text), format, arguments);
+    struct buffer *failure = &console->failure;
+    struct bytes rest = bytes_text(text), line;
+    if (bytes_starts_with(rest, BYTES("[ERR] "))) rest = bytes_from(rest, strlen("[ERR] "));
+    while (rest.size > 0 && failure->size < FAILURE_SIZE_MAX &&
+           bytes_next_part(&rest, '\n', &line)) {
+        if (line.size == 0) continue;
+        if (failure->size > 0)
+            buffer_append_text(failure,
+                               strchr(".:", failure->data[failure->size - 1]) ? " " : ". ");
+        buffer_append(failure, line);
+    }
+}
+
+void console_note_failure(struct console *console, const char *format, ...)
+{
+    if (console->is_muted) return;
+    va_list arguments;
+    va_start(arguments, format);
+    note_failure(console, format, arguments);
+    va_end(arguments);
 }
 
 static void print(FILE *to, const char *format, va_list arguments)
@@ -55,6 +85,9 @@ void console_print(struct console *console, enum console_style style, const char
     va_start(arguments, format);
     print(to, format, arguments);
     va_end(arguments);
+    va_start(arguments, format);
+    if (style == CONSOLE_BAD) note_failure(console, format, arguments);
+    va_end(arguments);
     if (has_colour) fputs("\033[0m", to);
     fflush(to); /* shows progress, and keeps the order with standard error */
 }
@@ -77,6 +110,33 @@ void console_error(const char *format, ...)
     va_start(arguments, format);
     print(stderr, format, arguments);
     va_end(arguments);
+}
+
+void console_fail(struct console *console, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    print(stderr, format, arguments);
+    va_end(arguments);
+    va_start(arguments, format);
+    note_failure(console, format, arguments);
+    va_end(arguments);
+}
+
+void console_print_result(struct console *console, bool is_good)
+{
+    if (!console->is_json) return;
+    struct json json = { 0 };
+    json_open(&json, NULL, '{');
+    json_boolean(&json, "ok", is_good);
+    if (console->result.text.size > 0) buffer_append_byte(&json.text, ',');
+    buffer_append(&json.text, buffer_bytes(&console->result.text));
+    if (!is_good) json_bytes(&json, "error", buffer_bytes(&console->failure));
+    json_close(&json, '}');
+    FILE *to = console->leaves_stdout ? stderr : stdout;
+    fprintf(to, "%.*s\n", (int)json.text.size, json.text.data);
+    fflush(to);
+    json_fini(&json);
 }
 
 bool console_ask(struct console *console, const char *question, struct buffer *answer)

@@ -2,7 +2,7 @@
 #ifndef EIR_TOOLS_CLUSTER_CONSOLE_H
 #define EIR_TOOLS_CLUSTER_CONSOLE_H
 
-#include "base/buffer.h"
+#include "base/json.h"
 
 enum console_style {
     CONSOLE_PLAIN,
@@ -16,10 +16,12 @@ struct console {
     bool has_colour;
     /* JSON mode: warnings and errors go to standard error, and other messages are dropped. */
     bool is_json;
-    bool leaves_stdout;  /* it carries data, so all messages go to standard error */
-    bool is_muted;       /* prints nothing: for attempts whose failure is expected */
-    bool says_yes;       /* --cluster-yes */
-    struct buffer input; /* owned: unconsumed bytes of standard input */
+    bool leaves_stdout;    /* it carries data, so all messages go to standard error */
+    bool is_muted;         /* prints nothing: for attempts whose failure is expected */
+    bool says_yes;         /* --cluster-yes */
+    struct buffer input;   /* owned: unconsumed bytes of standard input */
+    struct json result;    /* owned: members for console_print_result, without the braces */
+    struct buffer failure; /* owned: the errors so far, as one line */
 };
 
 void console_init(struct console *console, bool is_json, bool says_yes);
@@ -33,6 +35,15 @@ void console_print(struct console *console, enum console_style style, const char
 void console_write_key(struct buffer *into, struct bytes key);
 /* Prints to standard error in every mode. */
 void console_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* The same for an error that ends the subcommand. */
+void console_fail(struct console *console, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* For an error that has been printed in another way. */
+void console_note_failure(struct console *console, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* In JSON mode, prints one document: `ok`, the members of `result`, and after a failure `error`,
+ * which has what was printed as CONSOLE_BAD or by the two functions above. */
+void console_print_result(struct console *console, bool is_good);
 
 /* Prints the question and reads one line, trimmed. Returns false at the end of input. */
 bool console_ask(struct console *console, const char *question, struct buffer *answer);

@@ -1,19 +1,16 @@
 /* The subcommand restore, a two-phase commit over the primaries:
  *
- *   close all, flush all, load all, seal all, wait for their copies;   open all, wait again
+ *   measure;   close all, flush all, load all, seal all, wait for their copies;   open all, wait
  *
  * Until the first one is opened no client has seen a key, and a later run starts over. From then on
  * clients may have written, so a later run only opens the rest (base/restore_mark.h). */
 #include "base/memory.h"
 #include "base/number.h"
 #include "tools/cluster/left_out.h"
-#include "tools/cluster/targets.h"
+#include "tools/cluster/restore_room.h"
+#include "tools/cluster/restore_send.h"
 #include "tools/cluster/verify.h"
-#include "tools/common/json.h"
 #include <inttypes.h>
-
-/* Replicas are waited for after so many bytes, or a slow one would overflow its output buffer. */
-#define UNCONFIRMED_MAX (16 * MIB)
 
 struct restore {
     struct cluster_run *run;
@@ -22,7 +19,8 @@ struct restore {
     struct source source;
     bool flushes;
     bool skips_bad_libraries;
-    uint64_t loaded_count, expired_count;
+    struct sent_keys keys;
+    uint64_t evicted_count; /* of those that were loaded */
 };
 
 /* ---- before anything is written ---- */
@@ -95,39 +93,12 @@ static bool has_databases(struct restore *restore)
     return true;
 }
 
-/* Of a pipe, only the header is known. */
-static uint64_t estimate_bytes(const struct source *source, const struct slot_set *slots)
+/* Who has forbidden FLUSHALL wants no keys of clients deleted. A node of release 0.3 needs it to
+ * get rid of an unfinished restore too. */
+static bool needs_flushall(const struct target *target)
 {
-    uint64_t bytes = 0;
-    for (size_t i = 0; i < source->manifest->part_count; i++) {
-        const struct backup_part *part = &source->manifest->parts[i];
-        for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
-            if (!slot_set_has(&part->slots, slot) || !slot_set_has(slots, slot)) continue;
-            bytes += source->is_checked ? source->survey->slot_bytes[slot]
-                                        : part->memory_bytes / part->slots.count;
-        }
-    }
-    return bytes;
-}
-
-static bool has_memory(struct restore *restore)
-{
-    TARGETS_EACH(&restore->targets, target)
-    {
-        if (target->state.memory_max == 0 || restore->run->options->says_yes) continue;
-        uint64_t bytes =
-            target->state.memory_at_start + estimate_bytes(&restore->source, &target->slots);
-        if (bytes <= target->state.memory_max) continue;
-        char needed[NUMBER_TEXT_MAX], limit[NUMBER_TEXT_MAX];
-        number_print_human(bytes, needed);
-        number_print_human(target->state.memory_max, limit);
-        console_print(restore->console, CONSOLE_BAD,
-                      "[ERR] Node %s would need about %s, and its maxmemory is %s. Raise that, add "
-                      "shards, or try all the same with --cluster-yes.\n",
-                      target->server->address, needed, limit);
-        return false;
-    }
-    return true;
+    return !target->has_new_steps ||
+           (target->state.has_keys && !restore_mark_is_closed(&target->state.mark));
 }
 
 /* Each of these requests is malformed, so a user who may send it gets a harmless error. */
@@ -137,7 +108,7 @@ static bool has_rights(struct restore *restore)
         restore->source.survey->library_count > 0 || restore->source.manifest->libraries.size > 0;
     TARGETS_EACH(&restore->targets, target)
     {
-        if ((target->state.has_keys && !target_may_run(target, "FLUSHALL", "-")) ||
+        if ((needs_flushall(target) && !target_may_run(target, "FLUSHALL", "-")) ||
             (restore->flushes && !target_may_run(target, "FUNCTION", "FLUSH")) ||
             (has_libraries && !target_may_run(target, "FUNCTION", "LOAD")) ||
             (target->state.replica_count > 0 && !target_may_run(target, "WAIT", "-")))
@@ -213,99 +184,6 @@ static bool flush_all(struct restore *restore)
     return true;
 }
 
-static bool has_share(const struct backup_part *part, const struct target *target)
-{
-    uint8_t any = 0;
-    for (size_t i = 0; i < SLOT_COUNT / 8; i++)
-        any |= (part->slots.bits[i] | part->importing.bits[i]) & target->slots.bits[i];
-    return any != 0;
-}
-
-/* `moving` has the slots that any part was importing. */
-static bool begin_part(struct restore *restore, size_t part_index, struct target *target,
-                       const uint8_t moving[SLOT_COUNT / 8])
-{
-    const struct backup_part *part = &restore->source.manifest->parts[part_index];
-    if (!has_share(part, target)) return true;
-    char index[NUMBER_TEXT_MAX];
-    uint8_t slots[SLOT_COUNT / 8], open[SLOT_COUNT / 8];
-    for (size_t i = 0; i < SLOT_COUNT / 8; i++) {
-        slots[i] = part->slots.bits[i] & target->slots.bits[i];
-        open[i] = (slots[i] & moving[i]) | (part->importing.bits[i] & target->slots.bits[i]);
-    }
-    struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("PART"),
-                            bytes_of(index, number_print((int64_t)part_index, index)),
-                            bytes_of(slots, sizeof(slots)), bytes_of(open, sizeof(open)) };
-    return target_send(&restore->targets, target, COUNT_OF(argv), argv);
-}
-
-static bool begin_parts(struct restore *restore)
-{
-    const struct backup_manifest *manifest = restore->source.manifest;
-    uint8_t moving[SLOT_COUNT / 8] = { 0 };
-    for (size_t i = 0; i < manifest->part_count; i++)
-        for (size_t j = 0; j < sizeof(moving); j++)
-            moving[j] |= manifest->parts[i].importing.bits[j];
-    for (size_t i = 0; i < manifest->part_count; i++) {
-        TARGETS_EACH(&restore->targets, target)
-        {
-            if (!begin_part(restore, i, target, moving)) return false;
-        }
-    }
-    return true;
-}
-
-static bool pace(struct restore *restore, struct target *target, size_t size)
-{
-    target->unconfirmed += size;
-    if (target->unconfirmed < UNCONFIRMED_MAX || target->state.replica_count == 0) return true;
-    target->unconfirmed = 0;
-    char count[NUMBER_TEXT_MAX];
-    struct bytes argv[] = {
-        BYTES("WAIT"), bytes_of(count, number_print((int64_t)target->state.replica_count, count)),
-        BYTES("1000")
-    };
-    return target_send(&restore->targets, target, COUNT_OF(argv), argv);
-}
-
-static bool forward(void *context, size_t part_index, struct bytes bytes)
-{
-    struct restore *restore = context;
-    char index[NUMBER_TEXT_MAX];
-    struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("DATA"),
-                            bytes_of(index, number_print((int64_t)part_index, index)), bytes };
-    TARGETS_EACH(&restore->targets, target)
-    {
-        if (!has_share(&restore->source.manifest->parts[part_index], target)) continue;
-        if (!target_send(&restore->targets, target, COUNT_OF(argv), argv) ||
-            !pace(restore, target, bytes.size))
-            return false;
-    }
-    return true;
-}
-
-static bool end_parts(struct restore *restore)
-{
-    const struct backup_manifest *manifest = restore->source.manifest;
-    for (size_t i = 0; i < manifest->part_count; i++) {
-        TARGETS_EACH(&restore->targets, target)
-        {
-            char index[NUMBER_TEXT_MAX];
-            struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("END"),
-                                    bytes_of(index, number_print((int64_t)i, index)) };
-            if (!has_share(&manifest->parts[i], target)) continue;
-            struct resp_value *reply = target_ask(&restore->targets, target, COUNT_OF(argv), argv);
-            if (reply == NULL) return false;
-            if (reply->type == RESP_ARRAY && reply->count >= 2) {
-                restore->loaded_count += (uint64_t)reply->items[0].integer;
-                restore->expired_count += (uint64_t)reply->items[1].integer;
-            }
-            resp_value_destroy(reply);
-        }
-    }
-    return true;
-}
-
 /* Every primary gets every library: the slots of any shard may have come to it. */
 static bool load_libraries(struct restore *restore)
 {
@@ -332,8 +210,8 @@ static bool load_libraries(struct restore *restore)
 static bool load_and_seal(struct restore *restore, struct restore_mark *mark)
 {
     struct targets *targets = &restore->targets;
-    if (!flush_all(restore) || !begin_parts(restore)) return false;
-    if (!source_read(&restore->source, forward, restore) || !end_parts(restore)) return false;
+    if (!flush_all(restore) || !restore_room_prepare(targets)) return false;
+    if (!restore_send(targets, &restore->source, false, &restore->keys)) return false;
     if (restore->source.is_pipe && (!accepts_gaps(restore) || !accepts_types(restore)))
         return false;
     if (!load_libraries(restore)) return false;
@@ -343,6 +221,7 @@ static bool load_and_seal(struct restore *restore, struct restore_mark *mark)
     {
         if (!target_step(targets, target, "SEAL", mark->digest)) return false;
     }
+    if (!restore_room_report(targets, &restore->evicted_count)) return false;
     console_print(restore->console, CONSOLE_TITLE, ">>> Waiting for replicas and AOFs\n");
     return targets_await(targets, mark);
 }
@@ -423,22 +302,48 @@ static bool abort_restore(struct restore *restore)
     return empty_and_open(&restore->targets);
 }
 
+/* ---- after a failure ---- */
+
 /* With new connections and roles, since a failover may have been the cause. */
-static bool clean_up(struct restore *restore)
+static bool reload_targets(struct restore *restore)
 {
     struct cluster_run *run = restore->run;
     struct cli_options options = run->view.options;
-    restore_targets_fini(&restore->targets);
     view_fini(&run->view);
     view_init(&run->view, &options, restore->console);
-    int64_t run_id = restore->targets.run_id;
-    if (!restore_targets_load(&restore->targets, run)) return false;
-    TARGETS_EACH(&restore->targets, target)
+    restore->console->is_muted = true;
+    bool is_loaded = restore_targets_load(&restore->targets, run);
+    restore->console->is_muted = false;
+    return is_loaded;
+}
+
+/* A replica that took over before it had this run's mark shows that of an earlier one. */
+static bool is_displaced(const struct targets *before, const struct targets *now)
+{
+    TARGETS_EACH(now, target)
     {
         const struct restore_mark *mark = &target->state.mark;
-        if (restore_mark_is_closed(mark) && mark->run != run_id) return false; /* taken over */
+        bool is_known = mark->stage == RESTORE_NONE || mark->run == before->run_id;
+        for (size_t i = 0; i < before->count; i++)
+            is_known |= mark->run == before->items[i].state.mark.run;
+        if (!is_known) return true;
     }
-    return empty_and_open(&restore->targets);
+    return false;
+}
+
+/* Aborts a run from a pipe. Returns the end of the sentence that says what state is left. */
+static const char *clean_up(struct restore *restore)
+{
+    struct targets before = restore->targets;
+    bool is_seen = reload_targets(restore);
+    bool is_taken_over = is_displaced(&before, &restore->targets);
+    restore_targets_fini(&before);
+    if (is_taken_over) return ": another restore has taken over.";
+    if (is_seen && restore->source.is_pipe && empty_and_open(&restore->targets))
+        return ". No key of it is left.";
+    if (is_seen && targets_judge(&restore->targets) == RESTORE_IS_IDLE)
+        return ", and no shard is closed. Repeat it.";
+    return ", and clients get LOADING. Repeat it, or open the cluster empty with --cluster-abort.";
 }
 
 /* ---- the whole ---- */
@@ -453,8 +358,8 @@ static bool finish_earlier(struct restore *restore, enum restore_outlook outlook
     }
     console_print(restore->console, CONSOLE_TITLE,
                   ">>> An earlier run has loaded this backup: opening the remaining shards\n");
-    restore->expired_count = restore->source.survey->expired_count;
-    restore->loaded_count = restore->source.survey->key_count - restore->expired_count;
+    restore->keys.expired_count = restore->source.survey->expired_count;
+    restore->keys.loaded_count = restore->source.survey->key_count - restore->keys.expired_count;
     return open_all(restore, mark);
 }
 
@@ -476,56 +381,42 @@ static bool run_restore(struct restore *restore)
     enum restore_outlook outlook = targets_judge(&restore->targets);
     if (outlook > RESTORE_MAY_REPEAT && options->flush == NULL)
         return finish_earlier(restore, outlook);
-    if (!may_flush(restore) || !has_databases(restore) || !has_memory(restore)) return false;
+    if (!may_flush(restore) || !has_databases(restore)) return false;
     if (!has_rights(restore) || !takes_libraries(restore) || !accepts_types(restore)) return false;
+    if (!restore_room_check(&restore->targets, source)) return false;
 
     console_print(restore->console, CONSOLE_TITLE, ">>> Closing %s to clients, and loading\n",
                   restore->targets.is_cluster ? "the cluster" : "the server");
     struct restore_mark mark;
     if (!close_all(restore)) return false;
     if (load_and_seal(restore, &mark)) return open_all(restore, mark);
-    if (source->is_pipe && clean_up(restore))
-        console_print(restore->console, CONSOLE_BAD,
-                      "[ERR] The restore has failed. No key of it is left.\n");
-    else
-        console_print(restore->console, CONSOLE_BAD,
-                      "[ERR] The restore has failed, and clients get LOADING. Repeat it, or open "
-                      "the cluster empty with --cluster-abort.\n");
+    console_print(restore->console, CONSOLE_BAD, "[ERR] The restore has failed%s\n",
+                  clean_up(restore));
     return false;
 }
 
-static void print_result(const struct restore *restore, bool is_good)
+static void print_result(const struct restore *restore)
 {
     const struct survey *survey = restore->source.survey;
-    size_t missed =
-        is_good && survey != NULL ? targets_count_missed_replicas(&restore->targets) : 0;
+    size_t missed = targets_count_missed_replicas(&restore->targets);
     if (missed > 0)
         console_print(restore->console, CONSOLE_WARNING,
                       "*** %zu replicas could not be reached. If one takes over before it has "
                       "synced, its shard loses the restored keys.\n",
                       missed);
-    if (restore->console->is_json) {
-        struct json json = { 0 };
-        json_open(&json, NULL, '{');
-        json_boolean(&json, "ok", is_good);
-        if (is_good && survey != NULL) {
-            json_integer(&json, "keys", (int64_t)restore->loaded_count);
-            json_integer(&json, "expired_keys", (int64_t)restore->expired_count);
-            json_integer(&json, "libraries", (int64_t)survey->library_count);
-            json_integer(&json, "shards", (int64_t)restore->targets.count);
-            json_integer(&json, "unreachable_replicas", (int64_t)missed);
-        }
-        json_close(&json, '}');
-        json_print(&json);
-        json_fini(&json);
-    } else if (is_good && survey == NULL) {
-        console_print(restore->console, CONSOLE_GOOD, "[OK] No shard is closed for a restore.\n");
-    } else if (is_good) {
-        console_print(restore->console, CONSOLE_GOOD,
-                      "[OK] Restored. Keys: %" PRIu64 " (and %" PRIu64
-                      " that had expired). Function libraries: %zu\n",
-                      restore->loaded_count, restore->expired_count, survey->library_count);
-    }
+    const struct sent_keys *keys = &restore->keys;
+    uint64_t key_count = keys->loaded_count - MIN(keys->loaded_count, restore->evicted_count);
+    struct json *json = &restore->console->result;
+    json_integer(json, "keys", (int64_t)key_count);
+    json_integer(json, "expired_keys", (int64_t)keys->expired_count);
+    json_integer(json, "evicted_keys", (int64_t)restore->evicted_count);
+    json_integer(json, "libraries", (int64_t)survey->library_count);
+    json_integer(json, "shards", (int64_t)restore->targets.count);
+    json_integer(json, "unreachable_replicas", (int64_t)missed);
+    console_print(restore->console, CONSOLE_GOOD,
+                  "[OK] Restored. Keys: %" PRIu64 " (and %" PRIu64
+                  " that had expired). Function libraries: %zu\n",
+                  key_count, keys->expired_count, survey->library_count);
 }
 
 int subcommand_restore(struct cluster_run *run)
@@ -533,14 +424,18 @@ int subcommand_restore(struct cluster_run *run)
     struct restore restore = { .run = run, .console = run->view.console };
     const struct cluster_options *options = run->options;
     if (options->aborts ? options->flush != NULL : options->word_count != 2) {
-        console_error("[ERR] restore takes either a backup, or --cluster-abort without "
-                      "--cluster-flush\n");
+        console_fail(restore.console,
+                     "[ERR] restore takes either a backup, or --cluster-abort without "
+                     "--cluster-flush\n");
         return 1;
     }
     bool is_good = options->aborts
                        ? restore_targets_load(&restore.targets, run) && abort_restore(&restore)
                        : run_restore(&restore);
-    print_result(&restore, is_good);
+    if (is_good && options->aborts)
+        console_print(restore.console, CONSOLE_GOOD, "[OK] No shard is closed for a restore.\n");
+    else if (is_good)
+        print_result(&restore);
     restore_targets_fini(&restore.targets);
     source_fini(&restore.source);
     return is_good ? 0 : 1;

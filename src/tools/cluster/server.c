@@ -76,6 +76,23 @@ void server_extend_timeout(struct server *server, time_ms work_ms)
     server->link.channel.patience_ms = timeout_of(server) + work_ms;
 }
 
+bool server_reconnect(struct server *server, const struct cli_options *options)
+{
+    server->link.is_quiet = server->console->is_muted;
+    enum err err = cli_link_open(&server->link);
+    /* The link has printed that. */
+    if (err)
+        console_note_failure(server->console, "Could not connect to %s: %s\n", server->address,
+                             cli_link_reason(&server->link, err));
+    if (err || !log_in(server, options)) {
+        cli_link_close(&server->link);
+        return false;
+    }
+    /* Detects an unreachable host even during a request with a long timeout. */
+    connect_watch_host(server->link.channel.fd, MAX(timeout_of(server), TIMEOUT_DEFAULT_MS));
+    return true;
+}
+
 struct server *server_create(const struct cli_options *options, struct console *console,
                              const char *host, uint16_t port)
 {
@@ -85,16 +102,11 @@ struct server *server_create(const struct cli_options *options, struct console *
     server->options.password = NULL; /* log_in sends AUTH, to print its own error message */
     cli_link_init(&server->link, &server->options);
     server->link.timeout_ms = server->link.patience_ms = timeout_of(server);
-    server->link.is_quiet = console->is_muted;
     cli_link_move(&server->link, host, port);
     snprintf(server->address, sizeof(server->address), "%s:%u", host, port);
-    if (cli_link_open(&server->link) || !log_in(server, options)) {
-        server_destroy(server);
-        return NULL;
-    }
-    /* Detects an unreachable host even during a request with a long timeout. */
-    connect_watch_host(server->link.channel.fd, MAX(timeout_of(server), TIMEOUT_DEFAULT_MS));
-    return server;
+    if (server_reconnect(server, options)) return server;
+    server_destroy(server);
+    return NULL;
 }
 
 void server_destroy(struct server *server)

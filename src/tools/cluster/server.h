@@ -30,6 +30,8 @@ bool address_read(struct bytes text, char host[MEMBER_HOST_MAX], uint16_t *port)
  * `options` must outlive the server. */
 struct server *server_create(const struct cli_options *options, struct console *console,
                              const char *host, uint16_t port);
+/* Connects and authenticates anew, with the options that it was created with. */
+bool server_reconnect(struct server *server, const struct cli_options *options);
 void server_destroy(struct server *server); /* NULL is allowed */
 /* Updates the server from its CLUSTER NODES. On failure, prints an error and returns false. If
  * `others` is not NULL, it receives all entries, and the caller calls members_fini. */

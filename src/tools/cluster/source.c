@@ -378,8 +378,11 @@ static bool read_all_input(struct reading *reading)
 /* The first reader stays, since it owns the manifest. */
 static void rewind_stream(struct source *source)
 {
-    ensure(!source->is_pipe && source->checked_stream == NULL);
-    source->checked_stream = source->stream;
+    ensure(!source->is_pipe);
+    if (source->checked_stream == NULL)
+        source->checked_stream = source->stream;
+    else
+        backup_stream_reader_destroy(source->stream);
     source->stream = backup_stream_reader_create();
     source->offset = 0;
     source->unread = BYTES_EMPTY;

@@ -119,25 +119,34 @@ static bool read_node(struct cluster_run *run, const struct subcommand_row *row)
         run->port = (uint16_t)port;
         return true;
     }
-    console_error("[ERR] Invalid arguments: you need to pass either a valid address (ie. "
-                  "120.0.0.1:7000) or space separated IP and port (ie. 120.0.0.1 7000)\n");
+    console_fail(run->view.console,
+                 "[ERR] Invalid arguments: you need to pass either a valid address (ie. "
+                 "120.0.0.1:7000) or space separated IP and port (ie. 120.0.0.1 7000)\n");
     return false;
+}
+
+static int check_and_run(const struct subcommand_row *row, struct cluster_run *run)
+{
+    size_t count = run->options->word_count;
+    if (count < row->least || (count > row->most && !row->takes_port)) {
+        console_fail(run->view.console,
+                     "[ERR] Wrong number of arguments for specified --cluster sub command\n");
+        return 1;
+    }
+    return read_node(run, row) ? row->run(run) : 1;
 }
 
 static int run_row(const struct subcommand_row *row, const struct cli_options *options)
 {
     struct console console;
     struct cluster_run run = { .options = &options->cluster };
-    size_t count = options->cluster.word_count;
-    if (count < row->least || (count > row->most && !row->takes_port)) {
-        console_error("[ERR] Wrong number of arguments for specified --cluster sub command\n");
-        return 1;
-    }
-    if (!read_node(&run, row)) return 1;
     bool is_json = options->format == CLI_FORMAT_JSON || options->format == CLI_FORMAT_QUOTED_JSON;
     console_init(&console, is_json, options->cluster.says_yes);
     view_init(&run.view, options, &console);
-    int status = row->run(&run);
+    int status = check_and_run(row, &run);
+    if (row->run == subcommand_backup || row->run == subcommand_verify ||
+        row->run == subcommand_restore)
+        console_print_result(&console, status == 0);
     view_fini(&run.view);
     console_fini(&console);
     return status;

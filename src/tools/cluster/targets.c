@@ -27,13 +27,24 @@ static uint64_t info_number(struct bytes info, const char *name)
     return number_parse_unsigned(info_field(info, name), &number) ? number : 0;
 }
 
-static bool read_state(struct server *server, struct target_state *state)
+static bool can_evict(struct bytes info)
+{
+    struct bytes policy = info_field(info, "maxmemory_policy");
+    if (!bytes_starts_with(policy, BYTES("volatile")))
+        return bytes_starts_with(policy, BYTES("allkeys"));
+    for (const char *at = info.data; (at = strstr(at, ",expires=")) != NULL; at++)
+        if (at[strlen(",expires=")] != '0') return true;
+    return false;
+}
+
+bool target_read_state(struct server *server, struct target_state *state)
 {
     struct resp_value *reply = server_ask(server, "INFO", NULL);
     if (reply == NULL) return false;
     struct bytes info = reply->text;
     struct bytes mark = info_field(info, "eir_restore_mark");
     bool hides_cluster = info_field(info, "eir_client_mode").size > 0;
+    uint64_t used = info_number(info, "used_memory");
     *state = (struct target_state){
         .can_restore = mark.size > 0,
         .is_cluster = info_number(info, "cluster_enabled") == 1 || hides_cluster,
@@ -43,6 +54,10 @@ static bool read_state(struct server *server, struct target_state *state)
         .mark = mark.size > 0 ? restore_mark_parse(mark) : (struct restore_mark){ 0 },
         .memory_max = info_number(info, "maxmemory"),
         .memory_at_start = info_number(info, "used_memory_startup"),
+        .memory_counted = used - MIN(used, info_number(info, "mem_not_counted_for_evict")),
+        .can_evict = can_evict(info),
+        .is_freeing = info_number(info, "lazyfree_pending_objects") > 0,
+        .evicted_count = info_number(info, "evicted_keys"),
         .replica_count = info_number(info, "connected_slaves"),
     };
     bytes_to_text(info_field(info, "eir_restore_waits_for"), state->waits_for,
@@ -59,10 +74,22 @@ static bool refuse(struct targets *targets, const struct server *server, const c
 
 /* ---- finding them ---- */
 
+/* Any other error shows again at the first step. */
+static bool ask_version(struct target *target)
+{
+    struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("VERSION") };
+    struct resp_value *reply = server_try(target->server, COUNT_OF(argv), argv);
+    if (reply == NULL) return false;
+    target->has_new_steps =
+        reply->type != RESP_ERROR || !bytes_equal(reply->text, BYTES("ERR syntax error"));
+    resp_value_destroy(reply);
+    return true;
+}
+
 static bool add_server(struct targets *targets, struct server *server)
 {
     struct target target = { .server = server, .slots = server->self.slots };
-    if (!read_state(server, &target.state)) return false;
+    if (!target_read_state(server, &target.state)) return false;
     if (!targets->is_cluster) slot_set_add_range(&target.slots, 0, SLOT_COUNT - 1);
     if (targets->is_cluster && server->self.is_replica) {
         if (!target.state.can_restore)
@@ -82,6 +109,7 @@ static bool add_server(struct targets *targets, struct server *server)
                       "is Valkey or an earlier Eir, and cannot be closed for a restore. Upgrade "
                       "it, or fail over to a replica of this release.");
     if (!target.state.is_primary) return refuse(targets, server, "is a replica.");
+    if (!ask_version(&target)) return false;
     targets->items = memory_realloc(targets->items, (targets->count + 1) * sizeof(target));
     targets->items[targets->count++] = target;
     return true;
@@ -119,7 +147,7 @@ bool restore_targets_load(struct targets *targets, struct cluster_run *run)
                                  .console = view->console,
                                  .run_id = (int64_t)(clock_entropy() >> 1) };
     struct server *entry = server_create(&view->options, view->console, run->host, run->port);
-    if (entry == NULL || !read_state(entry, &state)) {
+    if (entry == NULL || !target_read_state(entry, &state)) {
         server_destroy(entry);
         return false;
     }
@@ -255,7 +283,9 @@ bool target_close(struct targets *targets, struct target *target, bool is_forced
 bool target_flush(struct targets *targets, struct target *target)
 {
     struct bytes argv[] = { BYTES("FLUSHALL"), BYTES("ASYNC") };
-    return !target->needs_flush || target_command(targets, target, COUNT_OF(argv), argv);
+    if (!target->needs_flush) return true;
+    return target->has_new_steps ? target_step(targets, target, "FLUSH", -1)
+                                 : target_command(targets, target, COUNT_OF(argv), argv);
 }
 
 /* ---- waiting for the copies ---- */
@@ -266,7 +296,7 @@ static bool await_node(struct targets *targets, struct server *server,
     bool is_replica = server->self.is_replica;
     for (struct target_state state;; terminal_pause(POLL_US)) {
         /* The primary knows whether a replica that is gone may still take over. */
-        if (!read_state(server, &state)) return is_replica;
+        if (!target_read_state(server, &state)) return is_replica;
         if (is_replica && !state.can_restore) return true;
         bool has_mark = restore_mark_equal(&state.mark, mark);
         if (state.is_primary == is_replica || (!is_replica && !has_mark))
@@ -292,6 +322,16 @@ static bool is_replica_of_target(const struct targets *targets, const struct ser
     return false;
 }
 
+/* The connection to a replica is idle while the keys are loaded, and may have timed out. */
+static bool reach_replica(struct targets *targets, struct server *server)
+{
+    targets->console->is_muted = true;
+    bool is_reached = server_command(server, "INFO", "server", NULL) ||
+                      server_reconnect(server, &targets->run->view.options);
+    targets->console->is_muted = false;
+    return is_reached;
+}
+
 bool targets_await(struct targets *targets, const struct restore_mark *mark)
 {
     const struct view *view = &targets->run->view;
@@ -304,7 +344,7 @@ bool targets_await(struct targets *targets, const struct restore_mark *mark)
     for (size_t i = 0; i < view->count; i++) {
         struct server *server = view->servers[i];
         if (is_replica_of_target(targets, server) && server->link.channel.fd >= 0 &&
-            !await_node(targets, server, mark, deadline_ms))
+            reach_replica(targets, server) && !await_node(targets, server, mark, deadline_ms))
             return false;
     }
     if (!restore_mark_is_closed(mark)) return true;

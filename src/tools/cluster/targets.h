@@ -13,13 +13,17 @@ struct target_state {
     bool is_cluster, hides_cluster, is_primary, has_keys;
     struct restore_mark mark;
     char waits_for[16];
-    uint64_t memory_max, memory_at_start, replica_count;
+    uint64_t replica_count, evicted_count;
+    uint64_t memory_max, memory_at_start, memory_counted; /* the last one against the first */
+    bool can_evict;  /* its policy allows that for a key that it may have */
+    bool is_freeing; /* deleted keys, in the background */
 };
 
 struct target {
     struct server *server; /* borrowed from the view */
     struct slot_set slots;
     struct target_state state;
+    bool has_new_steps;   /* it is newer than release 0.3: MEASURE, FITS, FLUSH and EVICT */
     bool needs_flush;     /* it had keys when this run closed it */
     size_t awaited_count; /* replies to targets_send */
     uint64_t unconfirmed; /* bytes sent since its replicas were last waited for */
@@ -44,6 +48,12 @@ struct targets {
 bool restore_targets_load(struct targets *targets, struct cluster_run *run);
 void restore_targets_fini(struct targets *targets);
 enum restore_outlook targets_judge(const struct targets *targets);
+bool target_read_state(struct server *server, struct target_state *state);
+
+static inline bool target_needs_dry_run(const struct target *target)
+{
+    return target->has_new_steps && target->state.memory_max > 0;
+}
 
 /* Sends a request without waiting for its reply, unless many are due already. */
 bool target_send(struct targets *targets, struct target *target, size_t argc,

@@ -50,32 +50,27 @@ static void print_json(const struct source *source, bool is_complete)
 {
     const struct backup_manifest *manifest = source->manifest;
     const struct survey *survey = source->survey;
-    struct json json = { 0 };
-    json_open(&json, NULL, '{');
-    json_boolean(&json, "ok", is_complete);
-    json_boolean(&json, "complete", is_complete);
-    json_boolean(&json, "manifest", source->index == SOURCE_MANIFEST);
-    json_boolean(&json, "cut", has_cut(source));
-    if (manifest->created_ms > 0) json_integer(&json, "created_ms", manifest->created_ms);
-    if (manifest->cluster_id[0] != '\0') json_text(&json, "cluster_id", manifest->cluster_id);
-    json_integer(&json, "keys", (int64_t)survey->key_count);
-    json_integer(&json, "expired_keys", (int64_t)survey->expired_count);
-    json_integer(&json, "stray_keys", (int64_t)survey->stray_count);
-    json_integer(&json, "databases", (int64_t)survey->last_database + 1);
-    json_integer(&json, "libraries", (int64_t)survey->library_count);
-    json_open(&json, "parts", '[');
+    struct json *json = &source->console->result;
+    json_boolean(json, "complete", is_complete);
+    json_boolean(json, "manifest", source->index == SOURCE_MANIFEST);
+    json_boolean(json, "cut", has_cut(source));
+    if (manifest->created_ms > 0) json_integer(json, "created_ms", manifest->created_ms);
+    if (manifest->cluster_id[0] != '\0') json_text(json, "cluster_id", manifest->cluster_id);
+    json_integer(json, "keys", (int64_t)survey->key_count);
+    json_integer(json, "expired_keys", (int64_t)survey->expired_count);
+    json_integer(json, "stray_keys", (int64_t)survey->stray_count);
+    json_integer(json, "databases", (int64_t)survey->last_database + 1);
+    json_integer(json, "libraries", (int64_t)survey->library_count);
+    json_open(json, "parts", '[');
     for (size_t i = 0; i < manifest->part_count; i++) {
         if (manifest->parts[i].kind != BACKUP_PART_SNAPSHOT) continue;
-        json_open(&json, NULL, '{');
-        json_text(&json, "name", manifest->parts[i].name);
-        json_integer(&json, "keys", (int64_t)survey->parts[i].key_count);
-        json_slots(&json, "slots", &manifest->parts[i].slots);
-        json_close(&json, '}');
+        json_open(json, NULL, '{');
+        json_text(json, "name", manifest->parts[i].name);
+        json_integer(json, "keys", (int64_t)survey->parts[i].key_count);
+        json_slots(json, "slots", &manifest->parts[i].slots);
+        json_close(json, '}');
     }
-    json_close(&json, ']');
-    json_close(&json, '}');
-    json_print(&json);
-    json_fini(&json);
+    json_close(json, ']');
 }
 
 static void print_text(const struct source *source)

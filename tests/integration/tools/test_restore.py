@@ -237,21 +237,17 @@ class Refusals(TestCase):
             self.assertIn(why, eir("verify", server.folder, status=1))
             eir("verify", server.folder + "/dump.rdb")
 
-    def test_what_does_not_fit_is_refused_and_never_evicted(self):
+    def test_what_does_not_fit_and_may_not_be_evicted_is_refused(self):
         source = self.start_server()
         source.call("DEBUG", "POPULATE", 200, "key", 100000)
         path = snapshot_of(source, self.scratch())
-        target = self.start_server(maxmemory="12mb", maxmemory_policy="allkeys-lru")
-        self.assertIn("would need about", eir("restore", place(target), path, status=1))
-        self.assertFalse(is_closed(target))
-        self.assertIn("does not fit", eir("restore", place(target), path, "--cluster-yes",
-                                          status=1))
-        self.assertEqual(target.client().ask("DBSIZE"), LOADING)
-        self.assertEqual(target.client().info("stats")["evicted_keys"], "0")
-        eir("restore", place(target), "--cluster-abort")
-        self.assertEqual(target.call("DBSIZE"), 0)
+        target = self.start_server(maxmemory="12mb", maxmemory_policy="volatile-lru")
+        for words in [], ["--cluster-yes"]:
+            self.assertIn("would need about", eir("restore", place(target), path, *words, status=1))
+            self.assertFalse(is_closed(target))
         self.assertIn("No key of it is left", piped(path, "restore", place(target), "-", status=1))
         self.assertEqual(target.call("DBSIZE"), 0)
+        self.assertEqual(target.client().info("stats")["evicted_keys"], "0")
 
 
 class Interruptions(TestCase):

@@ -310,9 +310,12 @@ static void write_request(const struct restoring *restoring, const struct target
     if (step == STEP_CLOSE) {
         argv[1] = BYTES("CLOSE");
         argc = 5;
-    } else if (step == STEP_FLUSH) {
-        argv[0] = BYTES("FLUSHALL");
+    } else if (step == STEP_FLUSH && restoring->run % 2 == 0) {
+        argv[0] = BYTES("FLUSHALL"); /* as the tool of release 0.3 */
         argc = 1;
+    } else if (step == STEP_FLUSH) {
+        argv[1] = BYTES("FLUSH");
+        argc = 2;
     } else if (step < STEP_DATA) {
         argv[1] = BYTES("PART");
         argc = 4;

@@ -1,0 +1,31 @@
+/* Whether a backup fits.
+ *
+ * The rule must accept every backup of a node with the same options, also of a full one. So it
+ * counts only what the backup decides: not the backlog or the clients, which may have taken less
+ * when the keys were written. */
+#include "node/restore/footprint.h"
+
+void footprint_add(struct footprint *footprint, uint64_t bytes, bool is_volatile)
+{
+    footprint->bytes += bytes;
+    if (is_volatile) footprint->volatile_bytes += bytes;
+    footprint->largest_bytes = MAX(footprint->largest_bytes, bytes);
+}
+
+uint64_t footprint_least_bytes(const struct footprint *footprint, const struct footprint_room *room)
+{
+    if (room->eviction == EVICTS_ANY_KEY) return room->base_bytes;
+    uint64_t evictable = room->eviction == EVICTS_VOLATILE_KEYS ? footprint->volatile_bytes : 0;
+    return room->base_bytes + footprint->bytes - evictable;
+}
+
+bool footprint_fits(const struct footprint *footprint, const struct footprint_room *room)
+{
+    uint64_t limit = room->limit_bytes;
+    if (limit == 0) return true;
+    /* A write is accepted while the memory is below the limit, so the last one has gone beyond it.
+     * That may have been the largest key, or many small ones. A quarter is what an import may
+     * exceed it by. */
+    uint64_t last_write = MIN(MAX(footprint->largest_bytes, limit / 64), limit / 4);
+    return footprint_least_bytes(footprint, room) <= MAX(limit + last_write, room->used_bytes);
+}

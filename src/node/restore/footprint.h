@@ -1,0 +1,29 @@
+/* The memory that the keys of a backup take on this node, and whether they fit into maxmemory. */
+#ifndef EIR_NODE_RESTORE_FOOTPRINT_H
+#define EIR_NODE_RESTORE_FOOTPRINT_H
+
+#include "base/units.h"
+
+/* All zero is that of no key. */
+struct footprint {
+    uint64_t bytes;
+    uint64_t volatile_bytes; /* the part of them in keys with an expiry */
+    uint64_t largest_bytes;  /* of one key */
+};
+
+enum footprint_eviction { EVICTS_NO_KEY, EVICTS_VOLATILE_KEYS, EVICTS_ANY_KEY };
+
+struct footprint_room {
+    uint64_t limit_bytes; /* maxmemory; 0: none */
+    uint64_t base_bytes;  /* that the node took at its start */
+    uint64_t used_bytes;  /* that it took with the keys which the backup replaces */
+    enum footprint_eviction eviction;
+};
+
+void footprint_add(struct footprint *footprint, uint64_t bytes, bool is_volatile);
+/* What the node takes at least, when it has evicted all that it may. */
+uint64_t footprint_least_bytes(const struct footprint *footprint,
+                               const struct footprint_room *room);
+bool footprint_fits(const struct footprint *footprint, const struct footprint_room *room);
+
+#endif

@@ -1,0 +1,135 @@
+/* What a new backup may overwrite. A snapshot has its node's id in its name, but the manifest,
+ * nodes.json and users.acl have the same names in every backup, and the last two in other
+ * directories too. */
+#include "tools/cluster/backup_replace.h"
+
+#include "base/memory.h"
+#include "os/directory.h"
+#include "os/disk.h"
+#include <stdio.h>
+
+#define SLICE_SIZE (64 * KIB)
+
+char *backup_path(const char *directory, const char *name)
+{
+    struct buffer path = { 0 };
+    size_t size;
+    buffer_printf(&path, "%s/%s", directory, name);
+    return buffer_take(&path, &size);
+}
+
+bool backup_manifest_load(struct disk *disk, const char *directory,
+                          struct backup_manifest *manifest)
+{
+    struct buffer text = { 0 };
+    char *path = backup_path(directory, BACKUP_MANIFEST_NAME);
+    *manifest = (struct backup_manifest){ 0 };
+    enum err err = disk_read_whole(disk, path, BACKUP_MANIFEST_SIZE_MAX, &text);
+    if (!err) err = backup_manifest_parse(buffer_bytes(&text), manifest);
+    memory_free(path);
+    buffer_fini(&text);
+    return !err;
+}
+
+const struct backup_part *backup_find_part(const struct backup_manifest *manifest, const char *name)
+{
+    for (size_t i = 0; i < manifest->part_count; i++)
+        if (strcmp(manifest->parts[i].name, name) == 0) return &manifest->parts[i];
+    return NULL;
+}
+
+static bool exists(const char *directory, const char *name)
+{
+    char *path = backup_path(directory, name);
+    bool is_there = directory_has_entry(path);
+    memory_free(path);
+    return is_there;
+}
+
+/* False also for a link, which no backup writes. */
+static bool has_checksum(const char *directory, const char *name, uint64_t expected)
+{
+    char *path = backup_path(directory, name), *slice = memory_alloc(SLICE_SIZE);
+    struct file *file = NULL;
+    uint64_t checksum = 0, offset = 0;
+    enum err err = os_disk_open_regular(path, &file);
+    for (size_t got = 1; !err && got > 0; offset += got) {
+        got = 0;
+        err = file_read(file, offset, slice, SLICE_SIZE, &got);
+        checksum = backup_checksum(checksum, bytes_of(slice, got));
+    }
+    file_close(file);
+    memory_free(slice);
+    memory_free(path);
+    return !err && checksum == expected;
+}
+
+/* The other parts are of no use outside their backup, so a change in them is damage. */
+bool backup_part_is_replaced(const char *directory, const struct backup_part *part)
+{
+    return part->kind == BACKUP_PART_USERS && exists(directory, part->name) &&
+           !has_checksum(directory, part->name, part->checksum);
+}
+
+/* Is nodes.json that of a backup with one of these nodes? It is only searched, since it may
+ * describe a broken cluster, which its parser refuses. */
+static bool names_a_node(struct disk *disk, const char *directory,
+                         const struct backup_manifest *manifest)
+{
+    struct buffer text = { 0 };
+    char *path = backup_path(directory, BACKUP_NODES_NAME);
+    enum err err = disk_read_whole(disk, path, BACKUP_MANIFEST_SIZE_MAX, &text);
+    buffer_append_byte(&text, '\0');
+    bool is_of_backup = !err && strstr(text.data, "\"slots_count\"") != NULL, is_found = false;
+    for (size_t i = 0; is_of_backup && !is_found && i < manifest->node_ids.size;
+         i += MEMBER_ID_SIZE) {
+        char id[MEMBER_ID_SIZE + 3];
+        snprintf(id, sizeof(id), "\"%.*s\"", MEMBER_ID_SIZE, manifest->node_ids.data + i);
+        is_found = strstr(text.data, id) != NULL;
+    }
+    memory_free(path);
+    buffer_fini(&text);
+    return is_found;
+}
+
+/* `earlier` is NULL without a valid manifest: valkey-cli writes none, nor does an incomplete
+ * backup. */
+static const char *find_obstacle(struct disk *disk, const char *directory,
+                                 const struct backup_manifest *earlier,
+                                 const struct backup_manifest *manifest, uint64_t users_checksum)
+{
+    if (earlier != NULL && !backup_is_of_same_cluster(earlier, manifest))
+        return "a backup of another cluster";
+    if (earlier != NULL && earlier->created_ms > manifest->created_ms)
+        return "a backup that is dated later than this host's clock";
+    if (earlier == NULL && !names_a_node(disk, directory, manifest)) {
+        if (exists(directory, BACKUP_MANIFEST_NAME))
+            return "a " BACKUP_MANIFEST_NAME " that cannot be read, perhaps of another cluster";
+        if (exists(directory, BACKUP_NODES_NAME))
+            return "a " BACKUP_NODES_NAME " that is of no backup of this cluster";
+    }
+    if (backup_find_part(manifest, BACKUP_USERS_NAME) == NULL ||
+        !exists(directory, BACKUP_USERS_NAME) ||
+        has_checksum(directory, BACKUP_USERS_NAME, users_checksum))
+        return NULL;
+    const struct backup_part *users =
+        earlier != NULL ? backup_find_part(earlier, BACKUP_USERS_NAME) : NULL;
+    if (users != NULL && !backup_part_is_replaced(directory, users)) return NULL;
+    return "a " BACKUP_USERS_NAME " that is of no backup";
+}
+
+bool backup_may_replace(struct console *console, struct disk *disk, const char *directory,
+                        const struct backup_manifest *manifest, uint64_t users_checksum)
+{
+    struct backup_manifest earlier;
+    bool has_earlier = backup_manifest_load(disk, directory, &earlier);
+    const char *obstacle =
+        find_obstacle(disk, directory, has_earlier ? &earlier : NULL, manifest, users_checksum);
+    backup_manifest_fini(&earlier);
+    if (obstacle != NULL)
+        console_print(console, CONSOLE_BAD,
+                      "[ERR] %s has %s. Nothing was written. Move that away, name another "
+                      "directory, or use --cluster-keep.\n",
+                      directory, obstacle);
+    return obstacle == NULL;
+}

@@ -1,0 +1,149 @@
+/* A restore and maxmemory.
+ *
+ * What a key takes depends on the encoding limits and the allocator of the node that gets it, and
+ * no size in a file tells that. So each node builds its keys once in a dry run, and decides itself
+ * (node/restore/footprint.h). */
+#include "tools/cluster/restore_room.h"
+
+#include "base/number.h"
+#include "os/clock.h"
+#include "os/terminal.h"
+#include "tools/cluster/restore_send.h"
+#include <inttypes.h>
+
+#define POLL_US 10000
+
+static bool refuse(struct targets *targets, const struct target *target, uint64_t bytes,
+                   const char *remedy)
+{
+    char needed[NUMBER_TEXT_MAX], limit[NUMBER_TEXT_MAX];
+    number_print_human(bytes, needed);
+    number_print_human(target->state.memory_max, limit);
+    console_print(targets->console, CONSOLE_BAD,
+                  "[ERR] Node %s would need about %s, and its maxmemory is %s. Raise that, add "
+                  "shards, or %s.\n",
+                  target->server->address, needed, limit, remedy);
+    return false;
+}
+
+/* ---- nodes of release 0.3, which have no dry run ---- */
+
+/* The larger of the encoded size, which is too low for most collections, and of what the manifest
+ * says that the keys took on their nodes. Of a pipe, only the latter is known. */
+static uint64_t estimate_bytes(const struct source *source, const struct slot_set *slots)
+{
+    uint64_t encoded = 0, former = 0;
+    for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
+        if (!slot_set_has(slots, slot)) continue;
+        encoded += source->survey->slot_bytes[slot];
+        for (size_t i = 0; i < source->manifest->part_count; i++) {
+            const struct backup_part *part = &source->manifest->parts[i];
+            if (slot_set_has(&part->slots, slot)) former += part->memory_bytes / part->slots.count;
+        }
+    }
+    return MAX(encoded, former);
+}
+
+static bool seems_to_fit(struct targets *targets, const struct target *target,
+                         const struct source *source)
+{
+    uint64_t bytes = target->state.memory_at_start + estimate_bytes(source, &target->slots);
+    if (bytes > target->state.memory_max && !targets->run->options->says_yes)
+        return refuse(targets, target, bytes, "try all the same with --cluster-yes");
+    console_print(targets->console, CONSOLE_WARNING,
+                  "*** Node %s is of release 0.3, and cannot measure the backup. The restore fails "
+                  "if it reaches maxmemory.\n",
+                  target->server->address);
+    return true;
+}
+
+/* ---- the dry run ---- */
+
+static bool fits(struct targets *targets, struct target *target)
+{
+    struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("FITS") };
+    struct resp_value *reply = target_ask(targets, target, COUNT_OF(argv), argv);
+    if (reply == NULL) return false;
+    bool is_valid = reply->type == RESP_ARRAY && reply->count >= 3;
+    bool has_fit = is_valid && reply->items[0].integer == 1;
+    uint64_t all = is_valid ? (uint64_t)reply->items[1].integer : 0;
+    uint64_t least = is_valid ? (uint64_t)reply->items[2].integer : 0;
+    resp_value_destroy(reply);
+    return has_fit ||
+           refuse(targets, target, all,
+                  least < all ? "let maxmemory-policy evict all keys: too few have an expiry"
+                              : "let maxmemory-policy evict keys");
+}
+
+/* Nodes without a limit begin and end one too, which keeps their connections from timing out. */
+static bool measure(struct targets *targets, struct source *source)
+{
+    struct sent_keys keys;
+    console_print(targets->console, CONSOLE_TITLE,
+                  ">>> Measuring the memory that the keys will take\n");
+    TARGETS_EACH(targets, target)
+    {
+        if (target->has_new_steps && !target_step(targets, target, "MEASURE", -1)) return false;
+    }
+    if (!restore_send(targets, source, true, &keys)) return false;
+    TARGETS_EACH(targets, target)
+    {
+        if (target_needs_dry_run(target) && !fits(targets, target)) return false;
+    }
+    return true;
+}
+
+/* A pipe cannot be read twice. It replaces no keys, and its nodes measure it while they load. */
+bool restore_room_check(struct targets *targets, struct source *source)
+{
+    bool needs_dry_run = false;
+    TARGETS_EACH(targets, target)
+    {
+        needs_dry_run |= target_needs_dry_run(target);
+        if (target->state.memory_max > 0 && !target->has_new_steps &&
+            !seems_to_fit(targets, target, source))
+            return false;
+    }
+    return !needs_dry_run || source->is_pipe || measure(targets, source);
+}
+
+/* ---- eviction ---- */
+
+/* Flushed keys are freed in the background. Until then a node only estimates their size, and would
+ * evict by that estimate. */
+bool restore_room_prepare(struct targets *targets)
+{
+    time_ms deadline_ms = clock_now_ms() + targets->run->options->timeout_ms;
+    TARGETS_EACH(targets, target)
+    {
+        if (target->has_new_steps && !target_step(targets, target, "EVICT", -1)) return false;
+        struct target_state state;
+        for (;; terminal_pause(POLL_US)) {
+            if (!target_read_state(target->server, &state)) return false;
+            if (state.memory_max == 0 || !state.is_freeing || clock_now_ms() >= deadline_ms) break;
+        }
+        target->state.evicted_count = state.evicted_count;
+    }
+    return true;
+}
+
+bool restore_room_report(struct targets *targets, uint64_t *evicted_count)
+{
+    TARGETS_EACH(targets, target)
+    {
+        struct target_state state;
+        if (!target_read_state(target->server, &state)) return false;
+        uint64_t count =
+            state.evicted_count - MIN(state.evicted_count, target->state.evicted_count);
+        *evicted_count += count;
+        if (count > 0)
+            console_print(targets->console, CONSOLE_WARNING,
+                          "*** Node %s has evicted %" PRIu64 " keys to stay within maxmemory.\n",
+                          target->server->address, count);
+        if (state.memory_max > 0 && state.memory_counted > state.memory_max && !state.can_evict)
+            console_print(targets->console, CONSOLE_WARNING,
+                          "*** Node %s is above maxmemory, and refuses writes that need memory.\n",
+                          target->server->address);
+    }
+    return true;
+}

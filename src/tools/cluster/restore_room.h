@@ -1,0 +1,16 @@
+/* A restore and maxmemory. On failure, each function prints an error and returns false. */
+#ifndef EIR_TOOLS_CLUSTER_RESTORE_ROOM_H
+#define EIR_TOOLS_CLUSTER_RESTORE_ROOM_H
+
+#include "tools/cluster/source.h"
+#include "tools/cluster/targets.h"
+
+/* Before anything is closed: does the backup fit into every target? */
+bool restore_room_check(struct targets *targets, struct source *source);
+/* Between the flush and the first part. */
+bool restore_room_prepare(struct targets *targets);
+/* After the last part: warns of nodes that have evicted keys or are too full, and counts those
+ * keys. */
+bool restore_room_report(struct targets *targets, uint64_t *evicted_count);
+
+#endif

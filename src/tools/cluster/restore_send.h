@@ -1,0 +1,17 @@
+/* Sending the snapshots of a backup to the primaries that own their slots. */
+#ifndef EIR_TOOLS_CLUSTER_RESTORE_SEND_H
+#define EIR_TOOLS_CLUSTER_RESTORE_SEND_H
+
+#include "tools/cluster/source.h"
+#include "tools/cluster/targets.h"
+
+struct sent_keys {
+    uint64_t loaded_count, expired_count;
+};
+
+/* Reads the source once. A dry run goes only to the targets that need one. On failure, prints an
+ * error. */
+bool restore_send(struct targets *targets, struct source *source, bool is_dry_run,
+                  struct sent_keys *keys);
+
+#endif

@@ -1,0 +1,138 @@
+"""A restore that is interrupted, stalls or is displaced: what it says, and the ways out."""
+import json
+import os
+import subprocess
+import tempfile
+
+import eirtest
+from cluster_cli import eir, place, run
+from eirtest import wait_until
+from restores import bitmap, is_closed, restore_in_steps, snapshot_of
+
+KEYS = 1000
+
+
+class FailureCase(eirtest.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.folder = self.enterContext(tempfile.TemporaryDirectory())
+        source = self.start_server()
+        source.call("DEBUG", "POPULATE", KEYS)
+        self.path = snapshot_of(source, self.folder)
+        with open(self.path, "rb") as file:
+            self.data = file.read()
+
+    def begin(self, node, *words):
+        """A restore from a pipe that has loaded most keys, and waits for the rest."""
+        tool = self.enterContext(subprocess.Popen(
+            [eirtest.eir_cli(), "--cluster", "restore", place(node), "-", *words],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
+        self.addCleanup(tool.kill)
+        tool.stdin.write(self.data[:-100])
+        tool.stdin.flush()
+        wait_until(lambda: node.client().info("keyspace"))
+        return tool
+
+    def finish(self, tool, status):
+        said = tool.communicate(self.data[-100:], 60 * eirtest.PATIENCE)[0].decode()
+        self.assertEqual(tool.returncode, status, said)
+        return said
+
+
+class WaysOut(FailureCase):
+    def test_a_repeat_and_an_abort_need_no_flushall(self):
+        options = {"rename_command": [("FLUSHALL", ""), ("FLUSHDB", "")], "appendonly": "yes",
+                   "repl_diskless_sync_delay": 0}
+        node = self.start_server(**options)
+        replica = self.start_server(replicaof=("127.0.0.1", node.port), **options)
+        eirtest.wait_replicated(node)
+        for way_out, count in ("--cluster-abort", 0), (self.path, KEYS):
+            self.begin(node).kill()
+            self.assertTrue(is_closed(node))
+            eir("restore", place(node), way_out)
+            eirtest.wait_replicated(node)
+            self.assertEqual([copy.call("DBSIZE") for copy in (node, replica)], [count, count])
+            self.assertEqual(node.restart().call("DBSIZE"), count)
+            eirtest.wait_replicated(node)
+        self.assertIn("unknown command", eir("restore", place(node), self.path, "--cluster-flush",
+                                             place(node), status=1))
+        self.assertEqual(node.call("DBSIZE"), KEYS)
+
+    def test_a_stalled_download_outlasts_the_idle_timeout(self):
+        cluster = self.start_cluster(shards=1, replicas=1, repl_diskless_sync_delay=0)
+        tool = self.begin(cluster.primaries()[0])
+        for node in cluster.nodes:
+            node.call("CONFIG", "SET", "timeout", 1)
+        for idle in [node.client() for node in cluster.nodes]:
+            idle.read_until_closed()
+        said = self.finish(tool, 0)
+        self.assertNotRegex(said, r"\[ERR\]|could not be reached")
+        self.assertIn("Keys: %d " % KEYS, said)
+
+    def test_a_displaced_run_says_so_and_deletes_nothing(self):
+        node = self.start_server()
+        tool = self.begin(node)
+        eir("restore", place(node), self.path)
+        self.assertIn("another restore has taken over", self.finish(tool, 1))
+        self.assertEqual(node.call("DBSIZE"), KEYS)
+        with node.client() as earlier:
+            earlier.call("LOADBACKUP", "CLOSE", 7, bitmap(range(16384)), "FORCE")
+            eir("restore", place(node), self.path)
+            self.assertIn("no restore in progress", str(earlier.ask("LOADBACKUP", "FLUSH")))
+        self.assertEqual(node.call("DBSIZE"), KEYS)
+
+
+class Release3(FailureCase):
+    @eirtest.needs_released
+    def test_its_servers_are_restored_into_unless_they_would_have_no_way_out(self):
+        program = eirtest.released_server(3)
+        node = self.start_server(program=program, maxmemory="100mb")
+        node.call("SET", "old", 1)
+        self.assertIn("cannot measure",
+                      eir("restore", place(node), self.path, "--cluster-flush", place(node)))
+        self.assertEqual(node.call("DBSIZE"), KEYS)
+        node = self.start_server(program=program, rename_command=("FLUSHALL", ""))
+        self.assertIn("FLUSHALL", eir("restore", place(node), self.path, status=1))
+        self.assertFalse(is_closed(node))
+
+    def test_the_steps_of_its_tool_restore_and_evict_nothing(self):
+        node = self.start_server(maxmemory="100mb", maxmemory_policy="allkeys-lru")
+        with node.client() as tool:
+            restore_in_steps(tool, self.path, range(16384))
+            tool.call("CONFIG", "SET", "maxmemory", 1)
+            self.assertEqual(tool.call("DBSIZE"), KEYS)
+            tool.call("CONFIG", "SET", "maxmemory", "100mb")
+            tool.call("LOADBACKUP", "SEAL", 1)
+            tool.call("LOADBACKUP", "OPEN", 7)
+        self.assertEqual(node.call("DBSIZE"), KEYS)
+
+
+class Json(FailureCase):
+    def test_every_failure_gives_one_document_with_its_reason(self):
+        node, gone = self.start_server(), place(self.new_server())
+        locked = self.start_server(requirepass="word")
+        node.call("SET", "a", 1)
+        cut = os.path.join(self.folder, "cut.rdb")
+        with open(cut, "wb") as file:
+            file.write(self.data[:-12])
+        for words, reason in ((["verify", cut], "unexpected end"),
+                              (["verify"], "Wrong number of arguments"),
+                              (["restore", place(node), self.path], "The server has keys"),
+                              (["restore", place(node), cut], "unexpected end"),
+                              (["restore", place(node)], "either a backup"),
+                              (["restore", place(locked), self.path], "NOAUTH"),
+                              (["restore", gone, "--cluster-abort"], "Could not connect"),
+                              (["restore", "nonsense", self.path], "valid address"),
+                              (["backup", gone, self.folder], "Could not connect"),
+                              (["backup", place(node), self.folder], "cluster"),
+                              (["backup", gone, "-"], "Could not connect"),
+                              (["backup", gone, "-", "--cluster-keep", 1], "needs a directory")):
+            with self.subTest(words=words):
+                done = run(eirtest.eir_cli(), *words, options=["--json"])
+                report = json.loads(done.err.splitlines()[-1] if "-" in words else done.out)
+                self.assertEqual((done.status, report["ok"]), (1, False))
+                self.assertIn(reason, report["error"])
+
+
+if __name__ == "__main__":
+    eirtest.main()

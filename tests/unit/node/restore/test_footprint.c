@@ -1,0 +1,46 @@
+/* Whether the keys of a backup fit into maxmemory. */
+#include "node/restore/footprint.h"
+
+#include "lib/suite.h"
+
+#define LIMIT 6400
+#define BASE  400
+
+static const struct {
+    struct footprint footprint;
+    uint64_t used_bytes;
+    enum footprint_eviction eviction;
+    bool fits;
+} rows[] = {
+    /* The last write may have had many small keys, or the largest one. */
+    { { 6100, 0, 10 }, 0, EVICTS_NO_KEY, true },
+    { { 6101, 0, 10 }, 0, EVICTS_NO_KEY, false },
+    { { 7000, 0, 1000 }, 0, EVICTS_NO_KEY, true },
+    { { 7001, 0, 1000 }, 0, EVICTS_NO_KEY, false },
+    { { 7600, 0, 7600 }, 0, EVICTS_NO_KEY, true },
+    { { 7601, 0, 7601 }, 0, EVICTS_NO_KEY, false },
+    /* The limit was lowered below what the node holds. */
+    { { 9000, 0, 10 }, 9400, EVICTS_NO_KEY, true },
+    { { 9001, 0, 10 }, 9400, EVICTS_NO_KEY, false },
+    { { 90000, 90000, 10 }, 0, EVICTS_NO_KEY, false },
+    { { 90000, 83900, 10 }, 0, EVICTS_VOLATILE_KEYS, true },
+    { { 90000, 83899, 10 }, 0, EVICTS_VOLATILE_KEYS, false },
+    { { 90000, 0, 10 }, 0, EVICTS_ANY_KEY, true },
+};
+
+START_TEST(what_cannot_be_evicted_must_fit_but_for_the_last_write)
+{
+    struct footprint_room room = { LIMIT, BASE, rows[_i].used_bytes, rows[_i].eviction };
+    ck_assert_int_eq(footprint_fits(&rows[_i].footprint, &room), rows[_i].fits);
+    room.limit_bytes = 0;
+    ck_assert(footprint_fits(&rows[_i].footprint, &room));
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tests = tcase_create("footprint");
+    tcase_add_loop_test(tests, what_cannot_be_evicted_must_fit_but_for_the_last_write, 0,
+                        (int)COUNT_OF(rows));
+    return suite_run("node/restore/footprint", tests);
+}
