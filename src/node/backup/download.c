@@ -167,6 +167,11 @@ bool backup_download_exists(const struct node *node)
     return !list_is_empty(&node->downloads->all);
 }
 
+bool backup_download_uses_connection(const struct node *node, connection_number connection)
+{
+    return download_find(node, connection) != NULL;
+}
+
 bool backup_download_has_room(const struct node *node)
 {
     size_t count = 0;

@@ -8,6 +8,7 @@ struct call;
 struct slot_set;
 
 bool backup_download_exists(const struct node *node);
+bool backup_download_uses_connection(const struct node *node, connection_number connection);
 bool backup_download_has_room(const struct node *node);
 /* Opens a snapshot of these slots, in place of the connection's earlier one. Nothing is encoded or
  * read until it is allowed. */

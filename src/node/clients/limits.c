@@ -4,6 +4,7 @@
  * that has some; the soft limit and the idle time only by the cron. Replicas have limits of
  * their own (repl/primary.h), and a client that is blocked, subscribed or monitors may say nothing
  * for ever. */
+#include "node/backup/download.h"
 #include "node/clients/limits.h"
 
 #include "base/log.h"
@@ -111,6 +112,13 @@ static void check_soft(struct node *node)
     node->limits->over_soft.count = kept;
 }
 
+/* Such a client waits for remote storage, or for other shards, and would have to start over. */
+static bool is_moving_backup(const struct node *node, const struct session *session)
+{
+    return backup_download_uses_connection(node, session->connection) ||
+           restore_uses_session(node, session->id);
+}
+
 static void check_idle(struct node *node)
 {
     time_ms timeout_ms = node->config->timeout_s * 1000;
@@ -124,7 +132,7 @@ static void check_idle(struct node *node)
             session->active_ms = MAX(session->active_ms, node->clock.now_ms - 1);
         if (node->clock.now_ms - session->active_ms <= timeout_ms) continue;
         if (session->kind != SESSION_CLIENT || session_is_subscriber(session)) continue;
-        if (session->flags & SESSION_MONITOR || restore_uses_session(node, session->id)) continue;
+        if (session->flags & SESSION_MONITOR || is_moving_backup(node, session)) continue;
         if (session->blocked.reason != BLOCK_NONE || session->close != SESSION_STAYS) continue;
         log_verbose("Closing idle client");
         session_close(node->engine, session, SESSION_CLOSES_NOW);

@@ -273,8 +273,7 @@ static bool run_close(struct call *call, struct restore *restore)
     return true;
 }
 
-/* Unlike FLUSHALL it needs the restorer, so a run that was displaced deletes nothing of the next.
- */
+/* Only the restorer may, so a run that was displaced deletes no keys of the next. */
 static bool run_flush(struct call *call, struct restore *restore)
 {
     engine_counters(call->engine)->has_flushed_all = true;

@@ -223,7 +223,8 @@ static bool save_parts(struct backup *backup)
     if (is_good && backup->manifest.has_cut)
         is_good = read_cut(backup);
     else if (is_good)
-        is_good = backup_sync_read(backup->primaries, backup->primary_count, writer);
+        is_good = backup_sync_read(backup->primaries, backup->primary_count, &backup->view->options,
+                                   writer);
     is_good = is_good && save_nodes(backup);
     if (is_good && with_users)
         is_good = backup_writer_append(writer, backup->primary_count + 1, buffer_bytes(&users));

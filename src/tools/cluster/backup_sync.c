@@ -2,6 +2,7 @@
  * and several may share a host. */
 #include "tools/cluster/backup_sync.h"
 
+#include "base/memory.h"
 #include "base/number.h"
 #include "tools/client/transfer.h"
 #include "tools/cluster/progress.h"
@@ -9,6 +10,7 @@
 
 /* While a primary prepares its snapshot, it sends a newline every second, except during a fork. */
 #define SNAPSHOT_IDLE_MS 10000
+#define RUN_ID_MAX       48
 
 /* ---- describing ---- */
 
@@ -147,16 +149,53 @@ static bool read_one(struct server *server, size_t index, struct backup_writer *
     return is_good;
 }
 
-bool backup_sync_read(struct server **primaries, size_t count, struct backup_writer *writer)
+/* Empty if it does not say. Prints nothing. */
+static void read_run_id(struct server *server, char id[RUN_ID_MAX])
 {
+    static const char field[] = "\nrun_id:";
+    server->console->is_muted = true;
+    struct resp_value *info = server_ask(server, "INFO", "server", NULL);
+    server->console->is_muted = false;
+    const char *at =
+        info != NULL && info->type == RESP_BULK ? strstr(info->text.data, field) : NULL;
+    at = at != NULL ? at + strlen(field) : "";
+    snprintf(id, RUN_ID_MAX, "%.*s", (int)strcspn(at, "\r"), at);
+    resp_value_destroy(info);
+}
+
+/* Its connection was idle while the others were read, and may have timed out. A primary that has
+ * restarted instead may have lost its keys. */
+static bool reach_again(struct server *server, const struct cli_options *options,
+                        const char *run_id)
+{
+    char present[RUN_ID_MAX];
+    read_run_id(server, present);
+    if (server->link.channel.fd >= 0) return true;
+    if (!server_reconnect(server, options)) return false;
+    read_run_id(server, present);
+    if (run_id[0] != '\0' && strcmp(present, run_id) == 0) return true;
+    console_print(server->console, CONSOLE_BAD,
+                  "[ERR] Lost the connection to node %s, which may have restarted.\n",
+                  server->address);
+    return false;
+}
+
+bool backup_sync_read(struct server **primaries, size_t count, const struct cli_options *options,
+                      struct backup_writer *writer)
+{
+    char(*run_ids)[RUN_ID_MAX] = memory_alloc(count * sizeof(*run_ids));
+    for (size_t i = 0; i < count; i++) read_run_id(primaries[i], run_ids[i]);
+    bool is_good = true;
     /* Importing nodes come last, so that a key that moves meanwhile is in one of the snapshots. */
     for (int imports = 0; imports <= 1; imports++) {
-        for (size_t i = 0; i < count; i++) {
+        for (size_t i = 0; is_good && i < count; i++) {
             if ((writer->manifest->parts[i].importing.count > 0) != imports) continue;
-            if (!read_one(primaries[i], i, writer)) return false;
+            is_good =
+                reach_again(primaries[i], options, run_ids[i]) && read_one(primaries[i], i, writer);
         }
     }
-    return true;
+    memory_free(run_ids);
+    return is_good;
 }
 
 /* ---- afterwards ---- */

@@ -311,10 +311,8 @@ static bool reload_targets(struct restore *restore)
     struct cli_options options = run->view.options;
     view_fini(&run->view);
     view_init(&run->view, &options, restore->console);
-    restore->console->is_muted = true;
-    bool is_loaded = restore_targets_load(&restore->targets, run);
-    restore->console->is_muted = false;
-    return is_loaded;
+    restore_targets_fini(&restore->targets);
+    return restore_targets_load(&restore->targets, run);
 }
 
 /* A replica that took over before it had this run's mark shows that of an earlier one. */
@@ -335,7 +333,10 @@ static bool is_displaced(const struct targets *before, const struct targets *now
 static const char *clean_up(struct restore *restore)
 {
     struct targets before = restore->targets;
+    restore->targets.items = NULL;
+    restore->console->is_muted = true;
     bool is_seen = reload_targets(restore);
+    restore->console->is_muted = false;
     bool is_taken_over = is_displaced(&before, &restore->targets);
     restore_targets_fini(&before);
     if (is_taken_over) return ": another restore has taken over.";
@@ -348,10 +349,18 @@ static const char *clean_up(struct restore *restore)
 
 /* ---- the whole ---- */
 
-static bool finish_earlier(struct restore *restore, enum restore_outlook outlook)
+static bool finish_earlier(struct restore *restore)
 {
+    /* The connections may time out while a pipe is read. */
+    if (!restore->source.is_checked &&
+        !(source_read(&restore->source, NULL, NULL) && reload_targets(restore)))
+        return false;
+    enum restore_outlook outlook = targets_judge(&restore->targets);
     struct restore_mark mark = restore->targets.items[0].state.mark;
-    if (!restore->source.is_checked && !source_read(&restore->source, NULL, NULL)) return false;
+    if (outlook <= RESTORE_MAY_REPEAT) {
+        console_print(restore->console, CONSOLE_BAD, "[ERR] Another restore has taken over.\n");
+        return false;
+    }
     if (outlook != RESTORE_MUST_OPEN || mark.digest != source_digest(&restore->source)) {
         explain_half_open(restore, outlook);
         return false;
@@ -378,9 +387,8 @@ static bool run_restore(struct restore *restore)
     if (!source->is_pipe && (!source_read(source, NULL, NULL) || !accepts_gaps(restore)))
         return false;
     if (!restore_targets_load(&restore->targets, restore->run)) return false;
-    enum restore_outlook outlook = targets_judge(&restore->targets);
-    if (outlook > RESTORE_MAY_REPEAT && options->flush == NULL)
-        return finish_earlier(restore, outlook);
+    if (targets_judge(&restore->targets) > RESTORE_MAY_REPEAT && options->flush == NULL)
+        return finish_earlier(restore);
     if (!may_flush(restore) || !has_databases(restore)) return false;
     if (!has_rights(restore) || !takes_libraries(restore) || !accepts_types(restore)) return false;
     if (!restore_room_check(&restore->targets, source)) return false;

@@ -124,6 +124,9 @@ class EveryEncoding(MemoryCase):
         needed = used(source)
         for percent in chance.randrange(50, 100), 100:
             policy = chance.choice(POLICIES)
+            if chance.random() < 0.5:  # as after a loss, when its live keys show nothing
+                source.call("FLUSHALL")
+                source.call("SET", "live", "key")
             source.call("CONFIG", "SET", "maxmemory-policy", policy,
                         "maxmemory", needed * 100 // percent)
             self.assertTrue(self.check_restore(source, path, expected), (percent, policy))
@@ -180,7 +183,8 @@ class Full(MemoryCase):
 
     def test_live_keys_stay_if_the_backup_fits_only_as_a_file(self):
         source = self.start_server()
-        source.client().pipeline([("ZADD", "board:%d" % index, *pairs(500)) for index in range(200)])
+        source.client().pipeline([("ZADD", "board:%d" % index, *pairs(500))
+                                  for index in range(200)])
         path = snapshot_of(source, self.folder)
         target = self.start_server()
         target.call("SET", "live", "key")
@@ -225,8 +229,9 @@ class Full(MemoryCase):
             self.assertEqual(tool.call("LOADBACKUP", "FITS")[0], 1)
         self.assertEqual(target.call("DBSIZE"), 30)
         source.call("SETRANGE", "large", 5 * limit, "x")
-        self.assertIn("does not fit", eir("restore", place(target), snapshot_of(source, self.folder),
-                                          "--cluster-flush", place(target), status=1))
+        path = snapshot_of(source, self.folder)
+        self.assertIn("does not fit", eir("restore", place(target), path, "--cluster-flush",
+                                          place(target), status=1))
         self.assertEqual(target.call("DBSIZE"), 30)
 
     def test_an_evicted_key_of_an_open_slot_does_not_come_back_as_its_older_copy(self):
