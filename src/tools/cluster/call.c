@@ -76,6 +76,7 @@ int subcommand_call(struct cluster_run *run)
         resp_value_destroy(value);
     }
     if (view->console->is_json) printf("%s}\n", is_first ? "{" : "");
+    view->console->has_document = true;
     memory_free(argv);
     return has_failed && view->options.fails_on_error ? 1 : 0;
 }
@@ -109,8 +110,9 @@ int subcommand_set_timeout(struct cluster_run *run)
     const char *timeout = run->options->words[1];
     int64_t timeout_ms;
     if (!number_parse(bytes_text(timeout), &timeout_ms) || timeout_ms < TIMEOUT_MIN_MS) {
-        console_error("Setting a node timeout of less than %d milliseconds is a bad idea.\n",
-                      TIMEOUT_MIN_MS);
+        console_fail(run->view.console,
+                     "Setting a node timeout of less than %d milliseconds is a bad idea.\n",
+                     TIMEOUT_MIN_MS);
         return 1;
     }
     if (!view_load(view, run->host, run->port)) return 1;

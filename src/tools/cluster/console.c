@@ -123,9 +123,17 @@ void console_fail(struct console *console, const char *format, ...)
     va_end(arguments);
 }
 
+void console_print_json(struct console *console, const struct json *json)
+{
+    FILE *to = console->leaves_stdout ? stderr : stdout;
+    fprintf(to, "%.*s\n", (int)json->text.size, json->text.data);
+    fflush(to);
+    console->has_document = true;
+}
+
 void console_print_result(struct console *console, bool is_good)
 {
-    if (!console->is_json) return;
+    if (!console->is_json || console->has_document) return;
     struct json json = { 0 };
     json_open(&json, NULL, '{');
     json_boolean(&json, "ok", is_good);
@@ -133,9 +141,7 @@ void console_print_result(struct console *console, bool is_good)
     buffer_append(&json.text, buffer_bytes(&console->result.text));
     if (!is_good) json_bytes(&json, "error", buffer_bytes(&console->failure));
     json_close(&json, '}');
-    FILE *to = console->leaves_stdout ? stderr : stdout;
-    fprintf(to, "%.*s\n", (int)json.text.size, json.text.data);
-    fflush(to);
+    console_print_json(console, &json);
     json_fini(&json);
 }
 

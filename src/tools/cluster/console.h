@@ -19,6 +19,7 @@ struct console {
     bool leaves_stdout;    /* it carries data, so all messages go to standard error */
     bool is_muted;         /* prints nothing: for attempts whose failure is expected */
     bool says_yes;         /* --cluster-yes */
+    bool has_document;     /* JSON has been printed */
     struct buffer input;   /* owned: unconsumed bytes of standard input */
     struct json result;    /* owned: members for console_print_result, without the braces */
     struct buffer failure; /* owned: the errors so far, as one line */
@@ -41,8 +42,10 @@ void console_fail(struct console *console, const char *format, ...)
 /* For an error that has been printed in another way. */
 void console_note_failure(struct console *console, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* In JSON mode, prints one document: `ok`, the members of `result`, and after a failure `error`,
- * which has what was printed as CONSOLE_BAD or by the two functions above. */
+/* Prints a document that a subcommand has made itself. */
+void console_print_json(struct console *console, const struct json *json);
+/* In JSON mode, prints a document unless there is one: `ok`, the members of `result`, and after a
+ * failure `error`, which has what was printed as CONSOLE_BAD or noted as a failure. */
 void console_print_result(struct console *console, bool is_good);
 
 /* Prints the question and reads one line, trimmed. Returns false at the end of input. */

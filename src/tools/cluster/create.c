@@ -17,7 +17,7 @@ static bool add_nodes(struct cluster_run *run)
     uint16_t port;
     for (size_t i = 0; i < run->options->word_count; ++i) {
         if (address_read(bytes_text(run->options->words[i]), host, &port)) continue;
-        console_error("Invalid address format: %s\n", run->options->words[i]);
+        console_fail(run->view.console, "Invalid address format: %s\n", run->options->words[i]);
         return false;
     }
     for (size_t i = 0; i < run->options->word_count; ++i) {

@@ -278,7 +278,7 @@ static void print_document(const struct history *history, const struct entry *en
     }
     json_close(&json, ']');
     json_close(&json, '}');
-    json_print(&json);
+    console_print_json(history->view->console, &json);
     json_fini(&json);
 }
 

@@ -264,16 +264,18 @@ int subcommand_import(struct cluster_run *run)
     uint16_t port;
     struct findings findings;
     if (run->options->from == NULL) {
-        console_error("[ERR] Option '--cluster-from' is required for subcommand 'import'.\n");
+        console_fail(run->view.console,
+                     "[ERR] Option '--cluster-from' is required for subcommand 'import'.\n");
         return 1;
     }
     if (view->database != 0) {
-        console_error("[ERR] Subcommand 'import' works on database 0 only.\n");
+        console_fail(run->view.console, "[ERR] Subcommand 'import' works on database 0 only.\n");
         return 1;
     }
     if (!address_read(bytes_text(run->options->from), host, &port)) {
-        console_error("[ERR] Invalid --cluster-from host. You need to pass a valid address (ie. "
-                      "120.0.0.1:7000).\n");
+        console_fail(run->view.console,
+                     "[ERR] Invalid --cluster-from host. You need to pass a valid address (ie. "
+                     "120.0.0.1:7000).\n");
         return 1;
     }
     console_print(view->console, CONSOLE_TITLE, ">>> Importing data from %s to cluster %s\n",

@@ -96,7 +96,7 @@ int subcommand_add_node(struct cluster_run *run)
     uint16_t port;
     struct findings findings;
     if (!address_read(bytes_text(run->options->words[1]), host, &port)) {
-        console_error("[ERR] Invalid address: %s\n", run->options->words[1]);
+        console_fail(run->view.console, "[ERR] Invalid address: %s\n", run->options->words[1]);
         return 1;
     }
     console_print(view->console, CONSOLE_TITLE, ">>> Adding node %s to cluster %s\n",

@@ -148,7 +148,7 @@ static void write_plan(const struct balance *balance)
     }
     json_close(&json, ']');
     json_close(&json, '}');
-    json_print(&json);
+    console_print_json(balance->servers[0]->console, &json);
     json_fini(&json);
 }
 

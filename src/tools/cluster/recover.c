@@ -377,7 +377,7 @@ int subcommand_recover(struct cluster_run *run)
         if (outcome == NULL) json_bytes(&json, "error", buffer_bytes(error));
         if (has_survey) recover_write_plan(&json, &recover.approved);
         json_close(&json, '}');
-        json_print(&json);
+        console_print_json(recover.console, &json);
         json_fini(&json);
     }
     recover_survey_fini(&recover.approved);

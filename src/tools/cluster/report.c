@@ -82,7 +82,7 @@ static void report_survival(struct view *view, struct json *json)
 static void finish(const struct view *view, struct json *json)
 {
     json_close(json, '}');
-    if (view->console->is_json) json_print(json);
+    if (view->console->is_json) console_print_json(view->console, json);
     json_fini(json);
 }
 

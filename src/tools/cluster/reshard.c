@@ -141,7 +141,8 @@ static bool choose_sources(struct cluster_run *run, struct plan *plan)
         ask_sources(&run->view, plan);
     else if (!read_sources(&run->view, plan, bytes_text(from)))
         return false;
-    if (plan->source_count == 0) console_error("*** No source nodes given, operation aborted.\n");
+    if (plan->source_count == 0)
+        console_fail(run->view.console, "*** No source nodes given, operation aborted.\n");
     return plan->source_count > 0;
 }
 
@@ -220,7 +221,7 @@ int subcommand_reshard(struct cluster_run *run)
     struct findings findings;
     if (!view_load(view, run->host, run->port)) return 1;
     if (!cluster_is_healthy(view, true, &findings)) {
-        console_error("*** Please fix your cluster problems before resharding\n");
+        console_fail(run->view.console, "*** Please fix your cluster problems before resharding\n");
         return 1;
     }
     struct plan plan;

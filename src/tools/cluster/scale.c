@@ -156,7 +156,7 @@ static int finish(struct watch *watch, bool is_good)
             json_close(&json, '}');
         }
         json_close(&json, '}');
-        json_print(&json);
+        console_print_json(watch->run->view.console, &json);
         json_fini(&json);
     }
     resp_value_destroy(watch->plan);
@@ -208,8 +208,9 @@ int subcommand_scale(struct cluster_run *run)
     struct watch watch = { .run = run, .shards = options->shards, .replicas = options->replicas };
     if (!read_count(options, 1, &watch.shards) || !read_count(options, 2, &watch.replicas) ||
         watch.shards < 1) {
-        console_error("[ERR] Give the number of shards, and optionally of replicas per shard, once "
-                      "each: after the address, or by --cluster-shards and --cluster-replicas\n");
+        console_fail(console,
+                     "[ERR] Give the number of shards, and optionally of replicas per shard, once "
+                     "each: after the address, or by --cluster-shards and --cluster-replicas\n");
         return 1;
     }
     if (!contact_init(&watch.contact, &run->view, run->host, run->port)) return 1;

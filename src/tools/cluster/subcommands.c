@@ -144,7 +144,7 @@ static int run_row(const struct subcommand_row *row, const struct cli_options *o
     console_init(&console, is_json, options->cluster.says_yes);
     view_init(&run.view, options, &console);
     int status = check_and_run(row, &run);
-    if (row->run == subcommand_backup || row->run == subcommand_verify ||
+    if (status != 0 || row->run == subcommand_backup || row->run == subcommand_verify ||
         row->run == subcommand_restore)
         console_print_result(&console, status == 0);
     view_fini(&run.view);

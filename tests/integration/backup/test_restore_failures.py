@@ -1,15 +1,26 @@
-"""A restore that is interrupted, stalls or is displaced: what it says, and the ways out."""
+"""A restore or backup that is interrupted, stalls or is displaced: what it says, and the ways
+out."""
 import json
 import os
 import subprocess
 import tempfile
 
+import backups
 import eirtest
 from cluster_cli import eir, place, run
 from eirtest import wait_until
 from restores import bitmap, is_closed, restore_in_steps, snapshot_of
 
 KEYS = 1000
+
+
+def outlast_timeout(nodes):
+    for node in nodes:
+        node.call("CONFIG", "SET", "timeout", 1)
+    for idle in [node.client() for node in nodes]:
+        idle.read_until_closed()
+    for node in nodes:
+        node.call("CONFIG", "SET", "timeout", 0)
 
 
 class FailureCase(eirtest.TestCase):
@@ -22,10 +33,10 @@ class FailureCase(eirtest.TestCase):
         with open(self.path, "rb") as file:
             self.data = file.read()
 
-    def begin(self, node, *words):
+    def begin(self, node):
         """A restore from a pipe that has loaded most keys, and waits for the rest."""
         tool = self.enterContext(subprocess.Popen(
-            [eirtest.eir_cli(), "--cluster", "restore", place(node), "-", *words],
+            [eirtest.eir_cli(), "--cluster", "restore", place(node), "-"],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
         self.addCleanup(tool.kill)
         tool.stdin.write(self.data[:-100])
@@ -61,13 +72,27 @@ class WaysOut(FailureCase):
     def test_a_stalled_download_outlasts_the_idle_timeout(self):
         cluster = self.start_cluster(shards=1, replicas=1, repl_diskless_sync_delay=0)
         tool = self.begin(cluster.primaries()[0])
-        for node in cluster.nodes:
-            node.call("CONFIG", "SET", "timeout", 1)
-        for idle in [node.client() for node in cluster.nodes]:
-            idle.read_until_closed()
+        outlast_timeout(cluster.nodes)
         said = self.finish(tool, 0)
         self.assertNotRegex(said, r"\[ERR\]|could not be reached")
         self.assertIn("Keys: %d " % KEYS, said)
+
+    def test_so_does_one_that_only_opens_the_remaining_shards(self):
+        alone, cluster = self.start_server(), self.start_cluster(shards=2, replicas=0)
+        eir("restore", place(alone), self.path)
+        digest = alone.client().info("persistence")["eir_restore_mark"].split(":")[2]
+        for node in cluster.nodes:
+            with node.client() as earlier:
+                restore_in_steps(earlier, self.path, eirtest.owned_slots(earlier))
+                earlier.call("LOADBACKUP", "SEAL", digest)
+        first, last = cluster.nodes
+        first.call("LOADBACKUP", "OPEN", 7)
+        last.call("CONFIG", "RESETSTAT")
+        tool = self.begin(first)
+        wait_until(lambda: "cmdstat_loadbackup" in last.client().info("commandstats"))
+        outlast_timeout(cluster.nodes)
+        self.assertIn("opening the remaining shards", self.finish(tool, 0))
+        self.assertFalse(is_closed(last))
 
     def test_a_displaced_run_says_so_and_deletes_nothing(self):
         node = self.start_server()
@@ -80,6 +105,41 @@ class WaysOut(FailureCase):
             eir("restore", place(node), self.path)
             self.assertIn("no restore in progress", str(earlier.ask("LOADBACKUP", "FLUSH")))
         self.assertEqual(node.call("DBSIZE"), KEYS)
+
+
+class StalledUpload(eirtest.TestCase):
+    def stall(self, node, *words):
+        """A backup that has begun its first snapshot, of which the pipe takes no more."""
+        tool = self.enterContext(subprocess.Popen(backups.command(node, "-", *words), bufsize=0,
+                                                  stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+        self.addCleanup(tool.kill)
+        begun = b""
+        while len(begun) < 10000:
+            piece = tool.stdout.read(10000)
+            self.assertTrue(piece)
+            begun += piece
+        return tool, begun
+
+    def test_it_outlasts_the_idle_timeout_but_not_a_restart(self):
+        cluster = self.start_cluster(shards=2, replicas=0, rdbcompression="no")
+        first, last = cluster.nodes
+        for node in cluster.nodes:
+            node.call("SETRANGE", eirtest.key_in_slot(min(eirtest.owned_slots(node.client()))),
+                      4000000, "x")
+            node.call("ACL", "SETUSER", "reader", "on", ">word", "+@all", "-cluster|backup-hold")
+        without_cut = "--user", "reader", "--pass", "word"
+        runs = [self.stall(first), self.stall(first, *without_cut)]
+        outlast_timeout(cluster.nodes)
+        for (tool, begun), summary in zip(runs, (b"Consistent cut", b"No consistent cut")):
+            rest, said = tool.communicate(timeout=60 * eirtest.PATIENCE)
+            self.assertEqual(tool.returncode, 0, said)
+            self.assertIn(summary, said)
+            files = backups.read_stream(begun + rest)
+            self.assertEqual(sum(len(content) > 4000000 for content in files.values()), 2)
+        tool, _ = self.stall(first, *without_cut)
+        last.restart().call("ACL", "SETUSER", "reader", "on", ">word", "+@all")
+        self.assertIn(b"may have restarted", tool.communicate(timeout=60 * eirtest.PATIENCE)[1])
+        self.assertEqual(tool.returncode, 1)
 
 
 class Release3(FailureCase):
@@ -126,7 +186,13 @@ class Json(FailureCase):
                               (["backup", gone, self.folder], "Could not connect"),
                               (["backup", place(node), self.folder], "cluster"),
                               (["backup", gone, "-"], "Could not connect"),
-                              (["backup", gone, "-", "--cluster-keep", 1], "needs a directory")):
+                              (["backup", gone, "-", "--cluster-keep", 1], "needs a directory"),
+                              *[([name, gone, *more], "Could not connect") for name, *more in (
+                                  ["info"], ["check"], ["events"], ["fix"], ["rebalance"],
+                                  ["call", "PING"], ["scale", 2], ["drain"])],
+                              (["scale", gone], "number of shards"),
+                              (["import", gone], "--cluster-from"),
+                              (["create", "nonsense"], "Invalid address")):
             with self.subTest(words=words):
                 done = run(eirtest.eir_cli(), *words, options=["--json"])
                 report = json.loads(done.err.splitlines()[-1] if "-" in words else done.out)
