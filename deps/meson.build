@@ -50,6 +50,7 @@ endif
 lz4_dep = dependency('liblz4', version: '>=1.9')
 threads_dep = dependency('threads')
 edit_dep = dependency('libedit', required: get_option('cli'))
+archive_dep = dependency('libarchive', version: '>=3.4', required: get_option('cli'), disabler: true)
 uring_dep = dependency('liburing', version: '>=2.3', required: get_option('io-uring'))
 openssl_dep = dependency('openssl', version: '>=3.0', required: get_option('tls'))
 dl_dep = dependency('dl')

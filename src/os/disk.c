@@ -197,6 +197,25 @@ enum err os_disk_open_regular(const char *name, struct file **file)
     return ERR_NONE;
 }
 
+const char *os_disk_temporary_directory(void)
+{
+    const char *chosen = getenv("TMPDIR");
+    if (chosen != NULL && chosen[0] != '\0') return chosen;
+    return access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp";
+}
+
+enum err os_disk_open_temporary(struct file **file)
+{
+    char name[PATH_MAX];
+    int size = snprintf(name, sizeof(name), "%s/eir-XXXXXX", os_disk_temporary_directory());
+    if (size < 0 || (size_t)size >= sizeof(name)) return ERR_TOO_LARGE;
+    int fd = mkostemp(name, O_CLOEXEC);
+    if (fd < 0) return err_from_errno(errno);
+    (void)unlink(name);
+    *file = os_file_create(fd);
+    return ERR_NONE;
+}
+
 static bool take_permissions(int fd, const struct stat *model)
 {
     struct stat own;

@@ -8,6 +8,10 @@ struct disk *os_disk_create(void);
 void os_disk_destroy(struct disk *disk);
 /* Opens for reading. ERR_INVALID: it is a symbolic link, or no regular file. */
 NODISCARD enum err os_disk_open_regular(const char *name, struct file **file);
+/* An empty, private file without a name, to append to and to read. */
+NODISCARD enum err os_disk_open_temporary(struct file **file);
+/* Where it is: TMPDIR, or else /var/tmp, which unlike /tmp is rarely in memory. */
+const char *os_disk_temporary_directory(void);
 /* The name that a new file takes to replace this one: the name itself, or where its links lead;
  * owned by the caller. NULL for a device, a pipe and the like, which are written to instead. */
 char *os_disk_name_to_replace(const char *name);

@@ -17,6 +17,7 @@
 
 /* First bytes of records; what is below is the type of a value. */
 enum rdb_opcode {
+    RDB_RAM_LRU = 107,      /* of Redis Enterprise, before a key: a hint for its tiering */
     RDB_SLOT_IMPORT = 243,  /* of Valkey */
     RDB_KEY_METADATA = 243, /* of Redis */
     RDB_SLOT_INFO = 244,

@@ -10,6 +10,7 @@
 #include "base/memory.h"
 #include "base/number.h"
 #include "persist/internal.h"
+#include "persist/other_formats.h"
 #include "persist/rdb_skip.h"
 
 #include <inttypes.h>
@@ -172,8 +173,8 @@ static enum rdb_token step_header(struct snapshot_reader *reader, struct rdb_cur
     if (token != RDB_OK) return token;
     bool is_new = bytes_starts_with(header, new_magic);
     if (!is_new && !bytes_starts_with(header, old_magic))
-        return rdb_bad(cursor, ERR_MALFORMED,
-                       "not a snapshot: it starts with neither VALKEY nor REDIS");
+        return reader_refuse(reader, cursor, ERR_MALFORMED, "not a snapshot: %s",
+                             other_format_text(other_format_detect(cursor->input)));
     if (!digits_parse(bytes_from(header, is_new ? new_magic.size : old_magic.size), &version))
         return rdb_bad(cursor, ERR_MALFORMED, "the version is not a number");
     if (is_new != (version >= SNAPSHOT_VERSION))
@@ -642,6 +643,7 @@ static enum rdb_token step_opcode(struct snapshot_reader *reader, struct rdb_cur
     case RDB_AUX: return step_aux(reader, cursor);
     case RDB_FREQUENCY: return step_frequency(reader, cursor);
     case RDB_IDLE: return step_idle(reader, cursor);
+    case RDB_RAM_LRU: return skip_lengths(cursor, 1);
     case RDB_MODULE_AUX: return step_module_aux(reader, cursor);
     case RDB_FUNCTION: return step_function(reader, cursor);
     case RDB_FUNCTION_OLD:

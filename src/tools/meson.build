@@ -3,7 +3,7 @@
 #   cli/        eir-cli: main, the prompt and the modes
 #   cluster/    the subcommands of eir-cli --cluster
 #   local/      eir-cli --cluster local: a cluster on this machine
-#   backup/     the formats of a backup: its manifest and its tar stream
+#   backup/     the formats of a backup: its manifest and its tar stream; finding and reading one
 #   client/     what those two share: options, the connection, reply formats, snapshot transfer
 #   benchmark/  eir-benchmark
 #   check/      eir-check
@@ -36,12 +36,24 @@ local_input_lib = static_library('eir_local_input',
 local_input_dep = declare_dependency(link_with: local_input_lib, include_directories: src_inc,
   dependencies: base_dep)
 
-# What restore and verify need beyond those formats.
+# What restore and verify need beyond those formats. Without libarchive it is disabled, with all
+# that uses it.
 backup_read_lib = static_library('eir_backup_read',
-  files('backup/nodes_json.c', 'backup/survey.c'), link_with: json_read_lib,
-  include_directories: src_inc, dependencies: [backup_format_dep, persist_dep])
+  files(
+    'backup/archive.c',
+    'backup/duplicates.c',
+    'backup/input.c',
+    'backup/listing.c',
+    'backup/locate.c',
+    'backup/nodes_json.c',
+    'backup/parts.c',
+    'backup/reader.c',
+    'backup/survey.c',
+  ),
+  link_with: json_read_lib, include_directories: src_inc,
+  dependencies: [backup_format_dep, persist_dep, os_dep, archive_dep])
 backup_read_dep = declare_dependency(link_with: backup_read_lib, include_directories: src_inc,
-  dependencies: [backup_format_dep, persist_dep])
+  dependencies: [backup_format_dep, persist_dep, os_dep, archive_dep])
 
 # The parsers of the tools' input, for unit tests and a fuzzer.
 tool_input_lib = static_library('eir_tool_input',

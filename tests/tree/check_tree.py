@@ -116,6 +116,7 @@ INCLUDES = [
     (r"openssl/", ["src/os/tls_library.h"]),
     (r"lzf\.h|lz4", ["src/base/compress.c"]),
     (r"lua|lauxlib|lualib", ["src/script/"]),
+    (r"archive", ["src/tools/backup/archive.c"]),
     (r"histedit|editline|readline", ["src/tools/cli/prompt.c"]),
     (r"sys/uio\.h|arpa/inet\.h", ["src/"]),  # struct iovec; inet_pton, which only reads text
     (r"signal\.h", SYSTEM_DOOR + ["src/server/"]),  # the numbers; the calls have their own rule

@@ -6,6 +6,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
+#include "base/text.h"
 #include <inttypes.h>
 
 #define MAGIC          "eir-backup "
@@ -103,6 +104,11 @@ bool backup_name_is_valid(struct bytes name)
 {
     return is_made_of(name, "-_.:%") && name.size < BACKUP_NAME_MAX && name.data[0] != '.' &&
            !bytes_equal(name, BYTES(BACKUP_MANIFEST_NAME));
+}
+
+bool backup_name_is_of_shard(const char *name)
+{
+    return strstr(name, "-node-") != NULL; /* after "valkey" or "redis" */
 }
 
 uint64_t backup_part_key_count(const struct backup_part *part)
@@ -392,4 +398,18 @@ enum err backup_manifest_parse(struct bytes text, struct backup_manifest *manife
     if (read_lines(lines, manifest)) return ERR_NONE;
     backup_manifest_fini(manifest);
     return ERR_MALFORMED;
+}
+
+enum err backup_manifest_parse_copy(struct bytes text, struct backup_manifest *manifest)
+{
+    struct buffer original = { 0 };
+    struct bytes rest = bytes_trim(text_skip_bom(text)), line;
+    while (original.size <= BACKUP_MANIFEST_SIZE_MAX && text_next_line(&rest, &line)) {
+        if (line.size == 0) continue;
+        buffer_append(&original, line);
+        buffer_append_byte(&original, '\n');
+    }
+    enum err err = backup_manifest_parse(buffer_bytes(&original), manifest);
+    buffer_fini(&original);
+    return err;
 }

@@ -97,12 +97,17 @@ void backup_manifest_write(const struct backup_manifest *manifest, struct buffer
 /* ERR_TOO_LARGE, ERR_TRUNCATED, ERR_CHECKSUM, ERR_MALFORMED, or ERR_UNSUPPORTED for a later
  * format. After an error the manifest is empty. */
 NODISCARD enum err backup_manifest_parse(struct bytes text, struct backup_manifest *manifest);
+/* The same for a text that an editor or a copy may have given a byte-order mark, other line ends
+ * or empty lines. */
+NODISCARD enum err backup_manifest_parse_copy(struct bytes text, struct backup_manifest *manifest);
 
 /* Of a part; chainable from 0. */
 uint64_t backup_checksum(uint64_t checksum, struct bytes bytes);
 /* Is it the name of a file directly in the backup's directory, other than the manifest? It has only
  * letters, digits and "-_.:%", and does not begin with a dot. */
 bool backup_name_is_valid(struct bytes name);
+/* Is it named as a backup of a cluster names the snapshot of a primary? */
+bool backup_name_is_of_shard(const char *name);
 uint64_t backup_part_key_count(const struct backup_part *part);
 uint64_t backup_manifest_key_count(const struct backup_manifest *manifest);
 /* By the clusters' ids if both have one, and otherwise by a node that both list. */

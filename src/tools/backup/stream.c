@@ -1,9 +1,7 @@
-/* Writes and parses the tar stream of a backup. No name in a stream is ever used as a path: the
- * reader only compares it with the names that may come next. */
+/* Writes the tar stream of a backup, and names its chunks. reader.h reads it. */
 #include "tools/backup/stream.h"
 
 #include "base/ensure.h"
-#include "base/memory.h"
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -18,7 +16,6 @@ _Static_assert(sizeof(struct tar_header) == TAR_BLOCK_SIZE, "a header is one blo
 #define TAR_REGULAR_FILE '0'
 #define TAR_NUMBER_MAX   077777777777
 #define CHUNK_PREFIX     "part-"
-#define CHUNK_NAME_MAX   64
 
 static size_t padding_after(uint64_t size)
 {
@@ -34,9 +31,50 @@ static unsigned header_checksum(const struct tar_header *header)
     return sum;
 }
 
-static void chunk_name(size_t part_index, uint64_t number, char name[CHUNK_NAME_MAX])
+void backup_chunk_print_name(struct backup_chunk chunk, char name[BACKUP_CHUNK_NAME_MAX])
 {
-    snprintf(name, CHUNK_NAME_MAX, CHUNK_PREFIX "%04zu.%08" PRIu64, part_index, number);
+    snprintf(name, BACKUP_CHUNK_NAME_MAX, CHUNK_PREFIX "%04zu.%08" PRIu64, chunk.part_index,
+             chunk.number);
+}
+
+static bool parse_digits(struct bytes digits, uint64_t *value)
+{
+    *value = 0;
+    for (size_t i = 0; i < digits.size; i++) {
+        if (digits.data[i] < '0' || digits.data[i] > '9') return false;
+        *value = *value * 10 + (uint64_t)(digits.data[i] - '0');
+    }
+    return true;
+}
+
+bool backup_chunk_parse_name(struct bytes name, struct backup_chunk *chunk)
+{
+    if (!bytes_starts_with(name, BYTES(CHUNK_PREFIX))) return false;
+    name = bytes_from(name, strlen(CHUNK_PREFIX));
+    uint64_t index;
+    if (name.size < 4 + 1 + 8 || name.size > 4 + 1 + 18 || name.data[4] != '.' ||
+        !parse_digits(bytes_of(name.data, 4), &index))
+        return false;
+    chunk->part_index = (size_t)index;
+    return parse_digits(bytes_from(name, 4 + 1), &chunk->number);
+}
+
+bool backup_stream_complete_header(struct backup_manifest *header,
+                                   const struct backup_manifest *manifest)
+{
+    if (manifest->part_count != header->part_count) return false;
+    for (size_t i = 0; i < manifest->part_count; i++) {
+        const struct backup_part *part = &manifest->parts[i];
+        struct backup_part *announced = &header->parts[i];
+        if (part->kind != announced->kind || strcmp(part->name, announced->name) != 0 ||
+            memcmp(part->slots.bits, announced->slots.bits, sizeof(part->slots.bits)) != 0)
+            return false;
+        announced->size = part->size;
+        announced->checksum = part->checksum;
+    }
+    header->has_cut = manifest->has_cut;
+    memcpy(header->no_cut_reason, manifest->no_cut_reason, sizeof(header->no_cut_reason));
+    return true;
 }
 
 /* ---- writing ---- */
@@ -90,8 +128,8 @@ void backup_stream_write_chunk(const struct backup_manifest *header, size_t part
 {
     ensure(part_index < header->part_count);
     ensure(content.size > 0 && content.size <= BACKUP_CHUNK_SIZE_MAX);
-    char name[CHUNK_NAME_MAX];
-    chunk_name(part_index, number, name);
+    char name[BACKUP_CHUNK_NAME_MAX];
+    backup_chunk_print_name((struct backup_chunk){ part_index, number }, name);
     write_file(name, header->created_ms, content, into);
 }
 
@@ -99,206 +137,4 @@ void backup_stream_write_end(const struct backup_manifest *manifest, struct buff
 {
     write_manifest(BACKUP_MANIFEST_NAME, manifest, into);
     append_zeros(into, (size_t)2 * TAR_BLOCK_SIZE);
-}
-
-/* ---- reading ---- */
-
-enum place { AT_TAR_HEADER, IN_TEXT, IN_CHUNK, AFTER_MANIFEST };
-
-struct part_seen {
-    uint64_t chunk_count, size, checksum;
-};
-
-struct backup_stream_reader {
-    enum place place;
-    struct buffer gathered; /* a tar header, or the text of header or manifest */
-    size_t left;            /* bytes of the current file */
-    size_t padding;         /* bytes to skip before the next tar header */
-    size_t part_index;      /* of the current chunk */
-    struct backup_manifest header, manifest;
-    struct part_seen *seen; /* owned; one for each part; NULL before the header */
-    enum err err;
-    char why[BACKUP_NAME_MAX + 100];
-};
-
-struct backup_stream_reader *backup_stream_reader_create(void)
-{
-    return memory_alloc_zero(sizeof(struct backup_stream_reader));
-}
-
-void backup_stream_reader_destroy(struct backup_stream_reader *reader)
-{
-    if (reader == NULL) return;
-    buffer_fini(&reader->gathered);
-    backup_manifest_fini(&reader->header);
-    backup_manifest_fini(&reader->manifest);
-    memory_free(reader->seen);
-    memory_free(reader);
-}
-
-static void fail(struct backup_stream_reader *reader, enum err err, const char *why,
-                 const char *detail)
-{
-    reader->err = err;
-    snprintf(reader->why, sizeof(reader->why), "%s%s", why, detail);
-}
-
-static struct bytes take(struct bytes *input, size_t *wanted)
-{
-    struct bytes taken = bytes_of(input->data, MIN(input->size, *wanted));
-    *input = bytes_from(*input, taken.size);
-    *wanted -= taken.size;
-    return taken;
-}
-
-static bool read_octal(const char *field, size_t size, uint64_t *value)
-{
-    size_t i = 0;
-    for (*value = 0; i < size && field[i] >= '0' && field[i] <= '7'; i++)
-        *value = *value * 8 + (uint64_t)(field[i] - '0');
-    return i > 0 && i < size && (field[i] == '\0' || field[i] == ' ');
-}
-
-static bool has_name(const struct tar_header *header, const char *name)
-{
-    return header->prefix[0] == '\0' && strncmp(header->name, name, sizeof(header->name)) == 0;
-}
-
-static void begin_chunk(struct backup_stream_reader *reader, const struct tar_header *header)
-{
-    size_t index = 0;
-    const char *digits = header->name + strlen(CHUNK_PREFIX);
-    for (size_t i = 0; i < 4; i++) index = index * 10 + (uint8_t)(digits[i] - '0');
-    char expected[CHUNK_NAME_MAX];
-    bool is_listed = index < reader->header.part_count;
-    if (is_listed) chunk_name(index, reader->seen[index].chunk_count++, expected);
-    if (!is_listed)
-        fail(reader, ERR_MALFORMED, "it has a file that its header does not list", "");
-    else if (!has_name(header, expected))
-        fail(reader, ERR_MALFORMED, "a chunk is missing or out of order: ", expected);
-    reader->part_index = index;
-    reader->place = IN_CHUNK;
-}
-
-static void begin_file(struct backup_stream_reader *reader, const struct tar_header *header)
-{
-    uint64_t checksum, size;
-    bool is_first = reader->seen == NULL;
-    bool is_text = has_name(header, is_first ? BACKUP_HEADER_NAME : BACKUP_MANIFEST_NAME);
-    if (!read_octal(header->checksum, sizeof(header->checksum), &checksum) ||
-        checksum != header_checksum(header) ||
-        !read_octal(header->size, sizeof(header->size), &size)) {
-        fail(reader, ERR_MALFORMED,
-             is_first ? "it is not a tar archive" : "it is damaged, or ends before its manifest",
-             "");
-    } else if (header->type != TAR_REGULAR_FILE) {
-        fail(reader, ERR_MALFORMED, "it has a link or another entry that is no regular file", "");
-    } else if (is_first && !is_text) {
-        fail(reader, ERR_MALFORMED, "it does not begin with ", BACKUP_HEADER_NAME);
-    } else if (size == 0 || size > (is_text ? BACKUP_MANIFEST_SIZE_MAX : BACKUP_CHUNK_SIZE_MAX)) {
-        fail(reader, size ? ERR_TOO_LARGE : ERR_MALFORMED, "a file in it is empty or too large",
-             "");
-    } else {
-        reader->left = (size_t)size;
-        reader->padding = padding_after(size);
-        reader->place = IN_TEXT;
-        if (!is_text) begin_chunk(reader, header);
-    }
-}
-
-static void read_tar_header(struct backup_stream_reader *reader, struct bytes *input)
-{
-    take(input, &reader->padding);
-    size_t wanted = TAR_BLOCK_SIZE - reader->gathered.size;
-    buffer_append(&reader->gathered, take(input, &wanted));
-    if (wanted > 0) return;
-    struct tar_header header;
-    memcpy(&header, reader->gathered.data, sizeof(header));
-    buffer_clear(&reader->gathered);
-    begin_file(reader, &header);
-}
-
-/* A restore acts on the header, so the manifest must not say anything else about the parts. */
-static void check_manifest(struct backup_stream_reader *reader)
-{
-    if (reader->manifest.part_count != reader->header.part_count)
-        fail(reader, ERR_MALFORMED, "its header and its manifest list different parts", "");
-    for (size_t i = 0; !reader->err && i < reader->manifest.part_count; i++) {
-        const struct backup_part *part = &reader->manifest.parts[i];
-        const struct backup_part *announced = &reader->header.parts[i];
-        if (part->kind != announced->kind || strcmp(part->name, announced->name) != 0 ||
-            memcmp(part->slots.bits, announced->slots.bits, sizeof(part->slots.bits)) != 0)
-            fail(reader, ERR_MALFORMED, "its header and its manifest differ on ", part->name);
-        else if (part->size != reader->seen[i].size)
-            fail(reader, ERR_TRUNCATED, "wrong size of ", part->name);
-        else if (part->checksum != reader->seen[i].checksum)
-            fail(reader, ERR_CHECKSUM, "wrong checksum of ", part->name);
-    }
-}
-
-static void read_text(struct backup_stream_reader *reader, struct bytes *input,
-                      struct backup_stream_item *item)
-{
-    buffer_append(&reader->gathered, take(input, &reader->left));
-    if (reader->left > 0) return;
-    bool is_header = reader->seen == NULL;
-    struct backup_manifest *parsed = is_header ? &reader->header : &reader->manifest;
-    enum err err = backup_manifest_parse(buffer_bytes(&reader->gathered), parsed);
-    buffer_clear(&reader->gathered);
-    if (err)
-        fail(reader, err, is_header ? "its header: " : "its manifest: ", err_text(err));
-    else if (is_header)
-        reader->seen = memory_alloc_zero(parsed->part_count * sizeof(*reader->seen));
-    else
-        check_manifest(reader);
-    if (reader->err) return;
-    reader->place = is_header ? AT_TAR_HEADER : AFTER_MANIFEST;
-    item->type = is_header ? BACKUP_STREAM_HEADER : BACKUP_STREAM_MANIFEST;
-    item->manifest = parsed;
-}
-
-static void read_chunk(struct backup_stream_reader *reader, struct bytes *input,
-                       struct backup_stream_item *item)
-{
-    struct part_seen *seen = &reader->seen[reader->part_index];
-    *item = (struct backup_stream_item){ .type = BACKUP_STREAM_DATA,
-                                         .manifest = &reader->header,
-                                         .part_index = reader->part_index,
-                                         .data = take(input, &reader->left) };
-    seen->size += item->data.size;
-    seen->checksum = backup_checksum(seen->checksum, item->data);
-    if (reader->left == 0) reader->place = AT_TAR_HEADER;
-}
-
-static void read_zeros(struct backup_stream_reader *reader, struct bytes *input)
-{
-    while (input->size > 0 && input->data[0] == '\0') *input = bytes_from(*input, 1);
-    if (input->size > 0) fail(reader, ERR_MALFORMED, "it goes on after its manifest", "");
-}
-
-enum err backup_stream_read(struct backup_stream_reader *reader, struct bytes *input,
-                            struct backup_stream_item *item)
-{
-    *item = (struct backup_stream_item){ .type = BACKUP_STREAM_NEEDS_BYTES };
-    while (!reader->err && input->size > 0 && item->type == BACKUP_STREAM_NEEDS_BYTES) {
-        switch (reader->place) {
-        case AT_TAR_HEADER: read_tar_header(reader, input); break;
-        case IN_TEXT: read_text(reader, input, item); break;
-        case IN_CHUNK: read_chunk(reader, input, item); break;
-        case AFTER_MANIFEST: read_zeros(reader, input); break;
-        }
-    }
-    return reader->err;
-}
-
-enum err backup_stream_reader_end(struct backup_stream_reader *reader)
-{
-    if (!reader->err && reader->place != AFTER_MANIFEST)
-        fail(reader, ERR_TRUNCATED, "it ends before its manifest", "");
-    return reader->err;
-}
-
-const char *backup_stream_reader_why(const struct backup_stream_reader *reader)
-{
-    return reader->why;
 }

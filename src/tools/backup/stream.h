@@ -8,7 +8,7 @@
  *     two blocks of zeros
  *
  * A tar header needs the size of its file, and a snapshot's is known only at its end; hence the
- * chunks. After `tar x`, `cat part-0000.*` gives the part. */
+ * chunks. */
 #ifndef EIR_TOOLS_BACKUP_STREAM_H
 #define EIR_TOOLS_BACKUP_STREAM_H
 
@@ -16,7 +16,20 @@
 
 #define BACKUP_HEADER_NAME    "backup.header"
 #define BACKUP_CHUNK_SIZE_MAX (4 * MIB)
+#define BACKUP_CHUNK_NAME_MAX 64
 #define TAR_BLOCK_SIZE        512
+
+struct backup_chunk {
+    size_t part_index;
+    uint64_t number;
+};
+
+void backup_chunk_print_name(struct backup_chunk chunk, char name[BACKUP_CHUNK_NAME_MAX]);
+bool backup_chunk_parse_name(struct bytes name, struct backup_chunk *chunk);
+/* Gives the header what was known only at the end: sizes, checksums, and why there is no cut. A
+ * restore acts on the header, so this fails if the manifest has other parts or slots. */
+bool backup_stream_complete_header(struct backup_manifest *header,
+                                   const struct backup_manifest *manifest);
 
 /* ---- writing: each function appends whole files of the archive ---- */
 
@@ -26,34 +39,5 @@ void backup_stream_write_chunk(const struct backup_manifest *header, size_t part
                                uint64_t number, struct bytes content, struct buffer *into);
 /* The manifest, and the end of the archive. */
 void backup_stream_write_end(const struct backup_manifest *manifest, struct buffer *into);
-
-/* ---- reading ---- */
-
-enum backup_stream_item_type {
-    BACKUP_STREAM_NEEDS_BYTES, /* the input is used up */
-    BACKUP_STREAM_HEADER,
-    BACKUP_STREAM_DATA,     /* the next bytes of a part; not verified before the manifest */
-    BACKUP_STREAM_MANIFEST, /* it agrees with the header, and with size and checksum of all parts */
-};
-
-struct backup_stream_item {
-    enum backup_stream_item_type type;
-    const struct backup_manifest *manifest; /* the header or the manifest; owned by the reader */
-    size_t part_index;
-    struct bytes data; /* a slice of the input */
-};
-
-struct backup_stream_reader;
-
-struct backup_stream_reader *backup_stream_reader_create(void);
-void backup_stream_reader_destroy(struct backup_stream_reader *reader); /* NULL is allowed */
-/* Takes bytes off `input` up to the next item. Links, other names, and chunks out of order are
- * errors. Only zeros may follow the manifest. An error is final. */
-NODISCARD enum err backup_stream_read(struct backup_stream_reader *reader, struct bytes *input,
-                                      struct backup_stream_item *item);
-/* No more bytes come: ERR_TRUNCATED unless the manifest was read. */
-NODISCARD enum err backup_stream_reader_end(struct backup_stream_reader *reader);
-/* After an error: a clause for the user. Borrowed. */
-const char *backup_stream_reader_why(const struct backup_stream_reader *reader);
 
 #endif

@@ -94,6 +94,8 @@ static void see(void *context, const struct snapshot_sighting *sighting)
 {
     struct part_survey *part = context;
     struct survey *survey = part->survey;
+    if (survey->observe != NULL)
+        survey->observe(survey->observer, (size_t)(part - survey->parts), sighting);
     if (sighting->sight == SNAPSHOT_SEES_RECORD) see_record(part, sighting->record);
     if (sighting->sight == SNAPSHOT_SEES_LIBRARY) see_library(survey, sighting->value);
     if (sighting->sight == SNAPSHOT_SEES_DATABASE)
@@ -135,8 +137,10 @@ bool survey_feed(struct survey *survey, size_t part_index, struct bytes bytes)
     if (part->reader == NULL) begin_part(part, false);
     if (snapshot_reader_feed(part->reader, bytes, &consumed))
         fail(survey, snapshot_reader_error(part->reader)->reason);
-    /* Such as the commands of an AOF with a preamble, which would be lost. */
-    if (consumed < bytes.size) fail(survey, "other data follow the end of the snapshot");
+    if (consumed < bytes.size && !part->has_excess) {
+        part->has_excess = true;
+        part->first_excess = bytes.data[consumed];
+    }
     return survey->why[0] == '\0';
 }
 

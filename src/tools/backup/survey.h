@@ -8,6 +8,7 @@
 #include "tools/backup/manifest.h"
 
 struct survey;
+struct snapshot_sighting;
 
 struct part_survey {
     struct survey *survey;
@@ -15,6 +16,8 @@ struct part_survey {
     const struct backup_part *entry;      /* borrowed */
     uint64_t key_count;                   /* in its slots, expired or not */
     bool has_checksum;                    /* the file's own */
+    bool has_excess;                      /* bytes follow the end of the snapshot */
+    char first_excess;
     struct unsupported_keys *unsupported; /* owned; NULL if it has none */
 };
 
@@ -33,6 +36,9 @@ struct survey {
     size_t library_count, library_bytes;
     size_t conflict_count; /* libraries left out for another of their name */
     char why[320];         /* after an error; empty before */
+    /* NULL, or also told of all that is counted. */
+    void (*observe)(void *context, size_t part_index, const struct snapshot_sighting *sighting);
+    void *observer;
 };
 
 /* The manifest must outlive the survey. */

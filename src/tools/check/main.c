@@ -4,6 +4,7 @@
 #include "base/number.h"
 #include "os/disk.h"
 #include "os/pipe_file.h"
+#include "persist/other_formats.h"
 #include "tools/check/aof.h"
 #include "tools/check/metadata.h"
 #include "tools/check/rdb.h"
@@ -97,12 +98,26 @@ static enum file_kind kind_of_program(const char *path)
     return strstr(name, "check-rdb") != NULL ? FILE_RDB : FILE_ANY;
 }
 
+/* Taken for an AOF, these would be called damaged, and --fix would offer to cut them. */
+static bool is_of_backup(struct disk *disk, const char *path)
+{
+    struct file *file = NULL;
+    char head[OTHER_FORMAT_HEAD_SIZE];
+    size_t got = 0;
+    enum err err = pipe_file_is_input(path) ? ERR_CLOSED : disk_open(disk, path, DISK_READ, &file);
+    if (!err) err = file_read(file, 0, head, sizeof(head), &got);
+    file_close(file);
+    enum other_format format = other_format_detect(bytes_of(head, err ? 0 : got));
+    return format == OTHER_FORMAT_TAR || format == OTHER_FORMAT_BACKUP_MANIFEST;
+}
+
 static bool run(struct disk *disk, const struct check_options *options, enum file_kind kind)
 {
     if (options->action == CHECK_TRUNCATE || options->action == CHECK_ACCEPT_EDITS) kind = FILE_AOF;
     if (kind == FILE_ANY && check_is_metadata(options->file)) return check_metadata(disk, options);
     if (kind == FILE_ANY && !options->has_stats && check_is_aof(disk, options->file))
         kind = FILE_AOF;
+    if (is_of_backup(disk, options->file)) kind = FILE_RDB;
     struct file *lock = NULL;
     if (options->action != CHECK_EXAMINE && !repair_lock(disk, options->file, &lock)) return false;
     bool is_good = kind == FILE_AOF ? check_aof(disk, options) : check_rdb(disk, options);

@@ -462,7 +462,8 @@ static bool run_restore(struct restore *restore)
 {
     struct source *source = &restore->source;
     const struct cluster_options *options = restore->run->options;
-    if (!source_open(source, restore->console, options->words[1])) return false;
+    if (!source_open_all(source, restore->console, options->words + 1, options->word_count - 1))
+        return false;
     source->survey->skips_unsupported = true; /* accepts_types decides */
     if (source->is_pipe && options->flush != NULL) {
         console_print(restore->console, CONSOLE_BAD,
@@ -532,7 +533,7 @@ int subcommand_restore(struct cluster_run *run)
 {
     struct restore restore = { .run = run, .console = run->view.console };
     const struct cluster_options *options = run->options;
-    if (options->aborts ? options->flush != NULL : options->word_count != 2) {
+    if (options->aborts ? options->flush != NULL : options->word_count < 2) {
         console_error("[ERR] restore takes either a backup, or --cluster-abort without "
                       "--cluster-flush\n");
         return 1;

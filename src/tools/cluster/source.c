@@ -1,412 +1,279 @@
-/* Reading a backup. A file is opened only by a valid name directly in the directory, and never
- * through a link. */
+/* Reading a backup: the survey of its snapshots, the search for duplicate keys, and the messages. */
 #include "tools/cluster/source.h"
 
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "base/text.h"
 #include "os/clock.h"
 #include "os/disk.h"
-#include "os/terminal.h"
-#include "tools/backup/nodes_json.h"
-#include <stdio.h>
+#include "persist/other_formats.h"
+#include "persist/snapshot.h"
+#include "tools/backup/duplicates.h"
+#include <inttypes.h>
 
-#define SLICE_SIZE      (256 * KIB) /* a few milliseconds of a server's time */
-#define FILES_MAX       32          /* read side by side, so that many primaries load at once */
-#define MAGIC_SIZE      6
-#define SHARD_NAME_PART "-node-" /* after "valkey" or "redis" */
+#define KEY_SHOWN_MAX 200
 
 static bool fail(struct source *source, const char *name, const char *why)
 {
+    const char *path = strcmp(source->path, "-") == 0 ? "Standard input" : source->path;
     progress_end(&source->progress);
-    console_print(source->console, CONSOLE_BAD, "[ERR] %s%s%s: %s\n",
-                  source->is_pipe ? "Standard input" : source->path, name[0] != '\0' ? ", " : "",
-                  name, why);
+    console_print(source->console, CONSOLE_BAD, "[ERR] %s%s%s%s%s\n", path,
+                  path[0] != '\0' && name[0] != '\0' ? ", " : "", name,
+                  path[0] != '\0' || name[0] != '\0' ? ": " : "", why);
     return false;
 }
 
-static bool fail_err(struct source *source, const char *name, enum err err)
+/* Prints what the reader has to say after a call with this result, and returns that. */
+static bool report(struct source *source, bool is_good)
 {
-    return fail(source, name,
-                err == ERR_INVALID ? "it is a link, or no regular file" : err_text(err));
+    struct backup_reader *reader = &source->reader;
+    struct bytes rest = buffer_bytes(&reader->warnings), line;
+    progress_end(&source->progress);
+    while (text_next_line(&rest, &line))
+        console_print(source->console, CONSOLE_WARNING, "*** %.*s\n", (int)line.size, line.data);
+    buffer_clear(&reader->warnings);
+    if (!is_good && reader->err) fail(source, reader->culprit.data, reader->why.data);
+    return is_good;
 }
 
-static enum err open_file(const struct source *source, const char *name, struct file **file)
+static bool open_paths(struct source *source, struct console *console, const char *const *paths,
+                       size_t count)
 {
-    if (!source->is_directory) return disk_open(source->disk, source->path, DISK_READ, file);
-    struct buffer path = { 0 };
-    buffer_printf(&path, "%s/%s%c", source->path, name, '\0');
-    enum err err = os_disk_open_regular(path.data, file);
-    buffer_fini(&path);
-    return err;
-}
-
-/* ---- which parts there are ---- */
-
-static enum err parse_file(struct source *source, const char *name,
-                           enum err (*parse)(struct bytes text, struct backup_manifest *manifest))
-{
-    struct file *file;
-    enum err err = open_file(source, name, &file);
-    if (err) return err;
-    struct buffer text = { 0 };
-    for (size_t got = 1; !err && got > 0; text.size += got) {
-        got = 0;
-        err = text.size > BACKUP_MANIFEST_SIZE_MAX
-                  ? ERR_TOO_LARGE
-                  : file_read(file, text.size, buffer_reserve(&text, SLICE_SIZE), SLICE_SIZE, &got);
-    }
-    if (!err) err = parse(buffer_bytes(&text), &source->own_manifest);
-    buffer_fini(&text);
-    file_close(file);
-    return err;
-}
-
-struct name_search {
-    char suffix[MEMBER_ID_SIZE + 8];
-    char name[BACKUP_NAME_MAX];
-    size_t count;
-};
-
-static void match_name(void *context, const char *name)
-{
-    struct name_search *search = context;
-    size_t size = strlen(name), suffix_size = strlen(search->suffix);
-    if (size < suffix_size || strcmp(name + size - suffix_size, search->suffix) != 0) return;
-    if (!backup_name_is_valid(bytes_text(name))) return;
-    memcpy(search->name, name, size + 1);
-    search->count++;
-}
-
-static bool find_snapshots(struct source *source)
-{
-    source->index = SOURCE_NODES_JSON;
-    for (size_t i = 0; i < source->own_manifest.part_count; i++) {
-        struct backup_part *part = &source->own_manifest.parts[i];
-        struct name_search search = { 0 };
-        snprintf(search.suffix, sizeof(search.suffix), "-%s.rdb", part->node_id);
-        enum err err = disk_list(source->disk, source->path, match_name, &search);
-        if (err) return fail_err(source, "", err);
-        if (search.count != 1)
-            return fail(source, part->node_id,
-                        search.count == 0 ? "the snapshot of this primary is missing"
-                                          : "there are several snapshots of this primary");
-        memcpy(part->name, search.name, sizeof(part->name));
-    }
+    struct backup_reader *reader = &source->reader;
+    *source = (struct source){ .console = console,
+                               .path = count == 1 ? paths[0] : "",
+                               .disk = os_disk_create(),
+                               .manifest = &reader->manifest };
+    if (!report(source, backup_reader_open(reader, source->disk, paths, count))) return false;
+    source->is_pipe = reader->is_pipe;
+    source->index = reader->index;
+    source->survey = survey_create(source->manifest, clock_wall_ms());
+    if (reader->root.size > 0)
+        console_print(console, CONSOLE_PLAIN, "Reading the sub-directory %.*s\n",
+                      (int)reader->root.size - 1, reader->root.data);
     return true;
-}
-
-static bool take_one_file(struct source *source, const char *name)
-{
-    struct backup_part *part =
-        backup_manifest_add_part(&source->own_manifest, BACKUP_PART_SNAPSHOT);
-    snprintf(part->name, sizeof(part->name), "%s", name);
-    slot_set_add_range(&part->slots, 0, SLOT_COUNT - 1);
-    source->index = SOURCE_ONE_FILE;
-    return true;
-}
-
-static enum err read_slice(struct source *source)
-{
-    size_t got = 0;
-    char *room = buffer_reserve(&source->input, SLICE_SIZE);
-    enum err err = file_read(source->file, source->offset, room, SLICE_SIZE, &got);
-    source->offset += got;
-    source->input.size += got;
-    return !err && got == 0 ? ERR_CLOSED : err;
-}
-
-/* ERR_CLOSED at the end. */
-static enum err read_input(struct source *source)
-{
-    if (source->unread.size == 0) buffer_clear(&source->input);
-    enum err err = source->is_pipe ? terminal_read(&source->input) : read_slice(source);
-    source->unread = buffer_bytes(&source->input);
-    return err;
-}
-
-static bool open_stream(struct source *source)
-{
-    enum err err = ERR_NONE;
-    while (!err && source->unread.size < MAGIC_SIZE) err = read_input(source);
-    if (bytes_starts_with(source->unread, BYTES("REDIS")) ||
-        bytes_starts_with(source->unread, BYTES("VALKEY")) ||
-        bytes_starts_with(source->unread, BYTES("VCS")))
-        return take_one_file(source, "");
-    source->stream = backup_stream_reader_create();
-    while (!err) {
-        struct backup_stream_item item;
-        if (backup_stream_read(source->stream, &source->unread, &item))
-            return fail(source, "", backup_stream_reader_why(source->stream));
-        if (item.type == BACKUP_STREAM_HEADER) {
-            source->manifest = item.manifest;
-            return true;
-        }
-        err = read_input(source);
-    }
-    return err == ERR_CLOSED ? fail(source, "", "it ends before its header")
-                             : fail_err(source, "", err);
-}
-
-/* A tar file begins with the name of its first member. */
-static bool open_one_file(struct source *source)
-{
-    enum err err = open_file(source, "", &source->file);
-    if (err) return fail_err(source, "", err);
-    err = read_input(source);
-    if (!err && bytes_starts_with(source->unread, BYTES(BACKUP_HEADER_NAME)))
-        return open_stream(source);
-    if (err && err != ERR_CLOSED)
-        return fail(source, "", "it cannot be read. For a pipe, use - and standard input");
-    return take_one_file(source, "");
-}
-
-static bool has_entry(const struct source *source, const char *suffix)
-{
-    struct name_search search = { 0 };
-    snprintf(search.suffix, sizeof(search.suffix), "%s", suffix);
-    return disk_list(source->disk, source->path, match_name, &search) == ERR_NONE &&
-           search.count > 0;
-}
-
-/* The snapshot in a server's directory is not always what that server, or its cluster, has. */
-static bool take_servers_file(struct source *source, const char *name)
-{
-    if (has_entry(source, "appendonlydir") || has_entry(source, ".aof"))
-        return fail(source, "",
-                    "it has an AOF, which may be newer than its snapshot. Run SAVE on a server "
-                    "that has loaded it, and name the RDB file");
-    if (has_entry(source, "nodes.conf"))
-        return fail(source, "",
-                    "it is the directory of one node of a cluster. For only that node's keys, name "
-                    "the RDB file");
-    return take_one_file(source, name);
-}
-
-static void warn_of_interrupted_move(const struct source *source)
-{
-    struct file *file;
-    if (open_file(source, BACKUP_STAGING_NAME "/" BACKUP_MANIFEST_NAME, &file)) return;
-    file_close(file);
-    console_print(source->console, CONSOLE_WARNING,
-                  "*** A newer backup was being moved into place. It is whole in %s/%s\n",
-                  source->path, BACKUP_STAGING_NAME);
-}
-
-static bool open_path(struct source *source)
-{
-    struct name_search search = { .suffix = ".rdb" };
-    source->is_directory = disk_list(source->disk, source->path, match_name, &search) == ERR_NONE;
-    if (!source->is_directory) return open_one_file(source);
-    warn_of_interrupted_move(source);
-    enum err err = parse_file(source, BACKUP_MANIFEST_NAME, backup_manifest_parse);
-    if (err != ERR_NOT_FOUND) return !err || fail_err(source, BACKUP_MANIFEST_NAME, err);
-    err = parse_file(source, BACKUP_NODES_NAME, nodes_json_parse);
-    if (!err) return find_snapshots(source);
-    if (err == ERR_EXISTS) return fail(source, BACKUP_NODES_NAME, "two primaries have one slot");
-    if (err != ERR_NOT_FOUND) return fail_err(source, BACKUP_NODES_NAME, err);
-    /* One such file is what an interrupted backup of a cluster leaves. */
-    if (search.count == 1 && strstr(search.name, SHARD_NAME_PART) == NULL)
-        return take_servers_file(source, search.name);
-    return fail(source, "",
-                "no complete backup: it has neither " BACKUP_MANIFEST_NAME
-                " nor " BACKUP_NODES_NAME);
 }
 
 bool source_open(struct source *source, struct console *console, const char *path)
 {
-    *source = (struct source){ .console = console,
-                               .path = path,
-                               .disk = os_disk_create(),
-                               .is_pipe = strcmp(path, "-") == 0,
-                               .manifest = &source->own_manifest };
-    if (!(source->is_pipe ? open_stream(source) : open_path(source))) return false;
-    source->survey = survey_create(source->manifest, clock_wall_ms());
-    source->checksums = memory_alloc_zero(source->manifest->part_count * sizeof(uint64_t));
-    return true;
+    return open_paths(source, console, &path, 1);
+}
+
+bool source_open_all(struct source *source, struct console *console, char *const *paths,
+                     size_t count)
+{
+    return open_paths(source, console, (const char *const *)paths, count);
 }
 
 void source_fini(struct source *source)
 {
     survey_destroy(source->survey);
-    memory_free(source->checksums);
-    backup_stream_reader_destroy(source->stream);
-    backup_stream_reader_destroy(source->checked_stream);
-    file_close(source->file);
-    backup_manifest_fini(&source->own_manifest);
-    buffer_fini(&source->input);
+    backup_reader_fini(&source->reader);
     if (source->disk != NULL) os_disk_destroy(source->disk);
 }
 
-/* ---- reading the parts ---- */
+/* ---- one reading ---- */
 
 struct reading {
     struct source *source;
+    const char *label;
+    struct survey *survey; /* NULL: nothing looks into the snapshots */
     source_consumer consume;
     void *context;
-    bool surveys;
-    uint64_t done;
-    uint64_t *checksums; /* owned */
-    char *slice;         /* owned */
+    const bool *wanted;
 };
 
-static bool take_bytes(struct reading *reading, size_t index, struct bytes bytes)
+static bool take_bytes(void *context, size_t index, struct bytes bytes)
 {
+    struct reading *reading = context;
     struct source *source = reading->source;
-    const struct backup_part *part = &source->manifest->parts[index];
-    reading->checksums[index] = backup_checksum(reading->checksums[index], bytes);
-    progress_advance(&source->progress, reading->done += bytes.size);
-    if (part->kind != BACKUP_PART_SNAPSHOT) return true;
-    if (reading->surveys && !survey_feed(source->survey, index, bytes))
-        return fail(source, part->name, source->survey->why);
+    source->progress.total = source->reader.total;
+    progress_advance(&source->progress, source->reader.done);
+    if (reading->survey != NULL && !survey_feed(reading->survey, index, bytes)) {
+        /* The survey would advise this very tool. */
+        bool is_tar = source->reader.parts[index].size == bytes.size &&
+                      other_format_detect(bytes) == OTHER_FORMAT_TAR;
+        return fail(source, source->manifest->parts[index].name,
+                    is_tar ? "it is a tar archive that is damaged, or is one of several files"
+                           : reading->survey->why);
+    }
     return reading->consume == NULL || reading->consume(reading->context, index, bytes);
 }
 
-static bool end_part(struct reading *reading, size_t index)
+static bool end_part(void *context, size_t index)
 {
-    struct source *source = reading->source;
-    const struct backup_part *part = &source->manifest->parts[index];
-    uint64_t checksum = reading->checksums[index];
-    if (source->is_checked && checksum != source->checksums[index])
-        return fail(source, part->name, "it has changed since it was checked");
-    if (source->index == SOURCE_MANIFEST && !source->is_pipe && checksum != part->checksum)
-        return fail(source, part->name, "its checksum differs from that in the manifest");
-    source->checksums[index] = checksum;
-    if (part->kind != BACKUP_PART_SNAPSHOT || !reading->surveys) return true;
-    return survey_end(source->survey, index) || fail(source, part->name, source->survey->why);
+    struct reading *reading = context;
+    return reading->survey == NULL || survey_end(reading->survey, index) ||
+           fail(reading->source, reading->source->manifest->parts[index].name,
+                reading->survey->why);
 }
 
-static bool read_files(struct reading *reading, size_t first, size_t count)
+static bool read_parts(struct reading reading)
 {
-    struct source *source = reading->source;
-    const struct backup_part *parts = &source->manifest->parts[first];
-    struct file *files[FILES_MAX] = { NULL };
-    bool is_good = true;
-    for (size_t i = 0; is_good && i < count; i++) {
-        enum err err = open_file(source, parts[i].name, &files[i]);
-        is_good = !err || fail_err(source, parts[i].name, err);
+    struct source *source = reading.source;
+    struct backup_consumer consumer = { take_bytes, end_part, &reading, reading.wanted };
+    progress_begin(&source->progress, reading.label, 0);
+    return report(source, backup_reader_read(&source->reader, &consumer));
+}
+
+/* Where no checksum vouches for the values, only decoding them can find damage. */
+static bool decode_unvouched(struct source *source)
+{
+    if (source->index == SOURCE_MANIFEST || source->is_pipe) return true;
+    struct survey *survey = source->survey;
+    bool *wanted = memory_alloc(survey->part_count * sizeof(*wanted));
+    bool has_any = false;
+    for (size_t i = 0; i < survey->part_count; i++) {
+        wanted[i] = !survey->parts[i].has_checksum;
+        if (wanted[i]) survey_begin_decoding(survey, i);
+        has_any |= wanted[i];
     }
-    uint64_t offsets[FILES_MAX] = { 0 };
-    for (size_t i = 0, left = count; is_good && left > 0; i = (i + 1) % count) {
-        if (files[i] == NULL) continue;
-        size_t got = 0;
-        enum err err = file_read(files[i], offsets[i], reading->slice, SLICE_SIZE, &got);
-        offsets[i] += got;
-        if (err) {
-            is_good = fail_err(source, parts[i].name, err);
-        } else if (got > 0) {
-            is_good = take_bytes(reading, first + i, bytes_of(reading->slice, got));
-        } else {
-            file_close(files[i]);
-            files[i] = NULL;
-            left--;
-            is_good = end_part(reading, first + i);
-        }
-    }
-    for (size_t i = 0; i < count; i++) file_close(files[i]);
+    bool is_good = !has_any || read_parts((struct reading){ source, "Decoding", survey,
+                                                            .wanted = wanted });
+    memory_free(wanted);
     return is_good;
 }
 
-/* Finds a missing or short part before any is read. */
-static bool measure_files(struct source *source, uint64_t *total)
+/* ---- files that no index gives slots ---- */
+
+struct part_keys {
+    uint64_t db; /* of the next key */
+    struct slot_set slots;
+};
+
+struct key_search {
+    struct source *source;
+    struct part_keys *parts;       /* owned */
+    struct duplicates *duplicates; /* owned */
+    struct duplicates_found found;
+    uint64_t found_db;
+    struct buffer found_key; /* quoted */
+};
+
+static void see_key(void *context, size_t index, const struct snapshot_sighting *sighting)
 {
-    for (size_t i = 0; i < source->manifest->part_count; i++) {
-        const struct backup_part *part = &source->manifest->parts[i];
-        struct file *file = NULL;
-        uint64_t size = 0;
-        enum err err = open_file(source, part->name, &file);
-        if (!err) err = file_size(file, &size);
-        file_close(file);
-        if (err) return fail_err(source, part->name, err);
-        if (source->index == SOURCE_MANIFEST && size != part->size)
-            return fail(source, part->name, "its size differs from that in the manifest");
-        *total += size;
+    struct key_search *search = context;
+    struct part_keys *part = &search->parts[index];
+    if (sighting->sight == SNAPSHOT_SEES_VERSION) part->db = 0;
+    if (sighting->sight == SNAPSHOT_SEES_DATABASE) part->db = sighting->number;
+    if (sighting->sight != SNAPSHOT_SEES_RECORD) return;
+    struct bytes key = sighting->record->key;
+    time_ms expiry_ms = sighting->record->expiry_ms;
+    slot_set_add(&part->slots, key_slot(key));
+    /* No node would keep these. */
+    if (sighting->record->unsupported_type != NULL ||
+        (expiry_ms != EXPIRY_NONE && expiry_ms <= search->source->survey->wall_ms))
+        return;
+    if (search->found.count == 0) {
+        duplicates_add(search->duplicates, index, part->db, key);
+    } else if (search->found_key.size == 0 &&
+               duplicates_is_key(search->duplicates, &search->found, part->db, key)) {
+        search->found_db = part->db;
+        buffer_append_quoted(&search->found_key, bytes_of(key.data, MIN(key.size, KEY_SHOWN_MAX)));
     }
-    return true;
 }
 
-static bool read_all_files(struct reading *reading)
+/* Only its fingerprint is known, so one of its files is read again. */
+static bool name_duplicate(struct key_search *search)
 {
-    struct source *source = reading->source;
-    size_t count = source->manifest->part_count;
-    for (size_t first = 0; first < count; first += FILES_MAX)
-        if (!read_files(reading, first, MIN(count - first, FILES_MAX))) return false;
-    /* Where no checksum vouches for the values, only decoding them can find damage. */
-    for (size_t i = 0; reading->surveys && source->index != SOURCE_MANIFEST && i < count; i++) {
-        if (source->survey->parts[i].has_checksum) continue;
-        survey_begin_decoding(source->survey, i);
-        reading->consume = NULL;
-        reading->checksums[i] = 0;
-        if (!read_files(reading, i, 1)) return false;
+    struct source *source = search->source;
+    struct survey *survey = survey_create(source->manifest, source->survey->wall_ms);
+    survey->skips_unsupported = true;
+    survey->observe = see_key;
+    survey->observer = search;
+    bool *wanted = memory_alloc_zero(survey->part_count * sizeof(*wanted));
+    wanted[search->found.parts[0]] = true;
+    bool is_good = read_parts((struct reading){ source, "Searching", survey, .wanted = wanted });
+    memory_free(wanted);
+    survey_destroy(survey);
+    return is_good;
+}
+
+static bool report_duplicates(struct key_search *search)
+{
+    if (!name_duplicate(search)) return false;
+    const struct duplicates_found *found = &search->found;
+    const struct backup_part *parts = search->source->manifest->parts;
+    bool is_in_one = found->parts[0] == found->parts[1];
+    struct buffer why = { 0 };
+    buffer_append_text(&why, "the key ");
+    buffer_append(&why, buffer_bytes(&search->found_key));
+    buffer_printf(&why, " of database %" PRIu64, search->found_db);
+    if (is_in_one)
+        buffer_append_text(&why, " appears twice");
+    else
+        buffer_printf(&why,
+                      " is in both %s and %s. Duplicate keys: %" PRIu64
+                      ". Take one file of each shard, without replicas and older snapshots",
+                      parts[found->parts[0]].name, parts[found->parts[1]].name, found->count);
+    buffer_append_byte(&why, '\0');
+    fail(search->source, is_in_one ? parts[found->parts[0]].name : "", why.data);
+    buffer_fini(&why);
+    return false;
+}
+
+static bool share_a_slot(const struct key_search *search)
+{
+    struct slot_set taken = { 0 };
+    for (size_t i = 0; i < search->source->manifest->part_count; i++) {
+        struct slot_set own = { 0 };
+        backup_claim_slots(&search->parts[i].slots, &taken, &own);
+        if (own.count < search->parts[i].slots.count) return true;
     }
-    return true;
+    return false;
 }
 
-static bool take_unread(struct reading *reading)
+static bool has_no_duplicates(struct key_search *search)
 {
-    struct source *source = reading->source;
-    while (source->unread.size > 0) {
-        struct backup_stream_item item = { .type = BACKUP_STREAM_DATA, .data = source->unread };
-        if (source->stream == NULL)
-            source->unread = BYTES_EMPTY;
-        else if (backup_stream_read(source->stream, &source->unread, &item))
-            return fail(source, "", backup_stream_reader_why(source->stream));
-        if (item.type == BACKUP_STREAM_MANIFEST && !source->is_checked)
-            source->manifest = item.manifest;
-        if (item.type == BACKUP_STREAM_HEADER &&
-            item.manifest->part_count != source->manifest->part_count)
-            return fail(source, "", "it has changed since it was checked");
-        if (item.type == BACKUP_STREAM_DATA && !take_bytes(reading, item.part_index, item.data))
-            return false;
-    }
-    return true;
+    enum err err = duplicates_find(search->duplicates, &search->found);
+    if (search->found.count > 0) return report_duplicates(search);
+    /* The files of a cluster's shards cannot share a key, so they need no place to write to. */
+    if (!err || !share_a_slot(search)) return true;
+    console_print(search->source->console, CONSOLE_BAD,
+                  "[ERR] The search for duplicate keys cannot write to %s: %s. Set TMPDIR to a "
+                  "directory with 16 bytes of room for each key.\n",
+                  os_disk_temporary_directory(), err_text(err));
+    return false;
 }
 
-static bool read_all_input(struct reading *reading)
+static bool check_files(struct reading reading)
 {
-    struct source *source = reading->source;
-    enum err err = ERR_NONE;
-    for (; !err; err = read_input(source))
-        if (!take_unread(reading)) return false;
-    if (err != ERR_CLOSED) return fail_err(source, "", err);
-    if (source->stream != NULL && backup_stream_reader_end(source->stream))
-        return fail(source, "", backup_stream_reader_why(source->stream));
-    for (size_t i = 0; i < source->manifest->part_count; i++)
-        if (!end_part(reading, i)) return false;
-    return true;
+    struct source *source = reading.source;
+    struct backup_manifest *manifest = &source->reader.manifest;
+    struct key_search search = {
+        .source = source,
+        .parts = memory_alloc_zero(manifest->part_count * sizeof(*search.parts)),
+        .duplicates = duplicates_create(0),
+    };
+    source->survey->observe = see_key;
+    source->survey->observer = &search;
+    bool is_good = read_parts(reading);
+    source->survey->observe = NULL;
+    source->survey->observer = NULL;
+    is_good = is_good && has_no_duplicates(&search);
+    /* A restore then sends each file only to the primaries that need it. */
+    for (size_t i = 0; is_good && source->index == SOURCE_FILES && i < manifest->part_count; i++)
+        manifest->parts[i].slots = search.parts[i].slots;
+    duplicates_destroy(search.duplicates);
+    buffer_fini(&search.found_key);
+    memory_free(search.parts);
+    return is_good;
 }
 
-/* The first reader stays, since it owns the manifest. */
-static void rewind_stream(struct source *source)
-{
-    ensure(!source->is_pipe && source->checked_stream == NULL);
-    source->checked_stream = source->stream;
-    source->stream = backup_stream_reader_create();
-    source->offset = 0;
-    source->unread = BYTES_EMPTY;
-}
+/* ---- the whole ---- */
 
 bool source_read(struct source *source, source_consumer consume, void *context)
 {
     ensure(!(source->is_pipe && source->is_checked));
-    bool is_one_input = source->is_pipe || source->stream != NULL;
-    uint64_t total = 0;
-    if (!is_one_input && !measure_files(source, &total)) return false;
-    if (is_one_input && source->file != NULL && file_size(source->file, &total)) total = 0;
-    if (is_one_input && source->is_checked) rewind_stream(source);
-    struct reading reading = {
-        .source = source,
-        .consume = consume,
-        .context = context,
-        .surveys = !source->is_checked,
-        .checksums = memory_alloc_zero(source->manifest->part_count * sizeof(uint64_t)),
-        .slice = memory_alloc(SLICE_SIZE),
-    };
-    progress_begin(&source->progress, consume != NULL ? "Restoring" : "Checking", total);
-    source->is_checked = is_one_input ? read_all_input(&reading) : read_all_files(&reading);
-    progress_end(&source->progress);
-    memory_free(reading.checksums);
-    memory_free(reading.slice);
-    return source->is_checked;
+    struct reading reading = { .source = source,
+                               .label = consume != NULL ? "Restoring" : "Checking",
+                               .consume = consume,
+                               .context = context };
+    if (source->is_checked) return source->is_checked = read_parts(reading);
+    reading.survey = source->survey;
+    bool has_index = source->index == SOURCE_MANIFEST || source->index == SOURCE_NODES_JSON;
+    bool is_good = has_index || source->is_pipe ? read_parts(reading) : check_files(reading);
+    return source->is_checked = is_good && decode_unvouched(source);
 }
 
 int64_t source_digest(const struct source *source)
@@ -414,7 +281,9 @@ int64_t source_digest(const struct source *source)
     ensure(source->is_checked);
     uint64_t digest = 0;
     for (size_t i = 0; i < source->manifest->part_count; i++)
-        digest = digest * 1000003 + source->checksums[i];
+        digest = digest * 1000003 + (source->index == SOURCE_MANIFEST
+                                         ? source->manifest->parts[i].checksum
+                                         : source->reader.parts[i].first_checksum);
     return (int64_t)(digest & INT64_MAX);
 }
 
@@ -422,11 +291,12 @@ bool source_is_one_shard(const struct source *source)
 {
     const char *slash = strrchr(source->path, '/');
     return source->index == SOURCE_ONE_FILE &&
-           strstr(slash != NULL ? slash : source->path, SHARD_NAME_PART) != NULL;
+           backup_name_is_of_shard(slash != NULL ? slash : source->path);
 }
 
 size_t source_missing_slot_count(const struct source *source)
 {
+    if (source->index == SOURCE_FILES) return 0;
     size_t count = SLOT_COUNT;
     for (size_t i = 0; i < source->manifest->part_count; i++)
         count -= source->manifest->parts[i].slots.count;

@@ -77,8 +77,9 @@ static const struct subcommand_row rows[] = {
     { "backup", subcommand_backup, 2, 2, false, "host:port directory (- for a tar stream)",
       "--cluster-keep <number of dated backups>\n"
       "--cluster-with-users\n" },
-    { "verify", subcommand_verify, 1, 1, false, "<directory, RDB file, or - for a pipe>", "" },
-    { "restore", subcommand_restore, 1, 2, false, "host:port <directory, RDB file, or ->",
+    { "verify", subcommand_verify, 1, ANY, false, "<directory, tar file, RDB files, or ->", "" },
+    { "restore", subcommand_restore, 1, ANY, false,
+      "host:port <directory, tar file, RDB files, or ->",
       "--cluster-flush <id of the cluster whose keys are to be deleted>\n"
       "--cluster-abort\n"
       "--cluster-timeout <milliseconds to wait for replicas and AOFs>\n" },

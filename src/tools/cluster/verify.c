@@ -10,10 +10,30 @@ bool backup_verify_directory(struct console *console, const char *path, uint64_t
 {
     struct source source;
     bool is_good = source_open(&source, console, path) && source_read(&source, NULL, NULL) &&
-                   backup_warn_of_gaps(&source);
+                   backup_warn_of_gaps(&source) && !source.reader.lacks_extras;
     *key_count = is_good ? source.survey->key_count : 0;
     source_fini(&source);
     return is_good;
+}
+
+/* A server ignores what follows a snapshot, such as padding. Returns false if that has keys. */
+static bool warn_of_excess(const struct source *source)
+{
+    bool is_harmless = true;
+    for (size_t i = 0; i < source->survey->part_count; i++) {
+        const struct part_survey *part = &source->survey->parts[i];
+        if (!part->has_excess) continue;
+        bool is_aof = part->first_excess == '*' || part->first_excess == '#';
+        bool is_snapshot = part->first_excess == 'R' || part->first_excess == 'V';
+        console_print(source->console, CONSOLE_WARNING,
+                      "*** %s follow the end of the snapshot%s%s. A restore leaves them out.\n",
+                      is_aof        ? "The commands of an AOF"
+                      : is_snapshot ? "The keys of another RDB file"
+                                    : "Other data",
+                      part->entry->name[0] != '\0' ? " in " : "", part->entry->name);
+        is_harmless &= !is_aof && !is_snapshot;
+    }
+    return is_harmless;
 }
 
 bool backup_warn_of_gaps(const struct source *source)
@@ -38,7 +58,12 @@ bool backup_warn_of_gaps(const struct source *source)
         console_print(console, CONSOLE_WARNING,
                       "*** The shards had different function libraries of one name. A restore "
                       "loads only the first.\n");
-    return missing == 0 && !loses_strays;
+    if (source->reader.may_lack_shards)
+        console_print(console, CONSOLE_WARNING,
+                      "*** This may be no complete backup: without " BACKUP_MANIFEST_NAME
+                      " or " BACKUP_NODES_NAME ", it is unknown whether each shard has a file.\n");
+    return warn_of_excess(source) && missing == 0 && !loses_strays &&
+           !source->reader.may_lack_shards;
 }
 
 static bool has_cut(const struct source *source)
@@ -116,7 +141,8 @@ int subcommand_verify(struct cluster_run *run)
     struct console *console = run->view.console;
     struct source source;
     bool is_good =
-        source_open(&source, console, run->options->words[0]) && source_read(&source, NULL, NULL);
+        source_open_all(&source, console, run->options->words, run->options->word_count) &&
+        source_read(&source, NULL, NULL);
     if (is_good) {
         print_text(&source);
         is_good = backup_warn_of_gaps(&source);

@@ -1,0 +1,37 @@
+/* Reading what may be compressed (gzip, zstd, lz4) and may be a tar archive. Nothing is ever
+ * extracted. The only door of libarchive. */
+#ifndef EIR_TOOLS_BACKUP_ARCHIVE_H
+#define EIR_TOOLS_BACKUP_ARCHIVE_H
+
+#include "base/bytes.h"
+#include "base/err.h"
+
+/* Bytes that are read from start to end. Implementations embed this. */
+struct byte_source {
+    /* Lends the next bytes until the next call; none at the end. */
+    enum err (*read)(struct byte_source *source, struct bytes *bytes);
+    /* Passes over at most so many bytes, and returns their number. May be NULL. */
+    uint64_t (*skip)(struct byte_source *source, uint64_t count);
+    const char *why; /* after an error, if there is more to say than err_text */
+};
+
+/* After an error: a clause for the user. Borrowed. */
+const char *byte_source_why(const struct byte_source *source, enum err err);
+
+struct archive_member {
+    const char *path; /* borrowed until the next member; NULL if the input is no archive */
+    bool is_regular;
+};
+
+struct archive_reader;
+
+/* `from` is borrowed. Without `reads_tar`, the input is only decompressed. */
+struct archive_reader *archive_reader_create(struct byte_source *from, bool reads_tar);
+void archive_reader_destroy(struct archive_reader *reader); /* NULL is allowed */
+/* ERR_CLOSED after the last member. An input that is no archive has exactly one. */
+NODISCARD enum err archive_reader_next(struct archive_reader *reader,
+                                       struct archive_member *member);
+/* The content of the current member. It also has the `why` of archive_reader_next. Borrowed. */
+struct byte_source *archive_reader_content(struct archive_reader *reader);
+
+#endif

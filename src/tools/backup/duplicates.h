@@ -1,0 +1,31 @@
+/* Finding keys that a backup has twice, in memory that does not grow with their number.
+ *
+ * Each key is noted by a fingerprint of 112 bits. Those of more than about 200,000 keys go to a
+ * temporary file, at 16 bytes each. */
+#ifndef EIR_TOOLS_BACKUP_DUPLICATES_H
+#define EIR_TOOLS_BACKUP_DUPLICATES_H
+
+#include "base/bytes.h"
+#include "base/err.h"
+
+struct duplicates;
+
+struct duplicates_found {
+    uint64_t count;            /* of copies beyond the first of each key */
+    size_t parts[2];           /* that have one such key; they may be the same */
+    uint64_t fingerprint[2];   /* of that key */
+};
+
+/* `table_size` is how many fingerprints are compared at once: a power of two, or 0 for the usual
+ * number. */
+struct duplicates *duplicates_create(size_t table_size);
+void duplicates_destroy(struct duplicates *duplicates); /* NULL is allowed */
+void duplicates_add(struct duplicates *duplicates, size_t part_index, uint64_t db,
+                    struct bytes key);
+/* After the last key. An error is one of the temporary file. */
+NODISCARD enum err duplicates_find(struct duplicates *duplicates, struct duplicates_found *found);
+/* Is this the key that was found? */
+bool duplicates_is_key(const struct duplicates *duplicates, const struct duplicates_found *found,
+                       uint64_t db, struct bytes key);
+
+#endif

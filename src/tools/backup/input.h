@@ -1,0 +1,30 @@
+/* Files and standard input as sources of bytes. */
+#ifndef EIR_TOOLS_BACKUP_INPUT_H
+#define EIR_TOOLS_BACKUP_INPUT_H
+
+#include "base/disk.h"
+#include "tools/backup/archive.h"
+
+/* A file and what it unpacks to. It must not move while it is open. All zero is closed. */
+struct input {
+    struct byte_source source;
+    struct file *file; /* owned; NULL: standard input */
+    uint64_t offset;
+    uint64_t *done; /* borrowed; counts the bytes that were read */
+    struct buffer slice;
+    bool keeps;                     /* standard input: all that is read stays in `kept` */
+    struct buffer kept;             /* for input_spool */
+    struct archive_reader *archive; /* owned; set by input_rewind */
+};
+
+/* Adopts the file, which is NULL for standard input. */
+void input_init(struct input *input, struct file *file, uint64_t *done);
+void input_fini(struct input *input);
+/* Begins to unpack it from its start; standard input only once. */
+void input_rewind(struct input *input, bool reads_tar);
+/* Standard input will not be spooled. */
+void input_forget(struct input *input);
+/* Copies all of standard input into a temporary file, which takes its place. */
+NODISCARD enum err input_spool(struct input *input);
+
+#endif

@@ -1,0 +1,29 @@
+/* What the files of the backup reader share:
+ *
+ *   reader.c   opens the input, and lists it
+ *   locate.c   finds the backup in the listing, and its parts
+ *   parts.c    reads the parts */
+#ifndef EIR_TOOLS_BACKUP_INTERNAL_H
+#define EIR_TOOLS_BACKUP_INTERNAL_H
+
+#include "tools/backup/reader.h"
+
+/* These two return false. */
+bool backup_reader_fail(struct backup_reader *reader, enum err err, const char *culprit,
+                        const char *format, ...) __attribute__((format(printf, 4, 5)));
+bool backup_reader_fail_err(struct backup_reader *reader, enum err err, const char *culprit);
+void backup_reader_warn(struct backup_reader *reader, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Reads the current member of the archive, which has this name, as a manifest. */
+bool backup_reader_parse_member(struct backup_reader *reader, const char *name,
+                                struct backup_manifest *manifest);
+
+/* Sets index, manifest, parts and root from the sorted listing. */
+bool backup_locate(struct backup_reader *reader);
+/* Adds a part that may hold any slot. */
+bool backup_locate_add_file(struct backup_reader *reader, const struct listed_file *file);
+/* Parses a manifest as it may be after an editor or a copy in text mode. */
+bool backup_locate_parse(struct backup_reader *reader, const char *name, struct bytes text,
+                         struct backup_manifest *manifest);
+
+#endif

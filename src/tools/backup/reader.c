@@ -1,0 +1,197 @@
+/* Opening a backup: what the paths name, and what is in it. */
+#include "tools/backup/internal.h"
+
+#include "base/memory.h"
+#include "os/disk.h"
+#include "tools/backup/stream.h"
+#include <stdarg.h>
+#include <stdio.h>
+
+#define MESSAGE_MAX 1024
+
+bool backup_reader_fail(struct backup_reader *reader, enum err err, const char *culprit,
+                        const char *format, ...)
+{
+    char why[MESSAGE_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(why, sizeof(why), format, arguments);
+    va_end(arguments);
+    reader->err = err;
+    buffer_clear(&reader->culprit);
+    buffer_printf(&reader->culprit, "%s%c", culprit, '\0');
+    buffer_clear(&reader->why);
+    buffer_printf(&reader->why, "%s%c", why, '\0');
+    return false;
+}
+
+bool backup_reader_fail_err(struct backup_reader *reader, enum err err, const char *culprit)
+{
+    return backup_reader_fail(reader, err, culprit, "%s",
+                              err == ERR_INVALID ? "it is a link, or no regular file"
+                                                 : err_text(err));
+}
+
+void backup_reader_warn(struct backup_reader *reader, const char *format, ...)
+{
+    char line[MESSAGE_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(line, sizeof(line), format, arguments);
+    va_end(arguments);
+    buffer_printf(&reader->warnings, "%s\n", line);
+}
+
+void backup_reader_fini(struct backup_reader *reader)
+{
+    backup_manifest_fini(&reader->manifest);
+    memory_free(reader->parts);
+    buffer_fini(&reader->warnings);
+    buffer_fini(&reader->culprit);
+    buffer_fini(&reader->why);
+    memory_free(reader->directory);
+    listing_fini(&reader->listing);
+    input_fini(&reader->input);
+    buffer_fini(&reader->root);
+}
+
+static bool locate(struct backup_reader *reader)
+{
+    if (reader->listing.is_full)
+        return backup_reader_fail(reader, ERR_TOO_LARGE, "",
+                                  "it has too many files. Name the directory of one backup");
+    listing_sort(&reader->listing);
+    return backup_locate(reader);
+}
+
+/* ---- one file, or standard input ---- */
+
+static bool fail_archive(struct backup_reader *reader, enum err err, const char *culprit)
+{
+    return backup_reader_fail(reader, err, culprit, "%s",
+                              byte_source_why(archive_reader_content(reader->input.archive), err));
+}
+
+bool backup_reader_parse_member(struct backup_reader *reader, const char *name,
+                                struct backup_manifest *manifest)
+{
+    struct buffer text = { 0 };
+    enum err err = listing_read_content(archive_reader_content(reader->input.archive), &text);
+    bool is_good = err ? fail_archive(reader, err, name)
+                       : backup_locate_parse(reader, name, buffer_bytes(&text), manifest);
+    buffer_fini(&text);
+    return is_good;
+}
+
+static bool open_stream(struct backup_reader *reader, struct bytes header_path)
+{
+    buffer_append(&reader->root, member_path_directory(header_path));
+    if (!backup_reader_parse_member(reader, BACKUP_HEADER_NAME, &reader->manifest)) return false;
+    reader->index = SOURCE_MANIFEST;
+    reader->is_chunked = reader->awaits_manifest = true;
+    reader->parts = memory_alloc_zero(reader->manifest.part_count * sizeof(*reader->parts));
+    return true;
+}
+
+/* The index may be anywhere in the archive, so this takes a pass of its own. */
+static bool list_archive(struct backup_reader *reader)
+{
+    struct input *input = &reader->input;
+    enum err err = reader->is_pipe ? input_spool(input) : ERR_NONE;
+    if (err)
+        return backup_reader_fail(reader, err, "",
+                                  "this tar archive must be read twice, and cannot be copied to %s "
+                                  "(%s). Set TMPDIR, or name a file",
+                                  os_disk_temporary_directory(), err_text(err));
+    reader->is_pipe = false;
+    input_rewind(input, true);
+    for (size_t ordinal = 0; !reader->listing.is_full; ordinal++) {
+        struct archive_member member;
+        err = archive_reader_next(input->archive, &member);
+        if (err == ERR_CLOSED) break;
+        if (err) return fail_archive(reader, err, "");
+        if (member.path != NULL)
+            listing_add_member(&reader->listing, &member, ordinal,
+                               archive_reader_content(input->archive));
+    }
+    return locate(reader);
+}
+
+static bool open_input(struct backup_reader *reader)
+{
+    struct archive_member member;
+    enum err err;
+    input_rewind(&reader->input, true);
+    while ((err = archive_reader_next(reader->input.archive, &member)) == ERR_NONE) {
+        if (member.path == NULL) {
+            reader->index = SOURCE_ONE_FILE;
+            return backup_locate_add_file(reader, listing_add(&reader->listing, BYTES_EMPTY));
+        }
+        struct bytes path = member_path_trim(member.path);
+        if (!member.is_regular || member_path_is_ignored(path)) continue;
+        if (bytes_equal(member_path_name(path), BYTES(BACKUP_HEADER_NAME)))
+            return open_stream(reader, path);
+        break;
+    }
+    return err && err != ERR_CLOSED ? fail_archive(reader, err, "") : list_archive(reader);
+}
+
+bool backup_reader_open_file(struct backup_reader *reader, struct file *file)
+{
+    *reader = (struct backup_reader){ .is_pipe = file == NULL };
+    input_init(&reader->input, file, &reader->done);
+    bool is_good = open_input(reader);
+    input_forget(&reader->input);
+    return is_good;
+}
+
+/* ---- paths ---- */
+
+static bool open_named_files(struct backup_reader *reader, const char *const *paths, size_t count)
+{
+    reader->index = SOURCE_FILES;
+    for (size_t i = 0; i < count; i++)
+        if (listing_add(&reader->listing, bytes_text(paths[i])) == NULL)
+            return backup_reader_fail(reader, ERR_TOO_LARGE, "", "too many files");
+    for (size_t i = 0; i < count; i++)
+        if (!backup_locate_add_file(reader, &reader->listing.files[i])) return false;
+    return true;
+}
+
+static void warn_of_interrupted_move(struct backup_reader *reader)
+{
+    struct file *file;
+    if (listing_open(&reader->listing, BACKUP_STAGING_NAME "/" BACKUP_MANIFEST_NAME, &file)) return;
+    file_close(file);
+    backup_reader_warn(reader, "A newer backup was being moved into place. It is whole in %s/%s",
+                       reader->directory, BACKUP_STAGING_NAME);
+}
+
+/* An index stands for its directory. */
+static char *directory_of(const char *path)
+{
+    if (!member_path_is_index(bytes_text(path))) return memory_copy_text(path);
+    struct bytes directory = member_path_directory(bytes_text(path));
+    return bytes_copy_text(directory.size > 0 ? directory : BYTES("."));
+}
+
+bool backup_reader_open(struct backup_reader *reader, struct disk *disk, const char *const *paths,
+                        size_t count)
+{
+    *reader = (struct backup_reader){ .disk = disk };
+    if (count > 1) return open_named_files(reader, paths, count);
+    if (strcmp(paths[0], "-") == 0) return backup_reader_open_file(reader, NULL);
+    reader->directory = directory_of(paths[0]);
+    enum err err = listing_read_directory(&reader->listing, disk, reader->directory);
+    if (reader->listing.directory != NULL) {
+        warn_of_interrupted_move(reader);
+        if (!err) return locate(reader);
+        return backup_reader_fail(reader, err, "", "a sub-directory cannot be read: %s",
+                                  err_text(err));
+    }
+    backup_reader_fini(reader);
+    *reader = (struct backup_reader){ 0 };
+    struct file *file;
+    err = disk_open(disk, paths[0], DISK_READ, &file);
+    return err ? backup_reader_fail_err(reader, err, "") : backup_reader_open_file(reader, file);
+}
