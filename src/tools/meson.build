@@ -41,7 +41,6 @@ local_input_dep = declare_dependency(link_with: local_input_lib, include_directo
 backup_read_lib = static_library('eir_backup_read',
   files(
     'backup/archive.c',
-    'backup/duplicates.c',
     'backup/input.c',
     'backup/listing.c',
     'backup/locate.c',
@@ -49,6 +48,7 @@ backup_read_lib = static_library('eir_backup_read',
     'backup/parts.c',
     'backup/reader.c',
     'backup/survey.c',
+    'common/duplicates.c',
   ),
   link_with: json_read_lib, include_directories: src_inc,
   dependencies: [backup_format_dep, persist_dep, os_dep, archive_dep])
@@ -187,7 +187,7 @@ eir_benchmark = executable('eir-benchmark', 'benchmark/main.c', include_director
   dependencies: [benchmark_dep], install: true)
 
 eir_check = executable('eir-check',
-  'common/json.c', files(
+  'common/duplicates.c', 'common/json.c', files(
     'check/aof.c',
     'check/main.c',
     'check/metadata.c',

@@ -36,6 +36,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     buffer_append(&sealed, bytes_of(data, size));
     buffer_printf(&sealed, "end %016" PRIx64 "\n", crc64(0, bytes_of(data, size)));
     check(buffer_bytes(&sealed));
+    buffer_clear(&sealed);
+    backup_text_clean(bytes_of(data, size), &sealed);
+    check(buffer_bytes(&sealed));
     buffer_fini(&sealed);
     return 0;
 }

@@ -39,6 +39,10 @@ static void survey_snapshot(struct bytes bytes, size_t step)
     for (size_t at = 0; is_good && at < bytes.size; at += step)
         is_good = survey_feed(survey, 0, bytes_of(bytes.data + at, MIN(step, bytes.size - at)));
     is_good = is_good && survey_end(survey, 0);
+    if (is_good) {
+        survey_begin_decoding(survey, 0);
+        is_good = survey_feed(survey, 0, bytes) && survey_end(survey, 0);
+    }
     ensure(is_good == (survey->why[0] == '\0'));
     ensure(survey->expired_count <= survey->key_count);
     survey_destroy(survey);

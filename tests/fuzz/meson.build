@@ -8,7 +8,7 @@ fuzz_harnesses = [
   ['aof_manifest', persist_dep],
   ['backup_manifest', backup_format_dep],
   ['backup_read', backup_read_dep, '5000'],
-  ['backup_stream', backup_format_dep],
+  ['backup_stream', [backup_read_dep, test_lib_dep], '5000'],
   ['bus', node_dep],
   ['cjson', interpreter_dep],
   ['cluster_nodes', cluster_plan_dep],

@@ -149,6 +149,12 @@ enum err archive_reader_next(struct archive_reader *reader, struct archive_membe
     return ERR_NONE;
 }
 
+bool archive_reader_lacks_end(const struct archive_reader *reader)
+{
+    return reader->has_ended &&
+           archive_filter_bytes(reader->archive, 0) == archive_read_header_position(reader->archive);
+}
+
 struct byte_source *archive_reader_content(struct archive_reader *reader)
 {
     return &reader->content;

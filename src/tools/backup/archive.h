@@ -31,6 +31,8 @@ void archive_reader_destroy(struct archive_reader *reader); /* NULL is allowed *
 /* ERR_CLOSED after the last member. An input that is no archive has exactly one. */
 NODISCARD enum err archive_reader_next(struct archive_reader *reader,
                                        struct archive_member *member);
+/* After the last member: the zeros that end a tar archive were missing. */
+bool archive_reader_lacks_end(const struct archive_reader *reader);
 /* The content of the current member. It also has the `why` of archive_reader_next. Borrowed. */
 struct byte_source *archive_reader_content(struct archive_reader *reader);
 

@@ -56,7 +56,10 @@ bool backup_locate_parse(struct backup_reader *reader, const char *name, struct 
 {
     if (text_is_utf16(text))
         return backup_reader_fail(reader, ERR_MALFORMED, name, "it " TEXT_IS_UTF16);
-    enum err err = backup_manifest_parse_copy(text, manifest);
+    struct buffer clean = { 0 };
+    backup_text_clean(text, &clean);
+    enum err err = backup_manifest_parse(buffer_bytes(&clean), manifest);
+    buffer_fini(&clean);
     if (!err) return true;
     return backup_reader_fail(reader, err, name, "%s",
                               err == ERR_UNSUPPORTED ? "it is of a later release's format"
@@ -112,6 +115,8 @@ bool backup_locate_add_file(struct backup_reader *reader, const struct listed_fi
     slot_set_add_range(&part->slots, 0, SLOT_COUNT - 1);
     reader->parts = memory_realloc(reader->parts, (count + 1) * sizeof(*reader->parts));
     reader->parts[count] = (struct part_reading){ .file = file };
+    /* An interrupted backup of a cluster leaves such files. */
+    reader->may_lack_shards |= backup_name_is_of_shard(member_path_name(file->plain).data);
     return true;
 }
 
@@ -136,8 +141,6 @@ static bool take_files(struct backup_reader *reader, bool goes_down)
         if (goes_down ? !member_path_is_snapshot(file->plain) : !is_snapshot_in_root(reader, file))
             continue;
         if (!backup_locate_add_file(reader, file)) return false;
-        /* An interrupted backup of a cluster leaves such files. */
-        reader->may_lack_shards |= backup_name_is_of_shard(member_path_name(file->plain).data);
     }
     size_t count = reader->manifest.part_count;
     if (count == 0)
@@ -198,6 +201,8 @@ static bool take_nodes(struct backup_reader *reader, const struct listed_file *f
     if (fault != NULL) {
         backup_reader_warn(reader, "%s is left aside: %s.", file->path, fault);
         backup_manifest_fini(&reader->manifest);
+        memory_free(reader->parts);
+        reader->parts = NULL;
         return take_files(reader, false);
     }
     reader->index = SOURCE_NODES_JSON;

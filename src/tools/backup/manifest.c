@@ -400,16 +400,12 @@ enum err backup_manifest_parse(struct bytes text, struct backup_manifest *manife
     return ERR_MALFORMED;
 }
 
-enum err backup_manifest_parse_copy(struct bytes text, struct backup_manifest *manifest)
+void backup_text_clean(struct bytes text, struct buffer *into)
 {
-    struct buffer original = { 0 };
     struct bytes rest = bytes_trim(text_skip_bom(text)), line;
-    while (original.size <= BACKUP_MANIFEST_SIZE_MAX && text_next_line(&rest, &line)) {
+    while (text_next_line(&rest, &line)) {
         if (line.size == 0) continue;
-        buffer_append(&original, line);
-        buffer_append_byte(&original, '\n');
+        buffer_append(into, line);
+        buffer_append_byte(into, '\n');
     }
-    enum err err = backup_manifest_parse(buffer_bytes(&original), manifest);
-    buffer_fini(&original);
-    return err;
 }

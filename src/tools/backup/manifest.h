@@ -97,9 +97,9 @@ void backup_manifest_write(const struct backup_manifest *manifest, struct buffer
 /* ERR_TOO_LARGE, ERR_TRUNCATED, ERR_CHECKSUM, ERR_MALFORMED, or ERR_UNSUPPORTED for a later
  * format. After an error the manifest is empty. */
 NODISCARD enum err backup_manifest_parse(struct bytes text, struct backup_manifest *manifest);
-/* The same for a text that an editor or a copy may have given a byte-order mark, other line ends
- * or empty lines. */
-NODISCARD enum err backup_manifest_parse_copy(struct bytes text, struct backup_manifest *manifest);
+/* Appends a text file of a backup without what an editor or a copy may have given it: a byte-order
+ * mark, other line ends, empty lines. Its last line ends with a newline. */
+void backup_text_clean(struct bytes text, struct buffer *into);
 
 /* Of a part; chainable from 0. */
 uint64_t backup_checksum(uint64_t checksum, struct bytes bytes);

@@ -2,9 +2,10 @@
 #include "tools/backup/internal.h"
 
 #include "base/ensure.h"
-#include "base/memory.h"
+#include "base/text.h"
 #include "tools/backup/stream.h"
 
+#define TEXTS_SIZE_MAX (8 * MIB) /* larger ones must be exactly as they were written */
 #define FILES_MAX 32 /* read side by side, so that many primaries load at once */
 
 struct pass {
@@ -40,11 +41,25 @@ static bool fail_part(struct pass *pass, size_t index, enum err err, const char 
 
 static const char *size_fault(const struct pass *pass, size_t index)
 {
-    if (!is_snapshot(pass, index))
-        return "it differs from the manifest, if only in its line ends or encoding";
-    return pass->reader->parts[index].file != NULL
-               ? "its size differs from that in the manifest"
-               : "its chunks do not add up to the size in the manifest";
+    const struct part_reading *part = &pass->reader->parts[index];
+    if (text_is_utf16(buffer_bytes(&part->text))) return "it " TEXT_IS_UTF16;
+    if (part->file != NULL) return "its size differs from that in the manifest";
+    return part->size == 0 ? "it is missing"
+                           : "its chunks do not add up to the size in the manifest";
+}
+
+/* Counts a text file as it was written, if only an editor or a copy in text mode has changed it. */
+static void undo_conversions(struct part_reading *part, const struct backup_part *entry)
+{
+    struct buffer clean = { 0 };
+    if (part->text.size != part->size) return;
+    backup_text_clean(buffer_bytes(&part->text), &clean);
+    if (clean.size == entry->size + 1) clean.size--; /* it had no final newline */
+    if (clean.size == entry->size && backup_checksum(0, buffer_bytes(&clean)) == entry->checksum) {
+        part->size = entry->size;
+        part->checksum = entry->checksum;
+    }
+    buffer_fini(&clean);
 }
 
 static bool end_part(struct pass *pass, size_t index)
@@ -52,12 +67,11 @@ static bool end_part(struct pass *pass, size_t index)
     struct backup_reader *reader = pass->reader;
     struct part_reading *part = &reader->parts[index];
     const struct backup_part *entry = &reader->manifest.parts[index];
+    if (!is_snapshot(pass, index)) undo_conversions(part, entry);
     if (part->was_read && part->checksum != part->first_checksum)
         return fail_part(pass, index, ERR_CHECKSUM, "it has changed since it was checked");
     if (reader->index == SOURCE_MANIFEST && part->size != entry->size)
-        return fail_part(pass, index, ERR_TRUNCATED,
-                         part->file == NULL && part->size == 0 ? "it is missing"
-                                                               : size_fault(pass, index));
+        return fail_part(pass, index, ERR_TRUNCATED, size_fault(pass, index));
     if (reader->index == SOURCE_MANIFEST && part->checksum != entry->checksum)
         return fail_part(pass, index, ERR_CHECKSUM,
                          "its checksum differs from that in the manifest");
@@ -77,7 +91,12 @@ static bool read_piece(struct pass *pass, size_t index, struct byte_source *from
     if (err) return fail_part(pass, index, err, from->why);
     if (bytes.size == 0) return true;
     part->size += bytes.size;
-    if (reader->index == SOURCE_MANIFEST && !reader->awaits_manifest &&
+    bool is_kept = !is_snapshot(pass, index) && reader->text_size + bytes.size <= TEXTS_SIZE_MAX;
+    if (is_kept) {
+        buffer_append(&part->text, bytes);
+        reader->text_size += bytes.size;
+    }
+    if (!is_kept && reader->index == SOURCE_MANIFEST && !reader->awaits_manifest &&
         part->size > reader->manifest.parts[index].size)
         return fail_part(pass, index, ERR_TRUNCATED, size_fault(pass, index));
     part->checksum = backup_checksum(part->checksum, bytes);

@@ -3,6 +3,7 @@
 
 #include "base/memory.h"
 #include "os/disk.h"
+#include "os/pipe_file.h"
 #include "tools/backup/stream.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -44,6 +45,8 @@ void backup_reader_warn(struct backup_reader *reader, const char *format, ...)
 
 void backup_reader_fini(struct backup_reader *reader)
 {
+    for (size_t i = 0; reader->parts != NULL && i < reader->manifest.part_count; i++)
+        buffer_fini(&reader->parts[i].text);
     backup_manifest_fini(&reader->manifest);
     memory_free(reader->parts);
     buffer_fini(&reader->warnings);
@@ -114,7 +117,11 @@ static bool list_archive(struct backup_reader *reader)
             listing_add_member(&reader->listing, &member, ordinal,
                                archive_reader_content(input->archive));
     }
-    return locate(reader);
+    if (!locate(reader)) return false;
+    /* Only an index would show that files are missing. */
+    bool has_index = reader->index == SOURCE_MANIFEST || reader->index == SOURCE_NODES_JSON;
+    if (has_index || !archive_reader_lacks_end(input->archive)) return true;
+    return backup_reader_fail(reader, ERR_TRUNCATED, "", "the archive is cut short after a file");
 }
 
 static bool open_input(struct backup_reader *reader)
@@ -192,6 +199,9 @@ bool backup_reader_open(struct backup_reader *reader, struct disk *disk, const c
     backup_reader_fini(reader);
     *reader = (struct backup_reader){ 0 };
     struct file *file;
+    if (pipe_file_is_pipe(paths[0]))
+        return backup_reader_fail(reader, ERR_INVALID, "",
+                                  "it cannot be read. For a pipe, use - and standard input");
     err = disk_open(disk, paths[0], DISK_READ, &file);
     return err ? backup_reader_fail_err(reader, err, "") : backup_reader_open_file(reader, file);
 }

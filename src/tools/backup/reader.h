@@ -24,6 +24,7 @@ enum source_index {
 struct part_reading {
     const struct listed_file *file; /* borrowed; NULL: it is in chunks, or absent */
     uint64_t chunk_count, size, checksum;
+    struct buffer text; /* the content of a part that is no snapshot */
     bool has_ended;
     bool was_read;          /* to its end, by any reading */
     uint64_t first_checksum; /* then */
@@ -48,6 +49,7 @@ struct backup_reader {
     struct listing listing; /* of named files: their paths, in the given order */
     struct input input;     /* the one file or pipe; closed if there is none */
     struct buffer root;     /* where in the listing the backup is: empty, or ending in '/' */
+    size_t text_size;       /* that the parts have kept */
     bool is_chunked;
     bool awaits_manifest; /* `manifest` is a stream's header */
 };

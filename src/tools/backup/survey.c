@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #define KEY_OVERHEAD       18 /* bytes that a small key takes beyond key and value */
+#define LARGE_VALUE_SIZE   (1 * MIB)
 #define LIBRARIES_MAX      10000
 #define LIBRARIES_SIZE_MAX (64 * MIB)
 
@@ -29,6 +30,7 @@ void survey_destroy(struct survey *survey)
     for (size_t i = 0; i < survey->part_count; i++) {
         snapshot_reader_destroy(survey->parts[i].reader);
         memory_free(survey->parts[i].unsupported);
+        buffer_fini(&survey->parts[i].large_values);
     }
     for (size_t i = 0; i < survey->library_count; i++) buffer_fini(&survey->libraries[i]);
     memory_free(survey->libraries);
@@ -90,6 +92,12 @@ static void see_record(struct part_survey *part, const struct snapshot_record *r
         survey->slot_bytes[slot] += KEY_OVERHEAD + record->key.size + record->skipped_size;
 }
 
+static void note_if_large(struct part_survey *part, const struct snapshot_sighting *sighting)
+{
+    if (MAX(sighting->offset - part->key_offset, sighting->record->skipped_size) > LARGE_VALUE_SIZE)
+        buffer_append(&part->large_values, bytes_of(&part->key_offset, sizeof(part->key_offset)));
+}
+
 static void see(void *context, const struct snapshot_sighting *sighting)
 {
     struct part_survey *part = context;
@@ -97,13 +105,33 @@ static void see(void *context, const struct snapshot_sighting *sighting)
     if (survey->observe != NULL)
         survey->observe(survey->observer, (size_t)(part - survey->parts), sighting);
     if (sighting->sight == SNAPSHOT_SEES_RECORD) see_record(part, sighting->record);
+    if (sighting->sight == SNAPSHOT_SEES_RECORD) note_if_large(part, sighting);
+    if (sighting->sight == SNAPSHOT_SEES_KEY) part->key_offset = sighting->offset;
+    if (sighting->is_relaxed) survey->later_version = (int)sighting->number;
     if (sighting->sight == SNAPSHOT_SEES_LIBRARY) see_library(survey, sighting->value);
     if (sighting->sight == SNAPSHOT_SEES_DATABASE)
         survey->last_database = MAX(survey->last_database, sighting->number);
 }
 
-static void see_nothing(void *context, const struct snapshot_sighting *sighting)
+static bool is_at_large_value(const struct part_survey *part)
 {
+    return part->large_values_passed < part->large_values.size &&
+           memcmp(part->large_values.data + part->large_values_passed, &part->key_offset,
+                  sizeof(part->key_offset)) == 0;
+}
+
+static void see_while_decoding(void *context, const struct snapshot_sighting *sighting)
+{
+    struct part_survey *part = context;
+    if (sighting->sight == SNAPSHOT_SEES_KEY) part->key_offset = sighting->offset;
+    if (sighting->sight == SNAPSHOT_SEES_RECORD && is_at_large_value(part))
+        part->large_values_passed += sizeof(part->key_offset);
+}
+
+static bool wants_to_decode(void *context, struct bytes key)
+{
+    const struct part_survey *part = context;
+    return !part->has_checksum || !is_at_large_value(part);
 }
 
 static bool wants_no_key(void *context, struct bytes key)
@@ -115,10 +143,11 @@ static void begin_part(struct part_survey *part, bool decodes)
 {
     part->reader = snapshot_reader_create(&(struct snapshot_reader_options){
         .keyspace = part->survey->keyspace,
-        .visit = decodes ? see_nothing : see,
-        .wants_key = decodes ? NULL : wants_no_key,
+        .visit = decodes ? see_while_decoding : see,
+        .wants_key = decodes ? wants_to_decode : wants_no_key,
         .visit_context = part,
         .keeps_libraries = true,
+        .is_relaxed = part->survey->is_relaxed,
         .skips_unsupported = part->survey->skips_unsupported,
     });
 }
@@ -126,6 +155,7 @@ static void begin_part(struct part_survey *part, bool decodes)
 void survey_begin_decoding(struct survey *survey, size_t part_index)
 {
     ensure(part_index < survey->part_count && survey->parts[part_index].reader == NULL);
+    survey->parts[part_index].large_values_passed = 0;
     begin_part(&survey->parts[part_index], true);
 }
 
@@ -152,8 +182,7 @@ bool survey_end(struct survey *survey, size_t part_index)
     if (snapshot_reader_end(part->reader))
         fail(survey, snapshot_reader_error(part->reader)->reason);
     const struct snapshot_result *result = snapshot_reader_result(part->reader);
-    if (result->restore_mark.stage == RESTORE_LOADING)
-        fail(survey, "it was taken during a restore, and may have only some of the keys");
+    part->is_of_restore = result->restore_mark.stage == RESTORE_LOADING;
     part->has_checksum = result->has_checksum;
     if (result->unsupported.count > 0 && part->unsupported == NULL) {
         part->unsupported = memory_alloc(sizeof(*part->unsupported));

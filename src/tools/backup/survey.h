@@ -1,7 +1,6 @@
 /* Checking the snapshots of a backup, and counting what they hold.
  *
- * Values are stepped over, so memory does not grow with them: a checksum vouches for their
- * content. */
+ * Values are stepped over, so memory does not grow with them. A second reading can decode them. */
 #ifndef EIR_TOOLS_BACKUP_SURVEY_H
 #define EIR_TOOLS_BACKUP_SURVEY_H
 
@@ -18,6 +17,10 @@ struct part_survey {
     bool has_checksum;                    /* the file's own */
     bool has_excess;                      /* bytes follow the end of the snapshot */
     char first_excess;
+    bool is_of_restore;                   /* it was taken while a restore was loading */
+    uint64_t key_offset;                  /* where the value at hand begins */
+    struct buffer large_values;           /* such offsets, as uint64_t: one for a megabyte at most */
+    size_t large_values_passed;           /* bytes of that, while decoding */
     struct unsupported_keys *unsupported; /* owned; NULL if it has none */
 };
 
@@ -25,6 +28,8 @@ struct survey {
     struct keyspace *keyspace; /* owned; stays empty */
     time_ms wall_ms;
     bool skips_unsupported; /* keys of types that Eir lacks are no error; set it before feeding */
+    bool is_relaxed;        /* nor is a later version of the format; likewise */
+    int later_version;      /* of any part; 0: none */
     struct part_survey *parts; /* owned; one for each part of the manifest */
     size_t part_count;
     uint64_t key_count, expired_count; /* the first includes the second */
@@ -47,8 +52,8 @@ void survey_destroy(struct survey *survey); /* NULL is allowed */
 /* The next bytes of a snapshot part, and its end. False: `why` says what is wrong with it. */
 bool survey_feed(struct survey *survey, size_t part_index, struct bytes bytes);
 bool survey_end(struct survey *survey, size_t part_index);
-/* After its end, for a part without any checksum: feeding it again decodes each value, and counts
- * nothing. */
+/* After its end: feeding the part again decodes its values as a server would, and counts nothing.
+ * Those of more than a megabyte are left out if a checksum vouches for them. */
 void survey_begin_decoding(struct survey *survey, size_t part_index);
 
 /* From the first line of its code; empty if that has none. */

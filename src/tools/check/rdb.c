@@ -5,6 +5,7 @@
 #include "tools/check/rdb.h"
 
 #include "os/clock.h"
+#include "os/disk.h"
 #include "os/terminal.h"
 #include "tools/check/repair.h"
 #include "tools/check/report.h"
@@ -76,6 +77,16 @@ static struct check_report report_new(const struct check_options *options,
                                   .support = support };
 }
 
+static uint64_t count_duplicates(struct duplicates *duplicates)
+{
+    struct duplicates_found found;
+    enum err err = duplicates_find(duplicates, &found);
+    if (err)
+        fprintf(stderr, "Not checked for duplicate keys: cannot write to %s (%s). Set TMPDIR\n",
+                os_disk_temporary_directory(), err_text(err));
+    return found.count;
+}
+
 /* If `name` is NULL, no result is printed. */
 static struct check_outcome check(struct source *source, const char *name,
                                   struct check_report *report)
@@ -96,6 +107,8 @@ static struct check_outcome check(struct source *source, const char *name,
     struct check_support *support = report->support;
     snapshot_losses_add(&support->losses, &result->losses);
     support->has_unknown_type = err == ERR_UNSUPPORTED && support->later_version != 0;
+    if (!err && report->duplicates != NULL)
+        report->duplicate_count = count_duplicates(report->duplicates);
     if (name != NULL) check_report_end(report, name, reader, err);
     struct check_outcome outcome = { .err = err,
                                      .error = *snapshot_reader_error(reader),
@@ -170,13 +183,15 @@ bool check_rdb(struct disk *disk, const struct check_options *options)
         return false;
     }
     if (options->has_stats) report.stats = check_stats_create();
+    report.duplicates = duplicates_create(0);
     struct check_outcome outcome = check(&source, options->file, &report);
     bool is_good = outcome.err == ERR_NONE;
     if (!is_good && options->action == CHECK_FIX && !is_input)
         is_good = fix(disk, options, &report, &outcome);
     if (options->has_stats && !options->is_json)
         is_good = print_stats(disk, options, report.stats) && is_good;
-    if (check_support_fails(&support)) is_good = false;
+    if (check_support_fails(&support) || report.duplicate_count > 0) is_good = false;
+    duplicates_destroy(report.duplicates);
     check_support_fini(&support);
     check_stats_destroy(report.stats);
     file_close(source.file);

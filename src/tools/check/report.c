@@ -60,6 +60,8 @@ static void take_record(struct check_report *report, const struct snapshot_recor
     if (is_expired) report->expired++;
     if (record->unsupported_type != NULL)
         check_support_add_key(report->support, record->unsupported_type, report->db, record->key);
+    else if (report->duplicates != NULL && !is_expired) /* a server drops the others */
+        duplicates_add(report->duplicates, 0, report->db, record->key);
     if (report->stats != NULL) check_stats_record(report->stats, record, is_expired);
 }
 
@@ -169,7 +171,7 @@ static void print_json(const struct check_report *report, const char *name,
     struct json json = { 0 };
     json_open(&json, NULL, '{');
     json_text(&json, "file", name);
-    bool is_broken = err && !report->support->has_unknown_type;
+    bool is_broken = (err && !report->support->has_unknown_type) || report->duplicate_count > 0;
     bool is_refused = check_support_is_refused(report->support);
     json_text(&json, "verdict", is_broken ? "broken" : is_refused ? "refused" : "good");
     if (err) {
@@ -178,6 +180,7 @@ static void print_json(const struct check_report *report, const char *name,
         json_integer(&json, "error_offset", (int64_t)place.offset);
         json_text(&json, "error_part", part_names[place.part]);
     }
+    if (report->duplicate_count > 0) json_text(&json, "error", "a key appears twice");
     check_support_json(report->support, &json);
     json_integer(&json, "version", result->version);
     json_text(&json, "written_by", result->server_version);
@@ -195,6 +198,14 @@ static void print_json(const struct check_report *report, const char *name,
 
 static void print_valid(const struct check_report *report, uint64_t offset)
 {
+    if (report->duplicate_count > 0) {
+        printf("--- RDB ERROR DETECTED ---\n"
+               "[offset %" PRIu64 "] A key appears twice. Duplicate keys: %" PRIu64 "\n"
+               "[additional info] eir-cli --cluster verify names one\n"
+               "[offset %" PRIu64 "] Check RDB returned error code 1 (0 means success)\n",
+               offset, report->duplicate_count, offset);
+        return;
+    }
     if (check_support_fails(report->support)) {
         printf("[offset %" PRIu64 "] The RDB file is valid, but eir-server refuses it\n", offset);
         return;

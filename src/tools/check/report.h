@@ -6,12 +6,15 @@
 #include "persist/snapshot.h"
 #include "tools/check/stats.h"
 #include "tools/check/support.h"
+#include "tools/common/duplicates.h"
 
 struct check_report {
     bool is_json; /* nothing is printed before the end */
     time_ms wall_ms;
     struct check_stats *stats;     /* borrowed; NULL without --stats */
     struct check_support *support; /* borrowed; filled in */
+    struct duplicates *duplicates; /* borrowed; NULL: nobody looks for them */
+    uint64_t duplicate_count;      /* set before the end */
     uint32_t db;
     uint64_t keys;
     uint64_t whole_keys; /* keys whose values were read completely */

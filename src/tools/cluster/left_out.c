@@ -1,19 +1,34 @@
-/* Asking nodes about keys of types that Eir lacks, and reporting such keys. */
+/* Asking nodes about types and versions that Eir does not know, and reporting such keys. */
 #include "tools/cluster/left_out.h"
 
 #include <inttypes.h>
 
 #define SUMMARY_SIZE 1024
 
-enum skipping left_out_ask(struct server *server)
+static enum skipping ask_option(struct server *server, const char *name, const char *on)
 {
-    struct bytes argv[] = { BYTES("CONFIG"), BYTES("GET"), BYTES("skip-unsupported-keys") };
+    struct bytes argv[] = { BYTES("CONFIG"), BYTES("GET"), bytes_text(name) };
     struct resp_value *reply = server_try(server, COUNT_OF(argv), argv);
     enum skipping skipping = SKIPPING_UNKNOWN;
     if (reply != NULL && reply->type != RESP_ERROR && reply->count == 2)
-        skipping = bytes_is_word(reply->items[1].text, "yes") ? SKIPPING_ON : SKIPPING_OFF;
+        skipping = bytes_is_word(reply->items[1].text, on) ? SKIPPING_ON : SKIPPING_OFF;
     resp_value_destroy(reply);
     return skipping;
+}
+
+enum skipping left_out_ask(struct server *server)
+{
+    return ask_option(server, "skip-unsupported-keys", "yes");
+}
+
+bool left_out_accepts_version(struct console *console, struct server *server, int version)
+{
+    if (ask_option(server, "rdb-version-check", "relaxed") == SKIPPING_ON) return true;
+    console_print(console, CONSOLE_BAD,
+                  "[ERR] RDB version %d is not supported. To load it all the same, set "
+                  "'rdb-version-check relaxed' on every primary.\n",
+                  version);
+    return false;
 }
 
 void left_out_refuse(struct console *console, const char *place,

@@ -13,6 +13,8 @@ enum skipping {
 };
 
 enum skipping left_out_ask(struct server *server);
+/* Does the node read this later version of RDB? If not, that is reported. */
+bool left_out_accepts_version(struct console *console, struct server *server, int version);
 /* `place` is where the keys are: a server or a file. */
 void left_out_refuse(struct console *console, const char *place,
                      const struct unsupported_keys *keys);

@@ -32,6 +32,10 @@ static bool accepts_types(struct restore *restore)
 {
     const struct survey *survey = restore->source.survey;
     bool has_asked = false, skips = true;
+    for (size_t i = 0; survey->later_version != 0 && i < restore->targets.count; i++)
+        if (!left_out_accepts_version(restore->console, restore->targets.items[i].server,
+                                      survey->later_version))
+            return false;
     for (size_t i = 0; i < survey->part_count; i++) {
         const struct part_survey *part = &survey->parts[i];
         if (part->unsupported == NULL) continue;
@@ -465,6 +469,7 @@ static bool run_restore(struct restore *restore)
     if (!source_open_all(source, restore->console, options->words + 1, options->word_count - 1))
         return false;
     source->survey->skips_unsupported = true; /* accepts_types decides */
+    source->survey->is_relaxed = true;        /* likewise */
     if (source->is_pipe && options->flush != NULL) {
         console_print(restore->console, CONSOLE_BAD,
                       "[ERR] --cluster-flush takes no pipe, which cannot be checked first.\n");

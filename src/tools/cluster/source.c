@@ -1,4 +1,4 @@
-/* Reading a backup: the survey of its snapshots, the search for duplicate keys, and the messages. */
+/* Reading a backup: the survey of its snapshots, the search for duplicate keys, the messages. */
 #include "tools/cluster/source.h"
 
 #include "base/ensure.h"
@@ -8,7 +8,7 @@
 #include "os/disk.h"
 #include "persist/other_formats.h"
 #include "persist/snapshot.h"
-#include "tools/backup/duplicates.h"
+#include "tools/common/duplicates.h"
 #include <inttypes.h>
 
 #define KEY_SHOWN_MAX 200
@@ -116,22 +116,15 @@ static bool read_parts(struct reading reading)
     return report(source, backup_reader_read(&source->reader, &consumer));
 }
 
-/* Where no checksum vouches for the values, only decoding them can find damage. */
-static bool decode_unvouched(struct source *source)
+/* A manifest shows that a running server wrote the values. Other files may come from any program,
+ * whose checksum does not say that a server would take them. */
+static bool decode_values(struct source *source)
 {
     if (source->index == SOURCE_MANIFEST || source->is_pipe) return true;
-    struct survey *survey = source->survey;
-    bool *wanted = memory_alloc(survey->part_count * sizeof(*wanted));
-    bool has_any = false;
-    for (size_t i = 0; i < survey->part_count; i++) {
-        wanted[i] = !survey->parts[i].has_checksum;
-        if (wanted[i]) survey_begin_decoding(survey, i);
-        has_any |= wanted[i];
-    }
-    bool is_good = !has_any || read_parts((struct reading){ source, "Decoding", survey,
-                                                            .wanted = wanted });
-    memory_free(wanted);
-    return is_good;
+    for (size_t i = 0; i < source->survey->part_count; i++)
+        survey_begin_decoding(source->survey, i);
+    return read_parts(
+        (struct reading){ .source = source, .label = "Decoding", .survey = source->survey });
 }
 
 /* ---- files that no index gives slots ---- */
@@ -178,7 +171,7 @@ static bool name_duplicate(struct key_search *search)
 {
     struct source *source = search->source;
     struct survey *survey = survey_create(source->manifest, source->survey->wall_ms);
-    survey->skips_unsupported = true;
+    survey->skips_unsupported = survey->is_relaxed = true;
     survey->observe = see_key;
     survey->observer = search;
     bool *wanted = memory_alloc_zero(survey->part_count * sizeof(*wanted));
@@ -191,6 +184,7 @@ static bool name_duplicate(struct key_search *search)
 
 static bool report_duplicates(struct key_search *search)
 {
+    if (search->source->is_pipe) return fail(search->source, "", "a key appears twice");
     if (!name_duplicate(search)) return false;
     const struct duplicates_found *found = &search->found;
     const struct backup_part *parts = search->source->manifest->parts;
@@ -272,8 +266,8 @@ bool source_read(struct source *source, source_consumer consume, void *context)
     if (source->is_checked) return source->is_checked = read_parts(reading);
     reading.survey = source->survey;
     bool has_index = source->index == SOURCE_MANIFEST || source->index == SOURCE_NODES_JSON;
-    bool is_good = has_index || source->is_pipe ? read_parts(reading) : check_files(reading);
-    return source->is_checked = is_good && decode_unvouched(source);
+    bool is_good = has_index ? read_parts(reading) : check_files(reading);
+    return source->is_checked = is_good && decode_values(source);
 }
 
 int64_t source_digest(const struct source *source)

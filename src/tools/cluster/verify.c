@@ -6,11 +6,20 @@
 #include "tools/cluster/run.h"
 #include <inttypes.h>
 
+static bool has_all_files(const struct source *source)
+{
+    if (!source->reader.lacks_extras) return true;
+    console_print(source->console, CONSOLE_BAD,
+                  "[ERR] The snapshots are intact and can be restored, but another file of the "
+                  "backup is missing or has changed.\n");
+    return false;
+}
+
 bool backup_verify_directory(struct console *console, const char *path, uint64_t *key_count)
 {
     struct source source;
     bool is_good = source_open(&source, console, path) && source_read(&source, NULL, NULL) &&
-                   backup_warn_of_gaps(&source) && !source.reader.lacks_extras;
+                   has_all_files(&source) && backup_warn_of_gaps(&source);
     *key_count = is_good ? source.survey->key_count : 0;
     source_fini(&source);
     return is_good;
@@ -34,6 +43,20 @@ static bool warn_of_excess(const struct source *source)
         is_harmless &= !is_aof && !is_snapshot;
     }
     return is_harmless;
+}
+
+/* Returns false if there is such a part. */
+static bool warn_of_restores(const struct source *source)
+{
+    for (size_t i = 0; i < source->survey->part_count; i++) {
+        const struct part_survey *part = &source->survey->parts[i];
+        if (!part->is_of_restore) continue;
+        console_print(source->console, CONSOLE_WARNING,
+                      "*** %s was taken during a restore, and may have only some of the keys.\n",
+                      part->entry->name[0] != '\0' ? part->entry->name : "The snapshot");
+        return false;
+    }
+    return true;
 }
 
 bool backup_warn_of_gaps(const struct source *source)
@@ -62,8 +85,9 @@ bool backup_warn_of_gaps(const struct source *source)
         console_print(console, CONSOLE_WARNING,
                       "*** This may be no complete backup: without " BACKUP_MANIFEST_NAME
                       " or " BACKUP_NODES_NAME ", it is unknown whether each shard has a file.\n");
-    return warn_of_excess(source) && missing == 0 && !loses_strays &&
-           !source->reader.may_lack_shards;
+    bool is_complete = missing == 0 && !loses_strays && !source->reader.may_lack_shards;
+    is_complete &= warn_of_excess(source);
+    return warn_of_restores(source) && is_complete;
 }
 
 static bool has_cut(const struct source *source)
@@ -142,7 +166,7 @@ int subcommand_verify(struct cluster_run *run)
     struct source source;
     bool is_good =
         source_open_all(&source, console, run->options->words, run->options->word_count) &&
-        source_read(&source, NULL, NULL);
+        source_read(&source, NULL, NULL) && has_all_files(&source);
     if (is_good) {
         print_text(&source);
         is_good = backup_warn_of_gaps(&source);

@@ -1,7 +1,9 @@
 /* Tests the manifest and the tar stream of a backup: what is refused, and why. */
 #include "tools/backup/stream.h"
 
+#include "lib/memory_disk.h"
 #include "lib/suite.h"
+#include "tools/backup/reader.h"
 #include <inttypes.h>
 
 #define ID   "0123456789012345678901234567890123456789"
@@ -60,6 +62,16 @@ START_TEST(every_changed_or_missing_byte_of_a_manifest_is_noticed)
 }
 END_TEST
 
+static bool take_any(void *context, size_t part_index, struct bytes bytes)
+{
+    return true;
+}
+
+static bool end_any(void *context, size_t part_index)
+{
+    return true;
+}
+
 /* Writes a part as the chunks "ab" and "cd" with these numbers, and reads the stream back. */
 static enum err round_trip(uint64_t first, uint64_t second, const char *listed, size_t cut_bytes)
 {
@@ -73,12 +85,17 @@ static enum err round_trip(uint64_t first, uint64_t second, const char *listed, 
     manifest.parts[0].checksum = backup_checksum(0, bytes_text(listed));
     backup_stream_write_end(&manifest, &stream);
 
-    struct backup_stream_reader *reader = backup_stream_reader_create();
-    struct bytes rest = bytes_of(stream.data, stream.size - cut_bytes);
-    struct backup_stream_item item;
-    while (rest.size > 0 && backup_stream_read(reader, &rest, &item) == ERR_NONE) continue;
-    enum err err = backup_stream_reader_end(reader);
-    backup_stream_reader_destroy(reader);
+    struct memory_disk *disk = memory_disk_create();
+    struct file *file;
+    memory_disk_put(disk, "stream", bytes_of(stream.data, stream.size - cut_bytes));
+    ck_assert_int_eq(disk_open(memory_disk_disk(disk), "stream", DISK_READ, &file), ERR_NONE);
+    struct backup_reader reader;
+    struct backup_consumer consumer = { .take = take_any, .end = end_any };
+    bool is_good = backup_reader_open_file(&reader, file) && backup_reader_read(&reader, &consumer);
+    enum err err = reader.err;
+    ck_assert(is_good == (err == ERR_NONE));
+    backup_reader_fini(&reader);
+    memory_disk_destroy(disk);
     backup_manifest_fini(&manifest);
     buffer_fini(&stream);
     return err;

@@ -1,7 +1,7 @@
 /* Fingerprints are divided among buckets by some of their bits, so that copies meet in one bucket.
  * A bucket is a chain of blocks: the newest is in memory, the others are in the file. Each bucket
  * is then searched with one hash table, in several rounds if it is too large for that. */
-#include "tools/backup/duplicates.h"
+#include "tools/common/duplicates.h"
 
 #include "base/ensure.h"
 #include "base/hash.h"

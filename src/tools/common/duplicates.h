@@ -1,9 +1,9 @@
-/* Finding keys that a backup has twice, in memory that does not grow with their number.
+/* Finding keys that snapshots have twice, in memory that does not grow with their number.
  *
  * Each key is noted by a fingerprint of 112 bits. Those of more than about 200,000 keys go to a
  * temporary file, at 16 bytes each. */
-#ifndef EIR_TOOLS_BACKUP_DUPLICATES_H
-#define EIR_TOOLS_BACKUP_DUPLICATES_H
+#ifndef EIR_TOOLS_COMMON_DUPLICATES_H
+#define EIR_TOOLS_COMMON_DUPLICATES_H
 
 #include "base/bytes.h"
 #include "base/err.h"
