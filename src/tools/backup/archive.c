@@ -15,6 +15,7 @@ struct archive_reader {
     struct bytes head;       /* the first bytes of `from`, until they are passed on */
     struct archive *archive; /* owned; NULL: the input passes through */
     bool has_ended;          /* the library has no more members */
+    bool is_drained;         /* `from` has no more bytes */
     enum err from_err;
     char *slice; /* owned */
     char why[200];
@@ -31,6 +32,7 @@ static enum err read_from(struct archive_reader *reader, struct bytes *bytes)
     reader->head = BYTES_EMPTY;
     if (bytes->size > 0) return ERR_NONE;
     reader->from_err = reader->from->read(reader->from, bytes);
+    reader->is_drained = bytes->size == 0;
     if (reader->from_err) reader->content.why = reader->from->why;
     return reader->from_err;
 }
@@ -58,7 +60,7 @@ static enum err fail(struct archive_reader *reader)
              "the archive or its compression is damaged or cut short (%s)",
              said != NULL ? said : "no details");
     reader->content.why = reader->why;
-    return ERR_MALFORMED;
+    return reader->is_drained ? ERR_TRUNCATED : ERR_MALFORMED;
 }
 
 static enum err read_content(struct byte_source *source, struct bytes *bytes)
@@ -76,9 +78,9 @@ static enum err read_content(struct byte_source *source, struct bytes *bytes)
 struct archive_reader *archive_reader_create(struct byte_source *from, bool reads_tar)
 {
     struct archive_reader *reader = memory_alloc(sizeof(*reader));
-    *reader = (struct archive_reader){
-        .content = { .read = read_content }, .from = from, .reads_tar = reads_tar
-    };
+    *reader = (struct archive_reader){ .content = { .read = read_content },
+                                       .from = from,
+                                       .reads_tar = reads_tar };
     return reader;
 }
 
@@ -151,8 +153,8 @@ enum err archive_reader_next(struct archive_reader *reader, struct archive_membe
 
 bool archive_reader_lacks_end(const struct archive_reader *reader)
 {
-    return reader->has_ended &&
-           archive_filter_bytes(reader->archive, 0) == archive_read_header_position(reader->archive);
+    return reader->has_ended && archive_filter_bytes(reader->archive, 0) ==
+                                    archive_read_header_position(reader->archive);
 }
 
 struct byte_source *archive_reader_content(struct archive_reader *reader)

@@ -63,7 +63,8 @@ bool backup_locate_parse(struct backup_reader *reader, const char *name, struct 
     if (!err) return true;
     return backup_reader_fail(reader, err, name, "%s",
                               err == ERR_UNSUPPORTED ? "it is of a later release's format"
-                              : err == ERR_CHECKSUM  ? "its checksum differs: it was edited or damaged"
+                              : err == ERR_CHECKSUM
+                                  ? "its checksum differs: it was edited or damaged"
                               : err == ERR_TRUNCATED ? "it does not end with its checksum"
                                                      : err_text(err));
 }

@@ -6,7 +6,7 @@
 #include "tools/backup/stream.h"
 
 #define TEXTS_SIZE_MAX (8 * MIB) /* larger ones must be exactly as they were written */
-#define FILES_MAX 32 /* read side by side, so that many primaries load at once */
+#define FILES_MAX      32        /* read side by side, so that many primaries load at once */
 
 struct pass {
     struct backup_reader *reader;

@@ -26,7 +26,7 @@ struct part_reading {
     uint64_t chunk_count, size, checksum;
     struct buffer text; /* the content of a part that is no snapshot */
     bool has_ended;
-    bool was_read;          /* to its end, by any reading */
+    bool was_read;           /* to its end, by any reading */
     uint64_t first_checksum; /* then */
 };
 

@@ -11,16 +11,16 @@ struct snapshot_sighting;
 
 struct part_survey {
     struct survey *survey;
-    struct snapshot_reader *reader;       /* owned; NULL before the first byte and after the end */
-    const struct backup_part *entry;      /* borrowed */
-    uint64_t key_count;                   /* in its slots, expired or not */
-    bool has_checksum;                    /* the file's own */
-    bool has_excess;                      /* bytes follow the end of the snapshot */
+    struct snapshot_reader *reader;  /* owned; NULL before the first byte and after the end */
+    const struct backup_part *entry; /* borrowed */
+    uint64_t key_count;              /* in its slots, expired or not */
+    bool has_checksum;               /* the file's own */
+    bool has_excess;                 /* bytes follow the end of the snapshot */
     char first_excess;
-    bool is_of_restore;                   /* it was taken while a restore was loading */
-    uint64_t key_offset;                  /* where the value at hand begins */
-    struct buffer large_values;           /* such offsets, as uint64_t: one for a megabyte at most */
-    size_t large_values_passed;           /* bytes of that, while decoding */
+    bool is_of_restore;         /* it was taken while a restore was loading */
+    uint64_t key_offset;        /* where the value at hand begins */
+    struct buffer large_values; /* such offsets, as uint64_t: one for a megabyte at most */
+    size_t large_values_passed; /* bytes of that, while decoding */
     struct unsupported_keys *unsupported; /* owned; NULL if it has none */
 };
 

@@ -5,6 +5,7 @@
 #include "tools/check/rdb.h"
 
 #include "os/clock.h"
+#include "os/directory.h"
 #include "os/disk.h"
 #include "os/terminal.h"
 #include "tools/check/repair.h"
@@ -178,6 +179,9 @@ bool check_rdb(struct disk *disk, const struct check_options *options)
     enum err err = is_input ? ERR_NONE : disk_open(disk, options->file, DISK_READ, &source.file);
     if (err) {
         fprintf(stderr, "Cannot open '%s': %s\n", options->file, err_text(err));
+        if (directory_is_real(options->file))
+            fprintf(stderr, "For a directory of RDB files or backups, run eir-cli --cluster "
+                            "verify\n");
         if (!options->is_json)
             printf("[offset 0] Check RDB returned error code 1 (0 means success)\n");
         return false;

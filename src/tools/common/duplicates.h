@@ -11,9 +11,9 @@
 struct duplicates;
 
 struct duplicates_found {
-    uint64_t count;            /* of copies beyond the first of each key */
-    size_t parts[2];           /* that have one such key; they may be the same */
-    uint64_t fingerprint[2];   /* of that key */
+    uint64_t count;          /* of copies beyond the first of each key */
+    size_t parts[2];         /* that have one such key; they may be the same */
+    uint64_t fingerprint[2]; /* of that key */
 };
 
 /* `table_size` is how many fingerprints are compared at once: a power of two, or 0 for the usual

@@ -1,0 +1,244 @@
+"""restore and verify take a backup in the forms in which people keep it."""
+import glob
+import io
+import json
+import os
+import shutil
+import subprocess
+import sys
+import tarfile
+import tempfile
+
+import backups
+import eirtest
+from cluster_cli import eir, place
+from rdb_files import expiry, select, snapshot, string
+from restores import content, fill, piped
+
+SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released", "backup")
+VALUES = {b"key:%d" % number: b"value %d" % number for number in range(60)}
+# The peak of a process includes that of its parent, so the tool gets a small one.
+MEASURE = ("import os, sys; child = os.posix_spawn(sys.argv[1], sys.argv[1:], os.environ); "
+           "print(os.wait4(child, 0)[2].ru_maxrss)")
+
+
+class TestCase(eirtest.TestCase):
+    """The scratch directory has a released backup: as the directory b, and the stream s.tar."""
+
+    def setUp(self):
+        super().setUp()
+        self.folder = tempfile.mkdtemp()
+        self.addCleanup(shutil.rmtree, self.folder)
+        shutil.copytree(SAMPLES + "/directory", self.path("b"))
+        shutil.copy(SAMPLES + "/stream.tar", self.path("s.tar"))
+        self.target = self.start_server()
+
+    def path(self, name):
+        return os.path.join(self.folder, name)
+
+    def put(self, name, data):
+        os.makedirs(os.path.dirname(self.path(name)), exist_ok=True)
+        with open(self.path(name), "wb") as file:
+            file.write(data)
+        return file.name
+
+    def get(self, name):
+        with open(self.path(name), "rb") as file:
+            return file.read()
+
+    def make(self, line):
+        """Runs a shell line that makes f."""
+        subprocess.run("rm -rf f x; mkdir x; " + line, shell=True, cwd=self.folder, check=True)
+        return self.path("f")
+
+    def assert_has_values(self):
+        self.assertEqual(self.target.call("MGET", *VALUES), list(VALUES.values()))
+        self.assertEqual(self.target.call("DBSIZE"), len(VALUES))
+        self.target.call("FLUSHALL")
+
+    def assert_restores(self, path):
+        """By its name, and a file also from a pipe."""
+        eir("verify", path)
+        eir("restore", place(self.target), path)
+        self.assert_has_values()
+        if os.path.isfile(path):
+            piped(path, "restore", place(self.target), "-")
+            self.assert_has_values()
+
+    def assert_refused(self, why, *paths):
+        self.target.call("SET", "old", "kept")
+        self.assertIn(why, eir("verify", *paths, status=1))
+        self.assertIn(why, eir("restore", place(self.target), *paths, "--cluster-flush",
+                               place(self.target), status=1))
+        self.assertEqual(self.target.call("KEYS", "*"), [b"old"])
+        self.target.call("FLUSHALL")
+
+
+class Archives(TestCase):
+    def test_each_form_gives_the_same_keys(self):
+        for line in ("gzip < s.tar > f", "zstd -q < s.tar > f", "lz4 -q < s.tar > f",
+                     "tar cf f --format=ustar b", "tar cf f --format=pax -C b .",
+                     "tar czf f --format=gnu b", "tar c b | zstd -q > f", "tar c b | lz4 -q > f",
+                     "d=x/$(printf %0120d 0); mkdir $d; cp -r b $d; tar cf f x",
+                     "cp -r b x; cd x; for n in b/*; do echo mac > b/._${n#b/}; done; "
+                     "echo mac > ._b; tar cf ../f ._b b",
+                     "cp -r b f; gzip f/*", "cp -r b f; zstd -q --rm f/*.rdb",
+                     "cp -r b x; gzip x/b/*.rdb; tar cf f x",
+                     "cp -r b x; rm x/b/backup.manifest; tar czf f x",
+                     "mkdir f; tar xf s.tar -C f", "mkdir f; tar xf s.tar -C f; gzip f/*",
+                     "tar xf s.tar -C x; cd x; tar cf ../f *",
+                     "tar xf s.tar -C x; cd x; ls -r | tar cf ../f -T -",
+                     "tar xf s.tar -C x; tar tf s.tar | tar cf f --format=pax -C x -T -"):
+            with self.subTest(line):
+                self.assert_restores(self.make(line))
+        self.assertIn("Keys: 60,", eir("verify", self.path("b/backup.manifest")))
+
+    def test_damage_is_found_before_anything_changes(self):
+        for line, why in (
+                ("gzip < s.tar | head -c 600 > f", "cut short"),
+                ("tar c b | zstd -q | head -c -20 > f", "cut short"),
+                ("tar c b | head -c 2000 > f", "cut short"),
+                ("cp -r b x; rm $(ls x/b/*.rdb | head -1); tar cf f x", "not found"),
+                ("cp -r b x; ln -sf nodes.json $(ls x/b/*.rdb | head -1); tar cf f x", "a link"),
+                ("mkdir f; tar xf s.tar -C f; rm f/part-0001.*", "it is missing"),
+                ("mkdir f; tar xf s.tar -C f; rm f/backup.manifest", "ends before its manifest"),
+                ("cat s.tar s.tar > f", "a chunk is missing or out of order"),
+                ("mkdir f; cp -r b f/one; cp -r b f/two", "several backups"),
+                ("cp b/backup.manifest f", "the manifest of a backup"),
+                ("printf 'PK\\3\\4 and so on' > f", "zip archive"),
+                ("mkfifo f", "For a pipe, use -")):
+            with self.subTest(line):
+                self.assert_refused(why, self.make(line))
+
+    def test_an_archive_without_an_index_must_have_its_end(self):
+        archive = io.BytesIO()
+        with tarfile.open(fileobj=archive, mode="w", format=tarfile.USTAR_FORMAT) as writer:
+            for name in "a", "b":
+                writer.add(self.put(name + ".rdb", snapshot(string(name.encode()))), name + ".rdb")
+        self.assertIn("Keys: 2,", eir("verify", self.put("f", archive.getvalue())))
+        self.assert_refused("cut short", self.put("f", archive.getvalue()[:1024]))
+
+    def test_the_directory_of_cluster_keep_stands_for_its_newest(self):
+        source = self.start_cluster(shards=1, replicas=0)
+        for count in 50, 60:
+            backups.fill(source, count)
+            backups.take(source.nodes[0], self.path("daily"), "--cluster-keep", 2)
+        self.assert_restores(self.path("daily"))
+        self.assert_restores(self.make("tar czf f daily"))
+        self.assertIn(max(os.listdir(self.path("daily"))), eir("verify", self.path("daily")))
+
+        source.nodes[0].call("FLUSHALL")
+        backups.take(source.nodes[0], self.path("empty"))
+        self.make("mkdir f; cp -r b f/20250101T000000.000Z; mv empty f/20250102T000000.000Z")
+        self.assert_refused("is of another cluster", self.path("f"))
+
+
+class Texts(TestCase):
+    CONVERSIONS = (lambda text: b"\xef\xbb\xbf" + text, lambda text: text.replace(b"\n", b"\r\n"),
+                   lambda text: text.rstrip(), lambda text: text + b"\n\n")
+
+    def test_converted_texts_are_read_as_clean_ones(self):
+        for names in ["backup.manifest", "nodes.json"], ["nodes.json"]:
+            for convert in self.CONVERSIONS:
+                self.make("cp -r b f; rm f/backup.manifest")
+                for name in names:
+                    self.put("f/" + name, convert(self.get("b/" + name)))
+                self.assert_restores(self.path("f"))
+
+    def test_utf_16_is_named(self):
+        for name in "nodes.json", "backup.manifest":
+            self.make("cp -r b f")
+            self.put("f/" + name, self.get("b/" + name).decode().encode("utf-16"))
+            self.assertIn(name + ": it is encoded as UTF-16",
+                          eir("verify", self.path("f"), status=1))
+
+    def test_what_a_restore_does_not_need_never_blocks_the_keys(self):
+        source = self.start_cluster(shards=1, replicas=0)
+        backups.fill(source)
+        backups.take(source.nodes[0], self.path("all"), "--cluster-with-users")
+        for harm in "rm f/users.acl", "echo user x >> f/users.acl", "rm f/nodes.json":
+            folder = self.make("cp -r all f; " + harm)
+            self.assertIn("can be restored", eir("verify", folder, status=1))
+            self.assertIn("A restore does not need this file",
+                          eir("restore", place(self.target), folder))
+            self.assert_has_values()
+        eir("verify", self.make(r"cp -r all f; sed -i 's/$/\r/' f/users.acl"))
+
+    def test_files_of_a_cluster_without_any_index_need_consent(self):
+        folder = self.make("cp -r b f; rm f/backup.manifest; echo damaged > f/nodes.json")
+        for paths in [folder], glob.glob(folder + "/*.rdb"):
+            self.assert_refused("whether each shard has a file", *paths)
+            eir("restore", place(self.target), *paths, "--cluster-yes")
+            self.assert_has_values()
+
+
+class Files(TestCase):
+    def test_one_file_for_each_shard_goes_into_any_number_of_shards(self):
+        source = self.start_cluster(shards=3, replicas=0)
+        fill(source.primaries())
+        expected, files = content(source.primaries()), []
+        os.mkdir(self.path("export"))
+        for number, node in enumerate(source.nodes):
+            node.call("SAVE")
+            files.append(shutil.copy(node.folder + "/dump.rdb",
+                                     self.path("export/nightly-%04d.rdb" % number)))
+        source.cleanup()
+        eir("restore", place(self.target), *files)
+        self.assertEqual(content([self.target]), expected)
+        two = self.start_cluster(shards=2, replicas=0)
+        eir("restore", place(two.nodes[0]), self.make("cp -r export f; gzip f/*"))
+        self.assertEqual(content(two.nodes), expected)
+        self.assertEqual([node.call("FCALL_RO", "answer", 0) for node in two.nodes], [42, 42])
+
+    def test_files_may_share_slots_lie_in_directories_and_be_many(self):
+        for number, (key, value) in enumerate(VALUES.items()):
+            self.put("f/shard-%d/dump.rdb" % number, snapshot(string(key, value)))
+        self.put("f/empty/dump.rdb", snapshot())
+        self.assert_restores(self.path("f"))
+        files = [self.put("a.rdb", snapshot(string(b"{t}a"), expiry(1), string(b"{t}b"))),
+                 self.put("b.rdb", snapshot(string(b"{t}b"), select(1), string(b"{t}a")))]
+        report = json.loads(eir("restore", place(self.target), *files, options=["--json"]))
+        self.assertEqual((report["keys"], report["expired_keys"]), (3, 1))
+
+    def test_the_same_key_in_two_files_is_reported_before_anything_changes(self):
+        self.put("f/a.rdb", snapshot(string(b"a"), select(2), string(b"both")))
+        self.put("f/b.rdb", snapshot(string(b"b")))
+        self.put("f/c.rdb", snapshot(select(2), string(b"both", b"other")))
+        why = 'the key "both" of database 2 is in both a.rdb and c.rdb. Duplicate keys: 1.'
+        self.assert_refused(why, self.path("f"))
+        packed = shutil.make_archive(self.path("packed"), "gztar", self.path("f"))
+        self.assertIn(why, piped(packed, "restore", place(self.target), "-", status=1))
+        self.assertEqual(self.target.call("DBSIZE"), 0)
+
+    def test_the_memory_grows_neither_with_the_keys_nor_with_a_value(self):
+        def peak_kib(count):
+            for name in "a", "b":
+                self.target.call("FLUSHALL")
+                self.target.call("DEBUG", "POPULATE", count, name)
+                self.target.call("SETRANGE", "large " + name, 60 * count, "x")
+                self.target.call("SAVE")
+                shutil.copy(self.target.folder + "/dump.rdb", self.path("f/%s.rdb" % name))
+            said = subprocess.check_output([sys.executable, "-Sc", MEASURE, eirtest.eir_cli(),
+                                            "--cluster", "verify", self.path("f")], env=environment)
+            self.assertIn(b"Keys: %d," % (2 * count + 2), said)
+            return int(said.split()[-1])
+        sanitizer = os.environ.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=0"
+        environment = {**os.environ, "ASAN_OPTIONS": sanitizer}
+        os.mkdir(self.path("f"))
+        self.assertLess(peak_kib(600000) - peak_kib(150000), 8 * 1024)
+
+    def test_keys_that_share_slots_need_a_place_for_their_fingerprints(self):
+        for name in "a", "b":
+            self.target.call("FLUSHALL")
+            self.target.call("DEBUG", "POPULATE", 140000, name)
+            self.target.call("SAVE")
+            self.put("f/%s.rdb" % name, self.get(self.target.folder + "/dump.rdb"))
+        nowhere = {"TMPDIR": self.path("missing")}
+        self.assertIn("Set TMPDIR", eir("verify", self.path("f"), environment=nowhere, status=1))
+        os.mkdir(nowhere["TMPDIR"])
+        eir("verify", self.path("f"), environment=nowhere)
+        self.assertEqual(os.listdir(nowhere["TMPDIR"]), [])
+
+
+if __name__ == "__main__":
+    eirtest.main()
