@@ -643,7 +643,6 @@ static enum rdb_token step_opcode(struct snapshot_reader *reader, struct rdb_cur
     case RDB_AUX: return step_aux(reader, cursor);
     case RDB_FREQUENCY: return step_frequency(reader, cursor);
     case RDB_IDLE: return step_idle(reader, cursor);
-    case RDB_RAM_LRU: return skip_lengths(cursor, 1);
     case RDB_MODULE_AUX: return step_module_aux(reader, cursor);
     case RDB_FUNCTION: return step_function(reader, cursor);
     case RDB_FUNCTION_OLD:
@@ -652,6 +651,9 @@ static enum rdb_token step_opcode(struct snapshot_reader *reader, struct rdb_cur
     case RDB_SLOT_IMPORT:
         if (rdb_is_key_metadata(reader->result.version, opcode)) return step_key_metadata(reader);
         return step_slot_import(reader, cursor);
+    case RDB_RAM_LRU:
+        if (reader->result.version < SNAPSHOT_VERSION) return skip_lengths(cursor, 1);
+        break;
     default: break;
     }
     return step_key(reader, cursor, opcode);

@@ -1,8 +1,9 @@
 /* What the files of the backup reader share:
  *
- *   reader.c   opens the input, and lists it
- *   locate.c   finds the backup in the listing, and its parts
- *   parts.c    reads the parts */
+ *   parts.c      reads the parts
+ *   reader.c     opens the input, and lists it
+ *   locate.c     finds the backup in the listing, and its parts
+ *   messages.c   keeps the failure and the warnings */
 #ifndef EIR_TOOLS_BACKUP_INTERNAL_H
 #define EIR_TOOLS_BACKUP_INTERNAL_H
 

@@ -174,7 +174,10 @@ START_TEST(the_version_decides_what_a_number_means)
             char bytes[10];
             memcpy(bytes, unknown[i].header, 9);
             bytes[9] = (char)type;
-            expect(bytes_of(bytes, sizeof(bytes)), ERR_UNSUPPORTED, "is unknown in version");
+            if (bytes[0] == 'R' && type == 107) /* an opcode of Redis Enterprise */
+                expect(bytes_of(bytes, sizeof(bytes)), ERR_TRUNCATED, "unexpected end");
+            else
+                expect(bytes_of(bytes, sizeof(bytes)), ERR_UNSUPPORTED, "is unknown in version");
         }
     }
     options.is_relaxed = false;
