@@ -6,6 +6,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
+#include "base/text.h"
 #include <inttypes.h>
 
 #define MAGIC          "eir-backup "
@@ -103,6 +104,11 @@ bool backup_name_is_valid(struct bytes name)
 {
     return is_made_of(name, "-_.:%") && name.size < BACKUP_NAME_MAX && name.data[0] != '.' &&
            !bytes_equal(name, BYTES(BACKUP_MANIFEST_NAME));
+}
+
+bool backup_name_is_of_shard(const char *name)
+{
+    return strstr(name, "-node-") != NULL; /* after "valkey" or "redis" */
 }
 
 uint64_t backup_part_key_count(const struct backup_part *part)
@@ -392,4 +398,14 @@ enum err backup_manifest_parse(struct bytes text, struct backup_manifest *manife
     if (read_lines(lines, manifest)) return ERR_NONE;
     backup_manifest_fini(manifest);
     return ERR_MALFORMED;
+}
+
+void backup_text_clean(struct bytes text, struct buffer *into)
+{
+    struct bytes rest = bytes_trim(text_skip_bom(text)), line;
+    while (text_next_line(&rest, &line)) {
+        if (line.size == 0) continue;
+        buffer_append(into, line);
+        buffer_append_byte(into, '\n');
+    }
 }
