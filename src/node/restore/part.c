@@ -11,9 +11,10 @@
 #include "persist/snapshot.h"
 
 #define PAYLOAD_KEEP_MAX (256 * KIB)
-/* What the tables of keys take (base/table.h): at least a line and a header, which is much for a
- * slot with few keys, and then so much for each key. */
+/* What a slot's table of keys takes (base/table.h): a header and a line, which holds the first
+ * keys, and then so much for each. It must err low, or a full node would refuse its own backup. */
 #define TABLE_BYTES_MIN     96
+#define TABLE_FIRST_KEYS    8
 #define TABLE_BYTES_PER_KEY 10
 
 struct restore_parts {
@@ -23,7 +24,7 @@ struct restore_parts {
      * that the owners of open slots had. */
     struct keyspace *scratch;
     struct footprint footprint;
-    struct slot_set slots_with_keys;
+    uint8_t first_keys[SLOT_COUNT];                /* counted up to TABLE_FIRST_KEYS */
     size_t count;                                  /* of those that have begun and not ended */
     struct restore_part *items[RESTORE_PARTS_MAX]; /* owned */
 };
@@ -84,10 +85,12 @@ static void propagate_key(struct restore_part *part, uint32_t db, const struct e
 
 static void measure_key(struct restore_parts *parts, const struct entry *entry)
 {
-    uint64_t bytes = entry_memory(entry, 0) + TABLE_BYTES_PER_KEY;
+    uint64_t bytes = entry_memory(entry, 0);
     unsigned slot = keyspace_is_clustered(parts->scratch) ? key_slot(entry_key(entry)) : 0;
-    if (!slot_set_has(&parts->slots_with_keys, slot)) bytes += TABLE_BYTES_MIN;
-    slot_set_add(&parts->slots_with_keys, slot);
+    if (parts->first_keys[slot] == TABLE_FIRST_KEYS)
+        bytes += TABLE_BYTES_PER_KEY;
+    else if (parts->first_keys[slot]++ == 0)
+        bytes += TABLE_BYTES_MIN;
     footprint_add(&parts->footprint, bytes, entry_expiry_ms(entry) != EXPIRY_NONE);
 }
 

@@ -181,6 +181,20 @@ class Full(MemoryCase):
     def test_a_full_cluster_that_evicts_nothing_gets_all_its_keys(self):
         self.assertEqual(self.check_full_cluster("noeviction")["evicted_keys"], 0)
 
+    def test_small_keys_in_all_slots_come_back_after_a_loss(self):
+        node = self.start_cluster(shards=1, replicas=0).nodes[0]
+        node.call("CONFIG", "SET", "maxmemory", used(node) + 4 * MB)
+        with node.client() as client:
+            for first in range(0, 1000000, 500):
+                replies = client.pipeline([("SET", first + index, 1) for index in range(500)])
+                if isinstance(replies[-1], Exception):
+                    break
+        self.assertIn("OOM", str(replies[-1]))
+        saved = backups.take(node, self.folder)["keys"]
+        node.call("FLUSHALL")
+        self.assertLess(used(node), number(node, "maxmemory") - 3 * MB)
+        self.assertEqual(restore(node, self.folder).get("keys"), saved)
+
     def test_live_keys_stay_if_the_backup_fits_only_as_a_file(self):
         source = self.start_server()
         source.client().pipeline([("ZADD", "board:%d" % index, *pairs(500))
