@@ -51,6 +51,13 @@ static void allocate_parts(struct backup_reader *reader)
 
 /* ---- a manifest ---- */
 
+static const char *manifest_fault(enum err err)
+{
+    if (err == ERR_UNSUPPORTED) return "it was edited, or is of a later release's format";
+    if (err == ERR_CHECKSUM) return "its checksum differs: it was edited or damaged";
+    return err == ERR_TRUNCATED ? "it does not end with its checksum" : err_text(err);
+}
+
 bool backup_locate_parse(struct backup_reader *reader, const char *name, struct bytes text,
                          struct backup_manifest *manifest)
 {
@@ -60,13 +67,7 @@ bool backup_locate_parse(struct backup_reader *reader, const char *name, struct 
     backup_text_clean(text, &clean);
     enum err err = backup_manifest_parse(buffer_bytes(&clean), manifest);
     buffer_fini(&clean);
-    if (!err) return true;
-    return backup_reader_fail(reader, err, name, "%s",
-                              err == ERR_UNSUPPORTED ? "it is of a later release's format"
-                              : err == ERR_CHECKSUM
-                                  ? "its checksum differs: it was edited or damaged"
-                              : err == ERR_TRUNCATED ? "it does not end with its checksum"
-                                                     : err_text(err));
+    return !err || backup_reader_fail(reader, err, name, "%s", manifest_fault(err));
 }
 
 static bool load_manifest(struct backup_reader *reader, const struct listed_file *file,
