@@ -121,7 +121,8 @@ class StalledUpload(eirtest.TestCase):
         return tool, begun
 
     def test_it_outlasts_the_idle_timeout_but_not_a_restart(self):
-        cluster = self.start_cluster(shards=2, replicas=0, rdbcompression="no")
+        cluster = self.start_cluster(shards=2, replicas=0, rdbcompression="no",
+                                     repl_diskless_sync_delay=0)
         first, last = cluster.nodes
         for node in cluster.nodes:
             node.call("SETRANGE", eirtest.key_in_slot(min(eirtest.owned_slots(node.client()))),
