@@ -6,14 +6,57 @@
 #include "tools/cluster/run.h"
 #include <inttypes.h>
 
+static bool has_all_files(const struct source *source)
+{
+    if (!source->reader.lacks_extras) return true;
+    console_print(source->console, CONSOLE_BAD,
+                  "[ERR] The snapshots are intact and can be restored, but another file of the "
+                  "backup is missing or has changed.\n");
+    return false;
+}
+
 bool backup_verify_directory(struct console *console, const char *path, uint64_t *key_count)
 {
     struct source source;
     bool is_good = source_open(&source, console, path) && source_read(&source, NULL, NULL) &&
-                   backup_warn_of_gaps(&source);
+                   has_all_files(&source) && backup_warn_of_gaps(&source);
     *key_count = is_good ? source.survey->key_count : 0;
     source_fini(&source);
     return is_good;
+}
+
+/* A server ignores what follows a snapshot, such as padding. Returns false if that has keys. */
+static bool warn_of_excess(const struct source *source)
+{
+    bool is_harmless = true;
+    for (size_t i = 0; i < source->survey->part_count; i++) {
+        const struct part_survey *part = &source->survey->parts[i];
+        if (!part->has_excess) continue;
+        bool is_aof = part->first_excess == '*' || part->first_excess == '#';
+        bool is_snapshot = part->first_excess == 'R' || part->first_excess == 'V';
+        console_print(source->console, CONSOLE_WARNING,
+                      "*** %s follow the end of the snapshot%s%s. A restore leaves them out.\n",
+                      is_aof        ? "The commands of an AOF"
+                      : is_snapshot ? "The keys of another RDB file"
+                                    : "Other data",
+                      part->entry->name[0] != '\0' ? " in " : "", part->entry->name);
+        is_harmless &= !is_aof && !is_snapshot;
+    }
+    return is_harmless;
+}
+
+/* Returns false if there is such a part. */
+static bool warn_of_restores(const struct source *source)
+{
+    for (size_t i = 0; i < source->survey->part_count; i++) {
+        const struct part_survey *part = &source->survey->parts[i];
+        if (!part->is_of_restore) continue;
+        console_print(source->console, CONSOLE_WARNING,
+                      "*** %s was taken during a restore, and may have only some of the keys.\n",
+                      part->entry->name[0] != '\0' ? part->entry->name : "The snapshot");
+        return false;
+    }
+    return true;
 }
 
 bool backup_warn_of_gaps(const struct source *source)
@@ -38,7 +81,13 @@ bool backup_warn_of_gaps(const struct source *source)
         console_print(console, CONSOLE_WARNING,
                       "*** The shards had different function libraries of one name. A restore "
                       "loads only the first.\n");
-    return missing == 0 && !loses_strays;
+    if (source->reader.may_lack_shards)
+        console_print(console, CONSOLE_WARNING,
+                      "*** This may be no complete backup: without " BACKUP_MANIFEST_NAME
+                      " or " BACKUP_NODES_NAME ", it is unknown whether each shard has a file.\n");
+    bool is_complete = missing == 0 && !loses_strays && !source->reader.may_lack_shards;
+    is_complete &= warn_of_excess(source);
+    return warn_of_restores(source) && is_complete;
 }
 
 static bool has_cut(const struct source *source)
@@ -50,32 +99,27 @@ static void print_json(const struct source *source, bool is_complete)
 {
     const struct backup_manifest *manifest = source->manifest;
     const struct survey *survey = source->survey;
-    struct json json = { 0 };
-    json_open(&json, NULL, '{');
-    json_boolean(&json, "ok", is_complete);
-    json_boolean(&json, "complete", is_complete);
-    json_boolean(&json, "manifest", source->index == SOURCE_MANIFEST);
-    json_boolean(&json, "cut", has_cut(source));
-    if (manifest->created_ms > 0) json_integer(&json, "created_ms", manifest->created_ms);
-    if (manifest->cluster_id[0] != '\0') json_text(&json, "cluster_id", manifest->cluster_id);
-    json_integer(&json, "keys", (int64_t)survey->key_count);
-    json_integer(&json, "expired_keys", (int64_t)survey->expired_count);
-    json_integer(&json, "stray_keys", (int64_t)survey->stray_count);
-    json_integer(&json, "databases", (int64_t)survey->last_database + 1);
-    json_integer(&json, "libraries", (int64_t)survey->library_count);
-    json_open(&json, "parts", '[');
+    struct json *json = &source->console->result;
+    json_boolean(json, "complete", is_complete);
+    json_boolean(json, "manifest", source->index == SOURCE_MANIFEST);
+    json_boolean(json, "cut", has_cut(source));
+    if (manifest->created_ms > 0) json_integer(json, "created_ms", manifest->created_ms);
+    if (manifest->cluster_id[0] != '\0') json_text(json, "cluster_id", manifest->cluster_id);
+    json_integer(json, "keys", (int64_t)survey->key_count);
+    json_integer(json, "expired_keys", (int64_t)survey->expired_count);
+    json_integer(json, "stray_keys", (int64_t)survey->stray_count);
+    json_integer(json, "databases", (int64_t)survey->last_database + 1);
+    json_integer(json, "libraries", (int64_t)survey->library_count);
+    json_open(json, "parts", '[');
     for (size_t i = 0; i < manifest->part_count; i++) {
         if (manifest->parts[i].kind != BACKUP_PART_SNAPSHOT) continue;
-        json_open(&json, NULL, '{');
-        json_text(&json, "name", manifest->parts[i].name);
-        json_integer(&json, "keys", (int64_t)survey->parts[i].key_count);
-        json_slots(&json, "slots", &manifest->parts[i].slots);
-        json_close(&json, '}');
+        json_open(json, NULL, '{');
+        json_text(json, "name", manifest->parts[i].name);
+        json_integer(json, "keys", (int64_t)survey->parts[i].key_count);
+        json_slots(json, "slots", &manifest->parts[i].slots);
+        json_close(json, '}');
     }
-    json_close(&json, ']');
-    json_close(&json, '}');
-    json_print(&json);
-    json_fini(&json);
+    json_close(json, ']');
 }
 
 static void print_text(const struct source *source)
@@ -116,7 +160,8 @@ int subcommand_verify(struct cluster_run *run)
     struct console *console = run->view.console;
     struct source source;
     bool is_good =
-        source_open(&source, console, run->options->words[0]) && source_read(&source, NULL, NULL);
+        source_open_all(&source, console, run->options->words, run->options->word_count) &&
+        source_read(&source, NULL, NULL) && has_all_files(&source);
     if (is_good) {
         print_text(&source);
         is_good = backup_warn_of_gaps(&source);
