@@ -142,10 +142,9 @@ class WaysInWithSecret(WaysIn, eirtest.TestCase):
     """Here the metadata carry the users and functions."""
 
     def give(self, node, credential):
-        node.options.update({"cluster-secret": credential, "cluster-secret-required": "yes",
-                             "cluster-share": ("users", "functions")})
-        if credential == FORMER and node in self._servers[:3]:
-            node.require("of-clients")
+        node.options.update({"cluster-secret": credential, "cluster-secret-required": "yes"})
+        if node in self._servers[:3]:  # a stranger that shares would wait for the users
+            node.require("of-clients").options["cluster-share"] = ("users", "functions")
 
     def change_credential(self):
         for value in FORMER + " " + PASSWORD, PASSWORD + " " + FORMER, PASSWORD:
