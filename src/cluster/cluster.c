@@ -210,6 +210,7 @@ static void on_link_down(struct cluster *cluster, const struct cluster_event *ev
     link_forget(cluster, link);
     if (peer == NULL) return;
     ensure(peer != cluster->me);
+    peer->denies_admission |= !is_inbound && event->unproved != NULL;
     evidence_on_link_down(cluster, peer, event->cause);
     group_on_link(cluster, peer);
     cluster_changed(cluster);

@@ -181,17 +181,30 @@ void tombstone_on_stranger(struct cluster *cluster, struct link *link,
 void tombstone_on_call(struct cluster *cluster, struct peer *caller)
 {
     if (!tombstone_serves(cluster, &(const char *){ NULL })) cluster_changed(cluster);
-    caller->has_forgotten_me = false;
+    caller->has_forgotten_me = caller->denies_admission = false;
 }
 
 /* Its keys, users and functions get older for ever. One node's word is not enough while others
- * still connect to this one: that node may be the one that has missed a MEET. */
+ * still connect to this one: that node may be the one that has missed a MEET.
+ *
+ * After a change of the password the members tell it nothing, and only refuse it. So may a stranger
+ * at a member's address, which must not stop a primary. */
 bool tombstone_serves(const struct cluster *cluster, const char **why_not)
 {
-    int balance = 0;
-    PEERS_EACH(cluster, peer) balance += peer->inbound != NULL ? 1 : -(int)peer->has_forgotten_me;
-    if (balance >= 0) return true;
-    *why_not = "This node was removed from the cluster";
+    size_t calling = 0, forgetting = 0, refusing = 0;
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer->inbound != NULL)
+            calling++;
+        else if (peer->has_forgotten_me)
+            forgetting++;
+        else if (peer->denies_admission && peer_is_placed(peer) && peer_is_replica(cluster->me))
+            refusing++;
+    }
+    if (forgetting + refusing <= calling) return true;
+    *why_not = forgetting > 0 ? "This node was removed from the cluster"
+                              : "The other nodes do not admit this one: it was removed, or has "
+                                "another password or cluster-secret";
     return false;
 }
 

@@ -147,6 +147,7 @@ struct peer {
     bool is_downgraded; /* a member without consensus mode, which stays on: it counts as failed */
     bool is_witness;    /* it only votes, and takes no data */
     bool has_forgotten_me; /* it has said so, and has not called since: gossip/tombstones.c */
+    bool denies_admission; /* likewise, it has not admitted a link of this node */
     bool has_in_sync_set; /* its shard has one, by the metadata */
     uint8_t vote_right; /* enum vote_right; voters.c */
     uint8_t eir_flags;

@@ -89,6 +89,9 @@ struct acl_verdict {
 
 struct acl_verdict acl_check(struct engine *engine, const struct acl_user *user,
                              const struct acl_request *request);
+/* For a subcommand that takes no keys. */
+bool acl_allows_subcommand(struct engine *engine, const struct acl_user *user, const char *name,
+                           const char *subcommand);
 /* Checks a call against the user on whose behalf it runs. */
 struct acl_verdict acl_check_call(const struct call *call);
 /* For a command that reads keys which its arguments do not name (SORT ... BY). */

@@ -178,6 +178,16 @@ static struct acl_request request_of(const struct call *call)
     return (struct acl_request){ call->entry, call->argv, call->argc, (uint32_t)db };
 }
 
+bool acl_allows_subcommand(struct engine *engine, const struct acl_user *user, const char *name,
+                           const char *subcommand)
+{
+    struct bytes argv[] = { bytes_text(name), bytes_text(subcommand) };
+    const struct command_entry *parent = command_table_find_original(&engine->table, argv[0]);
+    struct acl_request request = { .argv = argv, .argc = COUNT_OF(argv) };
+    if (parent != NULL) request.entry = command_entry_find_sub(parent, argv[1]);
+    return request.entry != NULL && acl_check(engine, user, &request).reason == ACL_ALLOWED;
+}
+
 struct acl_verdict acl_check_call(const struct call *call)
 {
     const struct session *caller = acl_caller(call);

@@ -379,7 +379,7 @@ void admission_watch(struct node *node)
             prove_again(node, node->links.items[place]);
 }
 
-static bool is_authenticated(struct node *node, struct link *link)
+bool admission_is_authenticated(struct node *node, struct link *link)
 {
     const struct link_admission *state = link->admission;
     if (link->names.is_tls || secret_proved(node, link, AUTH_BY_SECRET) != NULL) return true;
@@ -392,16 +392,9 @@ size_t admission_count_unauthenticated(const struct node *node)
     for (uint32_t place = 0; place < node->links.count; place++) {
         struct link *link = node->links.items[place];
         if (node_link_is_open_bus(link) && link->is_admitted && !link->is_for_heartbeats)
-            count += !is_authenticated((struct node *)node, link);
+            count += !admission_is_authenticated((struct node *)node, link);
     }
     return count;
-}
-
-bool admission_shares_credential(const struct node *node, const struct link *link)
-{
-    if (admission_of(node)->protection != PROTECTION_BY_CREDENTIAL || !link->takes_keys)
-        return true;
-    return is_authenticated((struct node *)node, (struct link *)link);
 }
 
 struct auth *admission_proof(struct link *link)

@@ -33,10 +33,9 @@ bool admission_lets_out(const struct node *node, const struct link *link,
                         const struct cluster_message *message);
 /* What either end of a link that was never admitted has asked for in vain; static, or NULL. */
 const char *admission_unproved(const struct link *link);
-/* Links whose other end has proved neither a present credential of this node nor a certificate. */
+/* Whether the other end has proved a present credential of this node, or a certificate. */
+bool admission_is_authenticated(struct node *node, struct link *link);
 size_t admission_count_unauthenticated(const struct node *node);
-/* False if the other end could prove a present credential of this node, and has not. */
-bool admission_shares_credential(const struct node *node, const struct link *link);
 
 /* The proof by key on this link, for a ticket; or NULL. */
 struct auth *admission_proof(struct link *link);

@@ -56,14 +56,18 @@ static void add_user(struct member_credentials *into, const struct acl_user *use
         add(into, acl_word_at(&user->passwords, i).data);
 }
 
-/* A last resort, since whoever has read an ACL file knows these digests. */
-static void add_users(const struct acl *acl, struct member_credentials *into)
+/* A last resort, since whoever has read an ACL file knows these digests. Any user's password is
+ * still better than an open bus. */
+static void add_users(struct engine *engine, struct member_credentials *into)
 {
+    const struct acl *acl = engine_acl(engine);
     add_user(into, acl->default_user);
     if (into->count > 0) return;
     const struct acl_user **sorted = acl_users_sorted(&acl->users);
     for (size_t i = 0; sorted[i] != NULL; i++)
-        if (sorted[i]->may_do_all) add_user(into, sorted[i]);
+        if (acl_allows_subcommand(engine, sorted[i], "cluster", "meet")) add_user(into, sorted[i]);
+    bool has_administrator = into->count > 0;
+    for (size_t i = 0; !has_administrator && sorted[i] != NULL; i++) add_user(into, sorted[i]);
     memory_free((void *)sorted);
 }
 
@@ -74,5 +78,5 @@ void credentials_collect(struct node *node, struct member_credentials *into)
     for (size_t i = 0; i < secret->count; i++) add(into, secret->secrets[i]);
     if (credentials_have_requirepass(node)) add_password(into, &node->config->requirepass);
     if (has_primaryauth(node)) add_password(into, &node->config->primaryauth);
-    if (into->count == 0 && options_has_password(node)) add_users(engine_acl(node->engine), into);
+    if (into->count == 0 && options_has_password(node)) add_users(node->engine, into);
 }

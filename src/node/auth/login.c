@@ -79,12 +79,11 @@ bool login_prepare(struct node *node, struct login *login, const struct node_id 
     return try_link(node, login, link, peer, purpose) || waited_ms >= SECRET_ROUND_MS;
 }
 
-bool login_may_send_keys(const struct node *node, const struct login *login,
-                         const struct node_id *peer)
+bool login_may_send_keys(struct node *node, const struct login *login, const struct node_id *peer)
 {
     if (login->is_accepted || !options_has_password(node)) return true;
-    const struct link *link = link_to(node, peer);
-    return link == NULL || admission_shares_credential(node, link);
+    struct link *link = link_to(node, peer);
+    return link != NULL && admission_is_authenticated(node, link);
 }
 
 struct credentials login_credentials(const struct node *node, const struct login *login)

@@ -25,8 +25,7 @@ bool login_prepare(struct node *node, struct login *login, const struct node_id 
 
 /* After the peer has let the connection in. False if it would show the keys to anybody, and this
  * node would not. */
-bool login_may_send_keys(const struct node *node, const struct login *login,
-                         const struct node_id *peer);
+bool login_may_send_keys(struct node *node, const struct login *login, const struct node_id *peer);
 
 /* The arguments of AUTH, borrowed from the login or the configuration. An empty password means no
  * AUTH, an empty user the default one. */

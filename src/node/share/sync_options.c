@@ -113,7 +113,7 @@ void sync_options_propose_missing(struct node *node, struct proposal *proposal)
 /* --- values that would stop commands --- */
 
 struct shard_size {
-    unsigned nodes;    /* that are not suspected to have failed */
+    unsigned nodes;    /* that are connected, and not suspected to have failed */
     unsigned one_slot; /* names the shard */
 };
 
@@ -125,8 +125,10 @@ static struct shard_size smallest_shard(const struct node *node, const struct me
         const struct metadata_member *member = &metadata->members[i];
         if (member->shard == NO_SHARD) continue;
         ptrdiff_t peer = cluster_peer_find(node->cluster, &member->identity.node);
-        uint16_t flags = peer >= 0 ? cluster_peer_flags(node->cluster, (size_t)peer) : 0;
-        counts[member->shard] += !(flags & (NODE_FAIL | NODE_PFAIL));
+        struct cluster_peer_view view = { .is_connected = true };
+        if (peer >= 0) cluster_peer_view(node->cluster, (size_t)peer, &view);
+        /* A closed link shows a crash long before the flags do. */
+        counts[member->shard] += view.is_connected && !(view.flags & (NODE_FAIL | NODE_PFAIL));
     }
     struct shard_size smallest = { .nodes = IN_SYNC_MAX };
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {

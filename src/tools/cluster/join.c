@@ -32,6 +32,11 @@ bool join_meet(struct server *member, struct server *newcomer)
     char ip[IP_TEXT_MAX];
     char port[NUMBER_TEXT_MAX];
     char bus_port[NUMBER_TEXT_MAX];
+    if (member->has_no_password != newcomer->has_no_password)
+        console_print(member->console, CONSOLE_WARNING,
+                      "*** Node %s has no password. A node of Eir that has one admits it only by a "
+                      "cluster-secret or a certificate.\n",
+                      member->has_no_password ? member->address : newcomer->address);
     enum err err = connect_resolve(newcomer->link.host, ip, sizeof(ip));
     if (err) {
         console_print(member->console, CONSOLE_BAD, "[ERR] Cannot resolve %s: %s\n",
@@ -105,7 +110,8 @@ bool join_wait(struct view *view, size_t count, time_ms timeout_ms, bool is_quie
             console_print(
                 view->console, CONSOLE_WARNING,
                 "\n[WARNING] Some nodes cannot reach each other yet. Check that their cluster "
-                "bus ports (client port + 10000, or cluster-port) are open.\n");
+                "bus ports (client port + 10000, or cluster-port) are open, and that all have the "
+                "same password and cluster-secret.\n");
             has_hint = true;
         }
         for (; dots < waited / 1000 && !is_quiet; ++dots)

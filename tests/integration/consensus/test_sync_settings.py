@@ -65,7 +65,7 @@ class Settings(voters.VotersCase):
         self.wait_values(cluster, "2", "yes")
         expect_refusal("set both together", NAMES[0], 0)
         other.kill()
-        wait_until(lambda: all("fail" in node.client().text("CLUSTER", "NODES")
+        wait_until(lambda: all("disconnected" in node.client().text("CLUSTER", "NODES")
                                for node in (primary, replica)), 40)
         expect_refusal("has 2 running nodes", NAMES[0], 3)
         voters.write_everywhere(cluster, "after")

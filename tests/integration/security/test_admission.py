@@ -250,8 +250,39 @@ class Members(eirtest.TestCase):
         self.primary.call("CLUSTER", "MEET", "127.0.0.1", gone.port)
         self.cluster.wait_ok()
 
+    def test_a_removed_node_serves_no_keys_after_the_password_has_changed(self):
+        self.form()
+        gone, other = self.replicas
+        name = voters.id_of(gone)
+        gone.stop()
+        self.primary.call("CLUSTER", "FORGET", name)
+        for node in self.primary, other:
+            wait_until(lambda node=node: name not in node.call("CLUSTER", "NODES").decode())
+            node.require(PASSWORD)
+        with gone.start().client() as client:
+            client.call("READONLY")
+            wait_until(lambda: "do not admit this one" in str(client.ask("GET", "k")))
+
+    def test_users_with_few_rights_protect_the_bus_too(self):
+        for rule in "-debug", "-@admin":
+            member = self.start_server(cluster_enabled="yes")
+            with member.client() as client:
+                client.call("ACL", "SETUSER", "admin", "on", ">word", "~*", "+@all", rule)
+                client.call("ACL", "SETUSER", "default", "off")
+            self.start_server(cluster_enabled="yes").call("CLUSTER", "MEET", "127.0.0.1",
+                                                          member.port)
+            wait_until(lambda member=member: "is not admitted" in member.log())
+
     def test_no_slot_moves_to_a_member_without_a_password(self):
-        cluster = self.start_cluster(shards=2, replicas=0, form="commands")
+        self.expect_no_move(eirtest.eir_server())
+
+    @eirtest.needs_released
+    def test_no_slot_moves_to_such_a_member_of_an_earlier_release(self):
+        self.expect_no_move(eirtest.released_server(3))
+
+    def expect_no_move(self, program):
+        cluster = self.start_cluster(shards=2, replicas=0, form="commands",
+                                     programs=[eirtest.eir_server(), program])
         source, target = cluster.nodes
         source.require(PASSWORD).call("SET", voters.KEY, SECRET_VALUE)
         source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", voters.id_of(target))
