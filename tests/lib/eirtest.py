@@ -233,6 +233,7 @@ class Server:
         self.options = {key.replace("_", "-"): value for key, value in options.items()}
         self.words, self.input_text = words, input_text
         self.environment = environment or {}
+        self.former_ports = []
         self.process = None
         self.may_crash = False  # else a crash fails the test, even if that has not noticed it
         self.was_ended = False  # by kill() or stop()
@@ -367,7 +368,7 @@ class Server:
     def move(self):
         """Gives a stopped server another port; folder and files stay."""
         assert not self.is_running()
-        _unlock_port(self.port)
+        self.former_ports.append(self.port)  # its peers still dial it, so no other test gets it
         self.port = free_port()
 
     def cleanup(self):
@@ -375,7 +376,8 @@ class Server:
         self.kill()
         crash = self.program == eir_server() and self.crash()
         Client.password_by_port.pop(self.port, None)
-        _unlock_port(self.port)
+        for port in self.port, *self.former_ports:
+            _unlock_port(port)
         if self.owns_folder:
             shutil.rmtree(self.folder, ignore_errors=True)
         assert not crash, crash
