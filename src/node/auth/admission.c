@@ -222,7 +222,7 @@ static void warn(struct node *node, const struct link *link)
         node_emit(node, EVENT_JOIN_PROTECTED, .node = stranger);
     else if (prover_of(node, link) == PROVER_NONE)
         node_emit(node, EVENT_JOIN_REFUSED, .node = stranger,
-                  .cause = "run CLUSTER MEET for it on a member, which switches consensus mode off");
+                  .cause = "run CLUSTER MEET for it on a member, which ends consensus mode");
     else
         node_emit(node, EVENT_JOIN_UNPROVED, .node = stranger);
 }

@@ -34,9 +34,9 @@ enum admission_verdict {
     ADMIT_UNPROTECTED,
     ADMIT_PROVED,
     ADMIT_BY_HOST,
-    ADMIT_MEMBER,      /* it has never proved anything, so it has joined without that */
-    ADMIT_DOWNGRADED,  /* an older program runs at a member's address, with its id */
-    ADMIT_INVITED,     /* an operator's MEET, or a seed, names its address */
+    ADMIT_MEMBER,     /* it has never proved anything, so it has joined without that */
+    ADMIT_DOWNGRADED, /* an older program runs at a member's address, with its id */
+    ADMIT_INVITED,    /* an operator's MEET, or a seed, names its address */
     ADMIT_AS_BY_VALKEY,
     ADMIT_END,
     HOLD_PROVING,

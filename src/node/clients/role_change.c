@@ -104,6 +104,7 @@ static void close_listeners(struct node *node)
 
 static bool may_be_replaced(const struct node *node)
 {
+    if (node->cluster == NULL) return false;
     if (permit_has_lease(engine_permit(node->engine), node->clock.now_ms)) return false;
     struct cluster_status status;
     cluster_status(node->cluster, &status);
