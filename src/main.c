@@ -27,10 +27,14 @@ static int print_usage(int code)
 {
     printf("Usage: eir-server [/path/to/eir.conf] [options] [-]\n"
            "       eir-server - (read the configuration from standard input)\n"
+           "       eir-server [/path/to/eir.conf] [options] --check-config\n"
            "       eir-server -v or --version\n"
            "       eir-server -h or --help\n"
            "\n"
            "Every option of the configuration file may be given as --option value.\n"
+           "With --check-config the server reads the configuration and its ACL, secret and TLS\n"
+           "files, says what is wrong, and exits with 0 or 1. It writes nothing, opens no port,\n"
+           "and may run beside the node.\n"
            "\n"
            "Examples:\n"
            "       eir-server                 listen on port 6379\n"
@@ -116,7 +120,7 @@ static bool names_input(const struct config *config)
     return false;
 }
 
-static bool settle(const struct config *config)
+static bool enter_directory(const struct config *config)
 {
     if (config->dir[0] != 0) {
         enum err err = process_change_directory(config->dir);
@@ -125,7 +129,12 @@ static bool settle(const struct config *config)
             return false;
         }
     }
-    const char *refusal = config->logfile[0] != 0 ? os_append_refusal(config->logfile) : NULL;
+    return true;
+}
+
+static bool has_log(const struct config *config, const char *(*refusal_of)(const char *path))
+{
+    const char *refusal = config->logfile[0] != 0 ? refusal_of(config->logfile) : NULL;
     if (refusal != NULL) {
         fprintf(stderr,
                 "\n*** FATAL CONFIG FILE ERROR (Version " VALKEY_VERSION ") ***\n"
@@ -133,6 +142,12 @@ static bool settle(const struct config *config)
                 refusal, config->logfile);
         return false;
     }
+    return true;
+}
+
+static bool settle(const struct config *config)
+{
+    if (!enter_directory(config) || !has_log(config, os_append_refusal)) return false;
     if (manager_of(config) == HOST_PARENT) {
         enum err err = daemon_begin(names_input(config));
         if (err) {
@@ -182,6 +197,39 @@ static int serve(struct config *config, struct face *face)
     return code;
 }
 
+/* Removes --check-config wherever it stands, even in the place of a value: behind a variable of a
+ * script that is empty, it must not become a password and start a server. */
+static bool take_check_flag(int *count, char **words)
+{
+    int kept = 1;
+    for (int i = 1; i < *count; i++)
+        if (strcmp(words[i], "--check-config") != 0) words[kept++] = words[i];
+    if (kept >= *count) return false;
+    *count = kept;
+    return true;
+}
+
+static void tell(void *context, enum log_level level, const char *message)
+{
+    fprintf(stderr, "%s\n", message);
+}
+
+static int check(int count, char *const *words)
+{
+    struct config *config = config_create();
+    if (!load(config, count, words) || !enter_directory(config)) {
+        config_destroy(config);
+        return 1;
+    }
+    log_set_sink(tell, NULL);
+    config_warnings(config, warn, NULL);
+    log_set_level(LOG_LEVEL_WARNING);
+    bool can_log = has_log(config, os_append_forecast);
+    if (!server_check(config) || !can_log) return 1;
+    printf("The configuration is valid\n");
+    return 0;
+}
+
 /* How it was started, to be started so again (DEBUG RESTART). */
 struct start {
     char executable[4096];
@@ -203,6 +251,7 @@ int main(int count, char **words)
         if (strcmp(words[1], "-h") == 0 || strcmp(words[1], "--help") == 0) return print_usage(0);
     }
     if (refuse_modes(count, words)) return 1;
+    if (take_check_flag(&count, words)) return check(count - 1, words + 1);
     struct start start;
     start_init(&start);
     struct config *config = config_create();

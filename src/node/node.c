@@ -232,8 +232,7 @@ static void create_replication(struct node *node)
     repl_effects_init(node->repl_effects);
 }
 
-enum err node_create(const struct node_options *options, struct node_clock clock,
-                     struct node **created, char *why)
+static struct node *create_unopened(const struct node_options *options, struct node_clock clock)
 {
     struct node *node = allocate_node();
     node->magic = NODE_MAGIC;
@@ -255,13 +254,45 @@ enum err node_create(const struct node_options *options, struct node_clock clock
     create_replication(node);
     services_create(node);
     node->memory_at_start = memory_used();
-    *created = node;
+    return node;
+}
 
+enum err node_create(const struct node_options *options, struct node_clock clock,
+                     struct node **created, char *why)
+{
+    struct node *node = create_unopened(options, clock);
+    *created = node;
     enum err err = services_open(node, why);
     if (err) {
         node_destroy(node);
         *created = NULL;
     }
+    return err;
+}
+
+static const char *cluster_options_refusal(struct node *node)
+{
+    struct config *config = node->config;
+    const char *refusal = secret_configure(node);
+    if (refusal != NULL) return refusal;
+    /* Unless it is named, nodes.conf decides this. Nothing is refused that might start. */
+    if (node->secret->authenticator.count > 0 && !config->names_secret_required)
+        config->cluster_secret_required = true;
+    return share_start_obstacle(config);
+}
+
+enum err node_check(const struct node_options *options, struct node_clock clock, char *why)
+{
+    struct node *node = create_unopened(options, clock);
+    /* These two read the operator's files alone; the other services open those of the node. */
+    enum err err = renames_service.open(node, why);
+    if (!err) err = acl_store_service.open(node, why);
+    if (!err && node->config->cluster_enabled) {
+        const char *refusal = cluster_options_refusal(node);
+        if (refusal != NULL) snprintf(why, 256, "%s", refusal);
+        err = refusal != NULL ? ERR_INVALID : ERR_NONE;
+    }
+    node_destroy(node);
     return err;
 }
 

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static bool write_to(const char *path, int flags, struct bytes content)
@@ -44,6 +45,23 @@ const char *os_append_refusal(const char *path)
     if (fd < 0) return strerror(errno);
     close(fd);
     return NULL;
+}
+
+const char *os_append_forecast(const char *path)
+{
+    struct stat status;
+    if (stat(path, &status) == 0) {
+        if (S_ISDIR(status.st_mode)) return strerror(EISDIR);
+        return access(path, W_OK) == 0 ? NULL : strerror(errno);
+    }
+    if (errno != ENOENT) return strerror(errno);
+    const char *slash = strrchr(path, '/');
+    struct buffer directory = { 0 };
+    buffer_printf(&directory, "%.*s.", slash != NULL ? (int)(slash + 1 - path) : 0, path);
+    buffer_append_byte(&directory, '\0');
+    const char *refusal = access(directory.data, W_OK | X_OK) == 0 ? NULL : strerror(errno);
+    buffer_fini(&directory);
+    return refusal;
 }
 
 void os_remove_file(const char *path)

@@ -12,6 +12,8 @@ void os_tell_terminal(struct bytes text);
 bool os_write_file(const char *path, struct bytes content);
 /* NULL when lines can be appended to the file, which is made if it is not there; else why not. */
 const char *os_append_refusal(const char *path);
+/* The same by permissions alone: no file is made or opened. */
+const char *os_append_forecast(const char *path);
 void os_remove_file(const char *path);
 /* Everything from standard input, for a configuration that comes through a pipe. */
 struct buffer;

@@ -214,6 +214,8 @@ void resolved_say_unknown(struct server *server, const struct resolved *resolved
 
 /* Opens what the configuration says; false when it could not (logged). */
 bool listeners_open(struct server *server);
+/* Whether the options of the ports go together; logs why not. Binds nothing. */
+bool listeners_check(const struct config *config);
 /* After a turn: closes those of sentinel-port, or opens them again, as the node wants. */
 void listeners_follow_node(struct server *server);
 /* One was closed from outside. */

@@ -132,14 +132,13 @@ static bool listeners_add_unix(struct server *server)
     return err == ERR_NONE;
 }
 
-static bool listeners_add_for(struct server *server, enum purpose purpose)
+static const char *const port_names[] = {
+    [FOR_CLIENTS] = "tcp", [FOR_TLS] = "tls", [FOR_BUS] = "cluster",
+    [FOR_PRIMARY] = "primary-port", [FOR_SENTINEL] = "sentinel-port",
+};
+
+static bool port_is_allowed(const struct config *config, enum purpose purpose)
 {
-    static const char *const names[] = {
-        [FOR_CLIENTS] = "tcp", [FOR_TLS] = "tls", [FOR_BUS] = "cluster",
-        [FOR_PRIMARY] = "primary-port", [FOR_SENTINEL] = "sentinel-port",
-    };
-    const struct config *config = node_config(server->node);
-    if (purpose == FOR_UNIX) return config->unixsocket[0] == 0 || listeners_add_unix(server);
     int64_t port = port_of(config, purpose);
     if (port > 65535) {
         log_warning(
@@ -149,11 +148,46 @@ static bool listeners_add_for(struct server *server, enum purpose purpose)
     bool is_standalone = config_hides_cluster(config);
     if (port != 0 && (purpose == FOR_PRIMARY || purpose == FOR_SENTINEL) && !is_standalone) {
         log_warning("Option %s needs cluster-enabled yes and cluster-client-mode standalone",
-                    names[purpose]);
+                    port_names[purpose]);
         return false;
     }
+    return true;
+}
+
+static bool port_is_unique(const struct config *config, enum purpose purpose)
+{
+    int64_t port = port_of(config, purpose);
+    for (enum purpose other = FOR_CLIENTS; other < purpose; other++) {
+        if (other == FOR_UNIX || port_of(config, other) != port) continue;
+        log_warning("Port %d is configured twice (%s and %s)", (int)port, port_names[other],
+                    port_names[purpose]);
+        return false;
+    }
+    return true;
+}
+
+bool listeners_check(const struct config *config)
+{
+    bool is_reached = config->unixsocket[0] != 0;
+    for (enum purpose purpose = FOR_CLIENTS; purpose <= FOR_BUS; purpose++) {
+        if (purpose == FOR_UNIX) continue;
+        if (!port_is_allowed(config, purpose)) return false;
+        if (port_of(config, purpose) == 0 || config->bind.count == 0) continue;
+        if (!port_is_unique(config, purpose)) return false;
+        is_reached |= purpose != FOR_BUS;
+    }
+    if (!is_reached) log_warning("Configured to not listen anywhere");
+    return is_reached;
+}
+
+static bool listeners_add_for(struct server *server, enum purpose purpose)
+{
+    const struct config *config = node_config(server->node);
+    if (purpose == FOR_UNIX) return config->unixsocket[0] == 0 || listeners_add_unix(server);
+    if (!port_is_allowed(config, purpose)) return false;
+    int64_t port = port_of(config, purpose);
     if (port == 0 || listeners_add_port(server, (uint16_t)port, purpose)) return true;
-    log_warning("Failed listening on port %d (%s), aborting.", (int)port, names[purpose]);
+    log_warning("Failed listening on port %d (%s), aborting.", (int)port, port_names[purpose]);
     return false;
 }
 

@@ -1,6 +1,7 @@
 server_lib = static_library('eir_server',
   files(
     'bus_gate.c',
+    'check.c',
     'connections.c',
     'crash_report.c',
     'dialing.c',

@@ -1,0 +1,84 @@
+"""eir-server --check-config agrees with a start, and changes nothing."""
+import os
+import pathlib
+import subprocess
+import tempfile
+
+import eirtest
+
+CLUSTER = "--cluster-enabled yes "
+FILES = {"good.acl": b"user app on >word ~* +get +config|get\n", "bad.acl": b"user app +nothing\n",
+         "secret": b"one\n", "empty": b"", "bad.conf": b"maxmemory lots\n"}
+
+
+def run(folder, *words, text=""):
+    done = subprocess.run([eirtest.eir_server(), *words], cwd=folder, input=text, text=True,
+                          capture_output=True, timeout=30 * eirtest.PATIENCE, check=False)
+    return done.returncode, done.stdout + done.stderr
+
+
+class Check(eirtest.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.place = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name, content in FILES.items():
+            (self.place / name).write_bytes(content)
+
+    def test_a_valid_configuration_passes_and_leaves_no_file(self):
+        for words in ("", "--aclfile good.acl", "--rename-command config hidden",
+                      CLUSTER + "--cluster-secret-file secret --cluster-shards 3 "
+                                "--cluster-share users",
+                      CLUSTER + "--appendonly yes --logfile log --pidfile pid --daemonize yes "
+                                "--unixsocket socket"):
+            with self.subTest(words):
+                code, said = run(self.place, *words.split(), "--check-config")
+                self.assertEqual(code, 0, said)
+                self.assertIn("The configuration is valid", said)
+                self.assertEqual(sorted(os.listdir(self.place)), sorted(FILES))
+
+    def test_it_refuses_what_a_start_refuses(self):
+        port = str(self.new_server().port)
+        for words, reason in (
+                ("--include bad.conf", "argument must be a memory value"),
+                ("--cluster-shards 3", "cluster-shards needs cluster-enabled yes"),
+                ("--dir missing", "No such file or directory"),
+                ("--logfile missing/log", "Can't open the log file: No such file or directory"),
+                ("--logfile .", "Can't open the log file: Is a directory"),
+                ("--aclfile missing", "Error loading ACLs"),
+                ("--aclfile bad.acl", "bad.acl:1"),
+                ("--user app +nothing", "Unknown command"),
+                ("--rename-command get set", "Target command name already exists"),
+                (CLUSTER + "--cluster-secret-file empty", "cluster-secret-file is empty"),
+                (CLUSTER + "--cluster-secret-required yes", "needs cluster-secret"),
+                (CLUSTER + "--cluster-share users", "cluster-secret"),
+                ("--tls-replication yes", "No tls-cert-file configured"),
+                ("--tls-replication yes --tls-cert-file empty --tls-key-file empty "
+                 "--tls-ca-cert-file empty", "empty"),
+                ("--sentinel-port " + port, "needs cluster-enabled yes"),
+                (CLUSTER + "--cluster-port " + port, port),
+                ("--port 0", "Configured to not listen anywhere")):
+            for flag in (["--check-config"], []):
+                with self.subTest(words=words, flag=flag):
+                    code, said = run(self.place, "--bind", "127.0.0.1", "--port", port,
+                                     *words.split(), *flag)
+                    self.assertEqual(code, 1, said)
+                    self.assertIn(reason, said)
+                    self.assertNotIn("is valid", said)
+
+    def test_the_flag_may_stand_anywhere(self):
+        for words in ("--check-config bad.conf", "bad.conf --check-config --hz 20",
+                      "--hz 20 - --check-config", "--check-config -"):
+            code, said = run(self.place, *words.split(), text="maxmemory lots\n")
+            self.assertEqual(code, 1, words)
+            self.assertIn("argument must be a memory value", said)
+        self.assertEqual(run(self.place, "--requirepass", "--check-config")[0], 1)
+
+    def test_it_runs_beside_the_node(self):
+        server = self.start_server(cluster_enabled="yes", appendonly="yes")
+        code, said = run(server.folder, *server.process.args[1:], "--check-config")
+        self.assertEqual(code, 0, said)
+        self.assertEqual(server.call("PING"), "PONG")
+
+
+if __name__ == "__main__":
+    eirtest.main()
