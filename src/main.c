@@ -54,8 +54,10 @@ static int print_usage(int code)
 static bool refuse_modes(int count, char *const *words)
 {
     static const char *const modes[][2] = {
-        { "--sentinel", "There is no Sentinel mode: cluster nodes fail over by themselves. Outside "
-                        "a cluster, valkey-sentinel can monitor this server as it does Valkey" },
+        { "--sentinel", "There is no Sentinel mode: cluster nodes fail over by themselves.\n"
+                        "For clients of Sentinel, set sentinel-port on the nodes "
+                        "(docs/standalone.md). Outside a cluster, valkey-sentinel can monitor this "
+                        "server as it does Valkey" },
         { "--check-system", "There is no system check; the server logs problems at startup" },
         { "--test-memory", "There is no memory test; use memtester" },
     };
@@ -97,6 +99,7 @@ static bool load(struct config *config, int count, char *const *words)
     if (!is_loaded) {
         struct buffer report = { 0 };
         config_error_print(&error, &report);
+        config_error_advise(&error, &report);
         fwrite(report.data, 1, report.size, stderr);
         buffer_fini(&report);
     }

@@ -36,6 +36,7 @@ enum config_error_kind {
 struct config_error {
     enum config_error_kind kind;
     int64_t line;         /* in its file; the command line's options follow behind the file */
+    bool is_argument;     /* the line is one of those options */
     struct buffer text;   /* the line itself */
     struct buffer reason; /* what was expected */
 };
@@ -47,6 +48,8 @@ void config_error_init(struct config_error *error);
 void config_error_fini(struct config_error *error);
 /* The report as the operator reads it on standard error: "*** FATAL CONFIG FILE ERROR ...". */
 void config_error_print(const struct config_error *error, struct buffer *into);
+/* Lines to follow the report, or none: where the option stood, and what was probably meant. */
+void config_error_advise(const struct config_error *error, struct buffer *into);
 
 /* Reads the file, then `input` (standard input, may be empty), then the options; later lines
  * override earlier ones. `directory` is the absolute working directory, to remember where the file

@@ -199,17 +199,31 @@ static void seeds_fini(void *field)
     *list = (struct config_seeds){ 0 };
 }
 
+/* Commas separate seeds too, as in other programs: no host has one in its name. */
+static const char *seeds_add(struct config_seeds *list, struct bytes word)
+{
+    static const char bad[] = "argument(s) must be host:port or host:port@busport";
+    if (word.size == 0) return bad;
+    for (struct bytes part; word.size > 0 && bytes_next_part(&word, ',', &part);) {
+        if (part.size == 0) continue;
+        if (list->count == SEED_COUNT_MAX) return "Too many cluster seeds specified.";
+        list->items = memory_realloc(list->items, (list->count + 1) * sizeof(*list->items));
+        if (!seed_parse(part, &list->items[list->count])) return bad;
+        list->count++;
+    }
+    return NULL;
+}
+
 static bool seeds_read(const struct config_row *row, const struct bytes *words, size_t count,
                        bool adds, void *field, struct buffer *reason)
 {
     if (count == 1 && words[0].size == 0) count = 0;
-    if (count > SEED_COUNT_MAX) return config_refuse(reason, "Too many cluster seeds specified.");
     struct config_seeds list = { 0 };
-    if (count > 0) list.items = memory_alloc_zero(count * sizeof(*list.items));
-    for (; list.count < count; list.count++) {
-        if (seed_parse(words[list.count], &list.items[list.count])) continue;
+    for (size_t i = 0; i < count; i++) {
+        const char *refusal = seeds_add(&list, words[i]);
+        if (refusal == NULL) continue;
         seeds_fini(&list);
-        return config_refuse(reason, "argument(s) must be host:port or host:port@busport");
+        return config_refuse(reason, refusal);
     }
     seeds_fini(field);
     *(struct config_seeds *)field = list;

@@ -15,6 +15,7 @@
 /* A line that may still turn out to be harmless, or not, by what comes behind it. */
 struct open_line {
     int64_t number;
+    bool is_argument;
     char *text;   /* owned */
     char *reason; /* owned; why it is not harmless */
     const struct config_row *row;
@@ -31,6 +32,8 @@ struct parser {
     size_t open_count;
     enum config_origin origin; /* of the line at hand, unless it is included */
     size_t file_size;          /* what stands behind it in the text came with the command line */
+    size_t options_offset;     /* where the --options begin, behind standard input */
+    bool is_argument;          /* the line at hand is one of them, unless it is included */
     struct bytes line; /* at hand */
     int64_t number;
 };
@@ -41,10 +44,12 @@ static void line_show(struct bytes line, struct buffer *into)
     struct bytes name = bytes_of(line.data, 0);
     while (name.size < line.size && config_is_plain(bytes_of(line.data + name.size, 1)))
         name.size++;
+    size_t word_size = name.size;
+    name = config_name_in(name);
     const struct config_row *row = config_row_find(name);
     if (row == NULL) row = config_redis_row_find(name);
     bool is_secret = row != NULL ? row->flags & CONFIG_SECRET : bytes_is_word(name, "user");
-    buffer_append(into, is_secret ? name : line);
+    buffer_append(into, is_secret ? bytes_of(line.data, MIN(name.size + 1, word_size)) : line);
     if (is_secret && name.size < line.size) buffer_append_text(into, " " CONFIG_REDACTED);
 }
 
@@ -52,6 +57,7 @@ static bool refuse(struct parser *parser, const char *reason)
 {
     parser->error->kind = CONFIG_ERROR_LINE;
     parser->error->line = parser->number;
+    parser->error->is_argument = parser->is_argument && parser->depth == 0;
     line_show(parser->line, &parser->error->text);
     buffer_append_text(&parser->error->reason, reason);
     return false;
@@ -59,7 +65,7 @@ static bool refuse(struct parser *parser, const char *reason)
 
 static bool refuse_directive(struct parser *parser)
 {
-    return refuse(parser, "Bad directive or wrong number of arguments");
+    return refuse(parser, CONFIG_BAD_DIRECTIVE);
 }
 
 static void name_ignore(void *context, const char *name)
@@ -85,7 +91,9 @@ static void open_add(struct parser *parser, const struct config_row *row, struct
 {
     parser->opens =
         memory_realloc(parser->opens, (parser->open_count + 1) * sizeof(*parser->opens));
+    bool is_argument = parser->is_argument && parser->depth == 0;
     parser->opens[parser->open_count++] = (struct open_line){ .number = parser->number,
+                                                              .is_argument = is_argument,
                                                               .text = bytes_copy_text(parser->line),
                                                               .reason = bytes_copy_text(reason),
                                                               .row = row };
@@ -258,6 +266,7 @@ static bool words_read(struct parser *parser, const struct bytes *words, size_t 
 
 static void origin_follow(struct parser *parser, size_t offset)
 {
+    parser->is_argument = offset >= parser->options_offset;
     if (offset >= parser->file_size)
         parser->origin = CONFIG_FROM_ARGUMENTS;
     else if (bytes_equal(parser->line, BYTES(CONFIG_HEADLINE)))
@@ -353,6 +362,7 @@ static bool opens_check(struct parser *parser)
     if (parser->open_count == 0) return true;
     parser->line = bytes_text(parser->opens[0].text);
     parser->number = parser->opens[0].number;
+    parser->is_argument = parser->opens[0].is_argument;
     return refuse(parser, parser->opens[0].reason);
 }
 
@@ -392,11 +402,12 @@ static bool whole_check(struct config *config, struct config_error *error)
 }
 
 static bool whole_read(struct config *config, struct disk *disk, struct bytes text,
-                       size_t file_size, struct config_error *error)
+                       size_t file_size, size_t options_offset, struct config_error *error)
 {
     struct parser parser = { .config = config, .disk = disk, .error = error };
     parser.origin = CONFIG_FROM_FILE;
     parser.file_size = file_size;
+    parser.options_offset = options_offset;
     parser.named = memory_alloc_zero(config_row_count() * sizeof(*parser.named));
     bool is_read = text_read(&parser, text) && users_check(config, error);
     if (is_read) shape_default(&parser);
@@ -410,7 +421,7 @@ static bool whole_read(struct config *config, struct disk *disk, struct bytes te
 bool config_parse(struct config *config, struct disk *disk, struct bytes text,
                   struct config_error *error)
 {
-    return whole_read(config, disk, text, text.size, error);
+    return whole_read(config, disk, text, text.size, text.size, error);
 }
 
 /* The absolute form of a name: "." and ".." resolved by text alone. */
@@ -461,11 +472,12 @@ bool config_load(struct config *config, struct disk *disk, const char *directory
     }
     size_t file_size = text.size;
     text_add(&text, input);
+    size_t options_offset = text.size;
     if (arguments->options.size > 0) {
         buffer_append_byte(&text, '\n');
         buffer_append(&text, buffer_bytes(&arguments->options));
     }
-    bool is_read = whole_read(config, disk, buffer_bytes(&text), file_size, error);
+    bool is_read = whole_read(config, disk, buffer_bytes(&text), file_size, options_offset, error);
     buffer_fini(&text);
 
     char *dir = absolute_path(directory, config->dir);

@@ -1,5 +1,6 @@
 config_lib = static_library('eir_config',
   files(
+    'advice.c',
     'arguments.c',
     'checks.c',
     'config.c',

@@ -64,6 +64,7 @@ static bool add_name(struct names *names, struct bytes word, struct buffer *reas
     if (name == NULL) {
         const char *why = row != NULL ? config_why_not_shared(row)
                                       : "it is not 'users', 'functions' or the name of an option";
+        if (bytes_index_of(word, ',') >= 0) why = "names are separated by spaces, not by commas";
         if (why != NULL) return refuse_name(reason, word, why);
         name = row->name;
     }

@@ -92,10 +92,23 @@ static bool is_forgiven(enum err err, bool is_optional, const struct socket_addr
     return is_optional || (strchr(address->ip, ':') != NULL && !socket_has_ip6());
 }
 
+/* Such a word is no address, and is not worth a lookup. */
+static bool refuse_commas(const struct config_words *bind)
+{
+    for (size_t i = 0; i < bind->count; i++) {
+        if (bind->items[i][0] == '-' || strchr(bind->items[i], ',') == NULL) continue;
+        log_warning("Cannot listen on %s: addresses are separated by spaces, not by commas",
+                    bind->items[i]);
+        return true;
+    }
+    return false;
+}
+
 static bool listeners_add_port(struct server *server, uint16_t port, enum purpose purpose)
 {
     const struct config *config = node_config(server->node);
     const struct config_words *bind = purpose == FOR_PAGES ? &config->http.bind : &config->bind;
+    if (refuse_commas(bind)) return false;
     for (size_t i = 0; i < bind->count; i++) {
         const char *word = bind->items[i];
         bool is_optional = word[0] == '-';
@@ -173,9 +186,11 @@ bool listeners_check(const struct config *config)
         if (purpose == FOR_UNIX) continue;
         if (!port_is_allowed(config, purpose)) return false;
         if (port_of(config, purpose) == 0 || config->bind.count == 0) continue;
-        if (!port_is_unique(config, purpose)) return false;
+        if (!port_is_unique(config, purpose) || refuse_commas(&config->bind)) return false;
         is_reached |= purpose != FOR_BUS;
     }
+    if (config->http.port != 0 && config->http.names_port && refuse_commas(&config->http.bind))
+        return false;
     if (!is_reached) log_warning("Configured to not listen anywhere");
     return is_reached;
 }

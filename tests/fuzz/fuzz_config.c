@@ -65,6 +65,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check_rewrite(config, text);
     else
         ensure(error.reason.size > 0);
+    struct buffer advice = { 0 };
+    error.is_argument = text.size % 2 == 1;
+    if (error.reason.size > 0) config_error_advise(&error, &advice);
+    buffer_fini(&advice);
     config_error_fini(&error);
     config_destroy(config);
 

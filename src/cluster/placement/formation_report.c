@@ -139,6 +139,9 @@ static void print_seeds_in(const struct cluster *cluster, struct report *report,
         if (state == SEED_OTHER_SECRET)
             buffer_printf(&report->text, " has another %s,", probe->unproved);
         buffer_printf(&report->text, " %s", text);
+        if (state == SEED_NO_BUS && seed->bus_port == 0 && seed->port > BUS_PORT_OFFSET)
+            buffer_printf(&report->text, ". If %u is its bus port, name its client port, %u",
+                          seed->port, (unsigned)(seed->port - BUS_PORT_OFFSET));
     }
     if (count == 0) return;
     print_others(report, count);

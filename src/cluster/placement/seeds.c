@@ -19,7 +19,6 @@
 #define ANSWER_MS       1000 /* a seed that has answered before is not silent sooner */
 #define CHECK_MS        2000 /* a check of a client port is given up after so long */
 #define UNRESOLVED_MS   60000
-#define BUS_PORT_OFFSET 10000
 
 static bool is_same_place(const struct address *a, const struct address *b)
 {

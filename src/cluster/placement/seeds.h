@@ -4,6 +4,8 @@
 
 #include "cluster/state/inputs.h"
 
+#define BUS_PORT_OFFSET 10000
+
 struct peer;
 
 enum seed_state {

@@ -30,7 +30,8 @@ static const char *parse(struct bytes text, struct authenticator *into)
 
 static const char pipe_was_read[] = "cluster-secret-file is a pipe, and has been read already";
 
-static const char *read_file(struct disk *disk, const char *name, struct authenticator *into)
+static const char *read_file(struct disk *disk, const char *name, struct authenticator *into,
+                             bool *is_utf16)
 {
     struct buffer text = { 0 };
     enum err err = disk_read_whole(disk, name, FILE_SIZE_MAX, &text);
@@ -38,6 +39,11 @@ static const char *read_file(struct disk *disk, const char *name, struct authent
     const char *why = err == ERR_NOT_FOUND ? "cluster-secret-file cannot be read: it does not exist"
                       : err ? "cluster-secret-file cannot be read, or is larger than 4 KB"
                             : parse(buffer_bytes(&text), into);
+    /* Random bytes may begin as UTF-16 does, but hardly end so too. */
+    *is_utf16 = !err && text_is_utf16(buffer_bytes(&text)) &&
+                (text.data[text.size - 1] == '\0' || text.data[text.size - 2] == '\0');
+    /* Half of its line end would be a second secret, which anybody can guess. */
+    if (*is_utf16 && into->count > 1) why = "cluster-secret-file " TEXT_IS_UTF16;
     buffer_fini(&text);
     /* A file that is being written is empty for a moment. */
     return why == NULL && into->count == 0 ? "cluster-secret-file is empty" : why;
@@ -60,15 +66,20 @@ const char *secret_configure(struct node *node)
     const struct config *config = node->config;
     struct authenticator values = { 0 };
     const char *why = NULL;
+    bool is_utf16 = false;
     for (size_t i = 0; why == NULL && i < config->cluster_secret.count; i++)
         why = parse(bytes_text(config->cluster_secret.items[i]), &values);
     if (config->cluster_secret_file[0] != 0)
         why = values.count > 0
                   ? "cluster-secret and cluster-secret-file cannot both be set"
-                  : read_file(node->options.disk, config->cluster_secret_file, &values);
+                  : read_file(node->options.disk, config->cluster_secret_file, &values, &is_utf16);
     uint64_t file_name = crc64(0, bytes_text(config->cluster_secret_file));
     if (why == pipe_was_read && file_name == node->secret->file_name) return NULL; /* unchanged */
     if (why != NULL) return why;
+    /* It is not refused: a cluster in which all nodes have this file works. */
+    if (is_utf16)
+        log_warning("cluster-secret-file is encoded as UTF-16, so its secret differs from the same "
+                    "text in UTF-8");
     if (values.count == 0 && config->cluster_secret_required)
         return "cluster-secret-required needs cluster-secret or cluster-secret-file";
     node->secret->authenticator.nonces.seed = node->options.seed;
@@ -114,7 +125,8 @@ struct reading {
 static void reading_run(struct node_job *job)
 {
     struct reading *reading = CONTAINER_OF(job, struct reading, job);
-    reading->why = read_file(reading->disk, reading->name, &reading->values);
+    bool is_utf16;
+    reading->why = read_file(reading->disk, reading->name, &reading->values, &is_utf16);
 }
 
 static void reading_done(struct node *node, struct node_job *job)

@@ -63,6 +63,13 @@ class Reasons(PagesCase):
         seed.stop()
         wait_until(lambda: eirtest.Cluster.node_is_ok(nodes[1]), 20)
 
+    def test_a_seed_that_is_named_by_its_bus_port_is_told_so(self):
+        port = eirtest.free_port()
+        seed = self.start_server(cluster_enabled="yes", cluster_port=port)
+        self.assertEqual(seed.call("PING"), "PONG")
+        node = self.start_fresh(port, cluster_shards=1)
+        self.expect_reason(node, 503, "If %d is its bus port, name its client port" % port)
+
     def test_a_node_with_a_cluster_port_may_be_its_own_seed(self):
         ports = {"port": eirtest.free_port(), "cluster_port": eirtest.free_port()}
         seed = self.start_fresh(ports["port"], cluster_shards=1, **ports)

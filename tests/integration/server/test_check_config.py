@@ -8,7 +8,9 @@ import eirtest
 
 CLUSTER = "--cluster-enabled yes "
 FILES = {"good.acl": b"user app on >word ~* +get +config|get\n", "bad.acl": b"user app +nothing\n",
-         "secret": b"one\n", "empty": b"", "bad.conf": b"maxmemory lots\n"}
+         "secret": b"one\n", "empty": b"", "bad.conf": b"maxmemory lots\n",
+         "wide": "one".encode("utf-16"), "wide-lf": "one\n".encode("utf-16"),
+         "wide-crlf": "one\r\n".encode("utf-16-be"), "binary": b"\0random bytes"}
 
 
 def run(folder, *words, text=""):
@@ -49,6 +51,10 @@ class Check(eirtest.TestCase):
                 ("--user app +nothing", "Unknown command"),
                 ("--rename-command get set", "Target command name already exists"),
                 (CLUSTER + "--cluster-secret-file empty", "cluster-secret-file is empty"),
+                (CLUSTER + "--cluster-secret-file wide-lf", "is encoded as UTF-16"),
+                (CLUSTER + "--cluster-secret-file wide-crlf", "is encoded as UTF-16"),
+                ("--bind 127.0.0.1,127.0.0.2", "not by commas"),
+                ("--cluster-share users,functions", "not by commas"),
                 (CLUSTER + "--cluster-secret-required yes", "needs cluster-secret"),
                 (CLUSTER + "--cluster-share users", "cluster-secret"),
                 ("--tls-replication yes", "No tls-cert-file configured"),
@@ -64,6 +70,12 @@ class Check(eirtest.TestCase):
                     self.assertEqual(code, 1, said)
                     self.assertIn(reason, said)
                     self.assertNotIn("is valid", said)
+
+    def test_a_secret_in_utf16_that_can_work_is_only_warned_of(self):
+        for name in "wide", "binary":
+            code, said = run(self.place, *CLUSTER.split(), "--cluster-secret-file", name,
+                             "--check-config")
+            self.assertEqual((code, "UTF-16" in said), (0, name == "wide"), said)
 
     def test_the_flag_may_stand_anywhere(self):
         for words in ("--check-config bad.conf", "bad.conf --check-config --hz 20",
