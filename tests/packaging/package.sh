@@ -118,7 +118,7 @@ for file in alerts.yml dashboard.json; do
 done
 echo "ok: the package has the alert rules and the dashboard"
 if command -v systemd-analyze > /dev/null; then
-    for unit in eir-server eir-valkey eir-backup; do
+    for unit in eir-server eir-valkey eir@ eir-backup; do
         file=$system/tmp/$unit.service
         sed "s#/usr/bin#$system&#" "$system/usr/lib/systemd/system/$unit.service" > "$file"
         said=$(systemd-analyze verify --man=no "$file" 2>&1) || said="$said (status $?)"

@@ -13,12 +13,12 @@
 
 #include "cluster/placement/rules.h"
 
-#define FIRST_PAUSE_MS  200
-#define PAUSE_MAX_MS    2000
-#define SEARCH_MS       5000 /* two tries at the longest pause, in case a name fails to resolve */
-#define ANSWER_MS       1000 /* a seed that has answered before is not silent sooner */
-#define CHECK_MS        2000 /* a check of a client port is given up after so long */
-#define UNRESOLVED_MS   60000
+#define FIRST_PAUSE_MS 200
+#define PAUSE_MAX_MS   2000
+#define SEARCH_MS      5000 /* two tries at the longest pause, in case a name fails to resolve */
+#define ANSWER_MS      1000 /* a seed that has answered before is not silent sooner */
+#define CHECK_MS       2000 /* a check of a client port is given up after so long */
+#define UNRESOLVED_MS  60000
 
 static bool is_same_place(const struct address *a, const struct address *b)
 {

@@ -1,8 +1,8 @@
 /* Survival: a loss is survived if a majority of the voters and one copy of each shard remain.
  *
  * Hosts are known only by their addresses, and containers on one machine have different ones. So
- * the sentence may say that the loss of a host is not survived, but never that it is. Zones are
- * declared by the operator, and it says both of them. */
+ * the sentence may always say that the loss of a host is not survived, but that it is only where
+ * each address has several nodes. Zones are declared by the operator, and it says both of them. */
 #include "node/bus/survival.h"
 
 #include "base/ensure.h"
@@ -119,6 +119,21 @@ static unsigned find_most_voters(const struct judgement *judgement, enum domain 
     return most;
 }
 
+/* A container has an address to itself, and one machine has many loopback addresses. */
+static bool addresses_are_hosts(const struct survival_facts *facts)
+{
+    for (size_t i = 0; i < facts->count; i++) {
+        const char *host = facts->nodes[i].name.host;
+        if (host[0] == '\0' || strncmp(host, "127.", 4) == 0) return false;
+        size_t other = 0;
+        while (other < facts->count &&
+               (other == i || strcmp(facts->nodes[other].name.host, host) != 0))
+            other++;
+        if (other == facts->count) return false;
+    }
+    return true;
+}
+
 /* Names a host or zone whose loss is not survived. False: there is none. */
 static bool say_weak_domain(struct judgement *judgement, enum domain domain)
 {
@@ -151,7 +166,13 @@ static void say_losses(struct judgement *judgement)
         say(judgement, "survives the loss of any one node");
     else
         say(judgement, "survives the loss of any %u nodes at once", losses);
-    if (say_weak_domain(judgement, DOMAIN_HOST) || say_weak_domain(judgement, DOMAIN_ZONE)) return;
+    if (say_weak_domain(judgement, DOMAIN_HOST)) return;
+    /* In classic mode the votes move with each failover, and may gather on one host. */
+    if (!judgement->facts->is_classic && addresses_are_hosts(judgement->facts)) {
+        if (losses == 1) judgement->survival->clause[0] = '\0'; /* a host is more than a node */
+        say(judgement, "%s any one host", losses == 1 ? "survives the loss of" : ", or of");
+    }
+    if (say_weak_domain(judgement, DOMAIN_ZONE)) return;
     if (!judgement->is_unknown[DOMAIN_ZONE]) say(judgement, ", or of any one zone");
 }
 

@@ -14,6 +14,8 @@ A comment on the line before a block changes how it runs:
     <!-- eventually -->          each command is repeated until it passes
     <!-- on host-a host-b -->    it runs in the background on these hosts: network namespaces on one
                                  bridge, each with a copy of the files that the page has made
+    <!-- as root on host-a -->   it runs on each such host in turn, which has the Debian package
+                                 and a stand-in for systemd (tests/lib/packaged_host.sh)
 """
 import collections
 import glob
@@ -41,11 +43,16 @@ ip link set bridge0 up
 mount -t tmpfs none /run
 mount --bind "$STATE/hosts" /etc/hosts
 
-start_on() { # host, its address, script
+add_host() { # host, its address
+    [ ! -e "/run/netns/$1" ] || return 0
     ip netns add "$1"
     ip link add "$1" master bridge0 up type veth peer name eth0 netns "$1"
     nsenter --net="/run/netns/$1" sh -ec \
         "ip link set lo up; ip address add $2/24 dev eth0; ip link set eth0 up"
+}
+
+start_on() { # host, its address, script
+    add_host "$1" "$2"
     mkdir "$STATE/$1"
     find . -maxdepth 1 -type f -exec cp {} "$STATE/$1" \;
     (
@@ -57,7 +64,7 @@ start_on() { # host, its address, script
 
 Block = collections.namedtuple("Block", "line language mark text")
 FENCED = re.compile(r"^(?:<!-- ([^\n]*) -->\n)?```(\w*)\n(.*?)^```$", re.M | re.S)
-MARK = re.compile(r"|not run: \S+ \S.*|eventually|on( (%s))+" % "|".join(HOSTS))
+MARK = re.compile(r"|not run: \S+ \S.*|eventually|(as root )?on( (%s))+" % "|".join(HOSTS))
 
 
 class Mismatch(AssertionError):
@@ -163,9 +170,18 @@ class Shell:
             self.expect('start_on %s %s "$(cat "$STATE/background")"'
                         % (host, self.address_of(host)))
 
+    def run_as_root_on(self, hosts, script):
+        write(os.path.join(self.state, "foreground"), script)
+        for host in hosts:
+            self.expect("add_host %s %s" % (host, self.address_of(host)))
+            self.expect('bash "%s/tests/lib/packaged_host.sh" enter %s "$(cat "$STATE/foreground")"'
+                        % (eirtest.ROOT, host))
+
     def host_logs(self):
-        return "".join("\n--- %s\n%s" % (os.path.basename(path), read(path)[-2000:])
-                       for path in sorted(glob.glob(os.path.join(self.state, "*.log"))))
+        paths = [path for pattern in ("*.log", "*.root/opt/run/*.log")
+                 for path in glob.glob(os.path.join(self.state, pattern))]
+        return "".join("\n--- %s\n%s" % (os.path.relpath(path, self.state), read(path)[-2000:])
+                       for path in sorted(paths))
 
     def close(self):
         self.process.stdin.close()
@@ -182,6 +198,9 @@ def run_page(page):
                 if block.mark.startswith("on "):
                     shell.start_on(block.mark.split()[1:], block.text)
                     continue
+                if block.mark.startswith("as root on "):
+                    shell.run_as_root_on(block.mark.split()[3:], block.text)
+                    continue
                 for script, expected in steps_of(block):
                     shell.expect(script, expected, SECONDS if block.mark == "eventually" else 0)
             if glob.glob(os.path.join(state, "*.failed")):
@@ -193,8 +212,8 @@ def run_page(page):
 
 
 needs_namespaces = unittest.skipUnless(
-    may_unshare() and all(map(shutil.which, ["ip", "nsenter", "jq", "curl", "openssl"])),
-    "skipped: needs root, iproute2, jq, curl and openssl")
+    may_unshare() and all(map(shutil.which, ["ip", "nsenter", "jq", "curl", "openssl", "make"])),
+    "skipped: needs root, iproute2, jq, curl, openssl and make")
 
 
 class Pages(unittest.TestCase):
@@ -237,7 +256,8 @@ class Runner(unittest.TestCase):
         run_page("```sh\nword=one\n```\n\n```console\n$ echo $word\none\n```\n")
         for page in ("```sh\nfalse\ntrue\n```\n", "```sh\nfalse | cat\n```\n",
                      "```sh\nno-such-program\n```\n", "```console\n$ echo one\ntwo\n```\n",
-                     "<!-- on host-a -->\n```sh\nfalse\n```\n\n```sh\nwait\n```\n"):
+                     "<!-- on host-a -->\n```sh\nfalse\n```\n\n```sh\nwait\n```\n",
+                     "<!-- as root on host-a -->\n```sh\nsystemctl start eir@none\ntrue\n```\n"):
             with self.subTest(page), self.assertRaises(Mismatch):
                 run_page(page)
 

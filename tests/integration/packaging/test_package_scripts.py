@@ -14,8 +14,9 @@ AUTHOR = "A <a@example.org>"
 
 @unittest.skipUnless(shutil.which("dh_installsystemd"), "skipped: no debhelper here")
 class Scripts(unittest.TestCase):
-    def test_an_upgrade_restarts_what_runs_and_a_removal_stops_it(self):
+    def setUp(self):
         debian = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "debian")
+        self.debian = debian
         shutil.copytree(pathlib.Path(eirtest.ROOT, "packaging", "debian"), debian)
         control = debian / "control"
         control.write_text(control.read_text().replace("@MAINTAINER@", AUTHOR))
@@ -24,14 +25,26 @@ class Scripts(unittest.TestCase):
         for words in ("make -f debian/rules execute_after_dh_auto_install "
                       "override_dh_installsystemd", "dh_installdeb"):
             subprocess.run(words.split(), cwd=debian.parent, check=True, capture_output=True)
+
+    def test_an_upgrade_restarts_what_runs_and_a_removal_stops_it(self):
         asked = set()
-        for script in (debian / "eir" / "DEBIAN").glob("p*"):
+        for script in (self.debian / "eir" / "DEBIAN").glob("p*"):
             for verb, units in re.findall(r"deb-systemd-invoke (\S+) (.*)", script.read_text()):
                 asked |= {(script.name, verb, unit) for unit in re.findall(r"eir-\w+", units)}
         self.assertEqual(asked, {(script, verb, unit) for unit in ("eir-server", "eir-valkey")
                                  for script, verb in (("postinst", "try-restart"),
                                                       ("prerm", "stop"))}
                          | {("prerm", "stop", "eir-backup")})
+
+    def test_the_template_is_installed_and_gives_each_node_its_own_files(self):
+        (path,) = (self.debian / "eir").glob("**/systemd/system/eir@.service")
+        lines = path.read_text().splitlines()
+        start = "/usr/bin/eir-server /etc/eir/%i.conf --supervised systemd --daemonize no"
+        for line in ("ExecStartPre=%s --check-config" % start, "ExecStart=" + start, "User=eir",
+                     "StateDirectory=eir/%i", "WorkingDirectory=/var/lib/eir/%i",
+                     "RuntimeDirectory=eir-%i"):
+            self.assertIn(line, lines)
+        self.assertIn("'eir@*.service'", (self.debian / "eir/DEBIAN/prerm").read_text())
 
 
 class Contents(unittest.TestCase):

@@ -8,8 +8,8 @@
 
 static struct survival survival;
 
-/* One word for each node: the index of its shard's primary or '-', 'v' for a voter or '.', a host,
- * a zone or '.', and '!' if it is down. Its id is its index. */
+/* One word for each node: the index of its shard's primary or '-', 'v' for a voter or '.', a host
+ * (L: loopback), a zone or '.', and '!' if it is down. Its id is its index. */
 static const char *judge(const char *words, bool is_classic)
 {
     static char texts[NODES_MAX][3][2];
@@ -27,6 +27,7 @@ static const char *judge(const char *words, bool is_classic)
             .is_up = word[4] != '!',
             .owner = word[0] == '-' ? -1 : word[0] - '0',
         };
+        if (word[2] == 'L') nodes[count].name.host = "127.0.0.2";
         word += strcspn(word, " ");
         word += *word == ' ';
     }
@@ -45,6 +46,10 @@ static const struct {
     { "0va. 0vb. 0vc. 3vd. 3ve. 3.f.", 2, "survives the loss of any 2 nodes at once" },
     /* Five voters could spare two, but the shards cannot. */
     { "0va. 0vb. 2vc. 2vd. 4ve. 4.f.", 1, "survives the loss of any one node" },
+    { "0va. 0vb. 2vb. 2vc. 4vc. 4.a.", 1, "survives the loss of any one host" },
+    { "0vL. 0vb. 2vb. 2vc. 4vc. 4.L.", 1, "survives the loss of any one node" },
+    { "0va. 0vb. 0vc. 3va. 3vb. 3.c.", 2,
+      "survives the loss of any 2 nodes at once, or of any one host" },
     { "0vax 0vby -vcz", 1, "survives the loss of any one node, or of any one zone" },
     { "0vax 0vby -vc.", 1, "survives the loss of any one node" },
     { "0va. 0vb. 0vb.", 1,
