@@ -12,8 +12,9 @@ struct engine_losses {
 
 struct engine_counters {
     uint64_t commands;
-    uint64_t command_ns; /* that they took in all */
-    uint64_t longest_ns; /* of the longest one since the node looked */
+    uint64_t command_ns;        /* that they took in all */
+    uint64_t internal_commands; /* those of them that no client sent: streams, replicas, scripts */
+    uint64_t longest_ns;        /* of the longest one since the node looked */
     const char *longest_name;
     uint64_t error_replies;
     uint64_t bytes_in;

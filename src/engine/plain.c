@@ -143,6 +143,7 @@ static bool run_streamed(struct engine *engine, struct session *session, struct 
     engine->running = NULL;
     if (call.is_failed) entry->statistics.failed++;
     output_consume(&engine->nowhere, engine->nowhere.size);
+    engine->counters.internal_commands++;
     item->ran_plain = true;
     return true;
 }

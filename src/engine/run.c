@@ -144,6 +144,7 @@ static void count_call(struct engine *engine, const struct call *call, uint64_t 
         call_note(call, taken, replied);
     if (call->is_failed) entry->statistics.failed++;
     engine->counters.commands++;
+    engine->counters.internal_commands += call->session->kind != SESSION_CLIENT;
     call->session->command_count++;
 }
 

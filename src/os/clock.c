@@ -88,6 +88,13 @@ void clock_print_compact(time_ms wall_ms, char text[CLOCK_COMPACT_SIZE])
     snprintf(text + length, CLOCK_COMPACT_SIZE - length, ".%03dZ", (int)(wall_ms % 1000));
 }
 
+time_ms clock_zone_offset_ms(time_ms wall_ms)
+{
+    time_t seconds = (time_t)(wall_ms / 1000);
+    struct tm parts;
+    return localtime_r(&seconds, &parts) != NULL ? (time_ms)parts.tm_gmtoff * 1000 : 0;
+}
+
 void clock_print_iso(time_ms wall_ms, char *text)
 {
     time_t seconds = (time_t)(wall_ms / 1000);

@@ -22,6 +22,8 @@ uint64_t clock_cpu_of(long pid);
 void clock_print_local(time_ms wall_ms, char *text);
 /* "2026-11-22T10:25:50.123+01:00"; `text` holds 40 bytes. */
 void clock_print_iso(time_ms wall_ms, char *text);
+/* How far local time is ahead of UTC at that moment. */
+time_ms clock_zone_offset_ms(time_ms wall_ms);
 /* "20260101T030000.000Z": UTC, and fit for a file name. */
 #define CLOCK_COMPACT_SIZE 32
 void clock_print_compact(time_ms wall_ms, char text[CLOCK_COMPACT_SIZE]);

@@ -9,10 +9,12 @@ static void check(struct bytes message)
 {
     struct buffer again = { 0 };
     struct node_stats stats;
-    if (stats_is_question(message))
-        stats_write_question(&again);
-    else if (stats_read_answer(message, &stats) == ERR_NONE)
-        stats_write_answer(&stats, &again);
+    struct stats_question question;
+    struct bytes events;
+    if (stats_read_question(message, &question) == ERR_NONE)
+        stats_write_question(&question, &again);
+    else if (stats_read_answer(message, &stats, &events) == ERR_NONE)
+        stats_write_answer(&stats, events, &again);
     ensure(again.size == 0 || bytes_equal(buffer_bytes(&again), message));
     buffer_fini(&again);
 }

@@ -1,8 +1,9 @@
-/* Fuzzes the tools' local input: a URI, lines of text, and the input of --pipe, whose result must
- * not depend on how it is split. */
+/* Fuzzes the tools' local input: a URI, a time, lines of text, and the input of --pipe, whose
+ * result must not depend on how it is split. */
 #include "base/ensure.h"
 #include "base/text.h"
 #include "tools/cli/requests.h"
+#include "tools/common/since.h"
 #include "tools/common/uri.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -31,6 +32,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct uri uri;
     if (uri_read(&uri, input) == NULL) ensure(uri.port <= UINT16_MAX && uri.database <= INT32_MAX);
     uri_fini(&uri);
+    struct since since;
+    if (since_read(input, 1800000000000, &since))
+        ensure(since.wall_ms > -86400000 && since.wall_ms < (time_ms)1 << 48);
 
     struct bytes rest = input;
     for (struct bytes line; text_next_line(&rest, &line);)

@@ -2,7 +2,9 @@
  */
 #include "admin/status/internal.h"
 
+#include "base/ensure.h"
 #include "base/memory.h"
+#include "cluster/health_view.h"
 #include "cluster/plan_view.h"
 #include "cluster/view.h"
 #include "node/bus/health_watch.h"
@@ -114,6 +116,21 @@ static void take_peer(struct status *status, const struct node *node,
     taken->stats_age_ms = found.age_ms;
 }
 
+/* A crash is known long before the node is marked FAIL. */
+static void take_contacts(struct status *status, const struct node *node)
+{
+    struct health_facts facts;
+    health_facts_init(&facts, node->cluster);
+    ensure(facts.node_count == status->node_count);
+    for (size_t i = 0; i < facts.node_count; i++) {
+        struct status_node *taken = &status->nodes[i];
+        if (facts.nodes[i].contact >= CONTACT_CRASHED) taken->condition = CONDITION_DOWN;
+        if (taken->condition >= CONDITION_UNREACHABLE && facts.nodes[i].contact != CONTACT_HEARD)
+            taken->missing_wall_ms = health_watch_wall_ms(node, facts.nodes[i].contact_ms);
+    }
+    health_facts_fini(&facts);
+}
+
 static void take_plan(struct status *status, const struct node *node,
                       const struct group_view *group)
 {
@@ -138,6 +155,13 @@ static void take_verdict(struct status *status, struct node *node, bool needs_op
     struct status_verdict *verdict = &status->cluster->verdict;
     verdict->state = health.state;
     verdict->is_ok = health.is_ok;
+    verdict->slots_refused = health.slots_refused;
+    for (size_t i = 0; i < health.problem_count; i++) {
+        const struct health_problem *problem = &health.problems[i];
+        if (problem->slots < 0) continue;
+        status->nodes[problem->slots].refuses_slots |= problem->refuses;
+        status->nodes[problem->slots].refuses_writes |= problem->kind == PROBLEM_REFUSES_WRITES;
+    }
     verdict->summary = keep(status, summary.data);
     if (health.problem_count > 0) {
         const struct health_problem *worst = health.problems;
@@ -151,6 +175,13 @@ static void take_verdict(struct status *status, struct node *node, bool needs_op
     health_fini(&health);
 }
 
+static void take_cluster_events(struct peer_events *into, const struct peer_events *merged)
+{
+    *into = *merged;
+    for (size_t i = 0; i < into->count; i++)
+        into->items[i].record = event_record_copy(merged->items[i].record);
+}
+
 static void take_cluster(struct status *status, struct node *node)
 {
     struct group_view group;
@@ -158,6 +189,7 @@ static void take_cluster(struct status *status, struct node *node)
     status->node_count = cluster_peer_count(node->cluster);
     status->nodes = memory_alloc(status->node_count * sizeof(*status->nodes));
     for (size_t i = 0; i < status->node_count; i++) take_peer(status, node, &group, i);
+    take_contacts(status, node);
 
     struct cluster_status state;
     cluster_status(node->cluster, &state);
@@ -165,12 +197,14 @@ static void take_cluster(struct status *status, struct node *node)
     memset(cluster, 0, offsetof(struct status_cluster, owners));
     cluster->mode = group.mode == MODE_CONSENSUS ? "consensus" : "classic";
     cluster->hides_cluster = config_hides_cluster(node->config);
+    cluster->reads_when_down = node->config->cluster_allow_reads_when_down;
     cluster->name = keep(status, node->config->cluster_name);
     cluster->epoch = state.current_epoch;
     take_verdict(status, node, state.needs_operator);
     memcpy(cluster->owners, cluster_slot_owners(node->cluster), sizeof(cluster->owners));
     voters_judge_survival(node, &cluster->survival);
     take_plan(status, node, &group);
+    take_cluster_events(&cluster->events, peer_stats_events(node));
 }
 
 /* A replica's lag is among the statistics of its primary. */
@@ -228,6 +262,7 @@ void status_destroy(struct status *status)
     if (status == NULL) return;
     for (size_t i = 0; i < status->event_count; i++) memory_free(status->events[i]);
     buffer_fini(&status->texts);
+    if (status->cluster != NULL) peer_events_fini(&status->cluster->events);
     memory_free(status->cluster);
     memory_free(status->nodes);
     memory_free(status);

@@ -1,4 +1,4 @@
-/* The one line at the top of the status page: a table of findings, the worst first.
+/* The cause that the status page gives at its top: a table of findings, the worst first.
  *
  * Whether a cluster serves is the verdict of cluster/health.c. The other findings come from the
  * statistics that only the page asks for, and also cover a server without a cluster. */
@@ -166,32 +166,40 @@ static bool say_unreported(const struct status *status, struct buffer *summary)
 
 /* ---- the table ---- */
 
+static const char start_node[] = "Start what has stopped, or repair the network";
+
 static const struct finding {
     enum health_level level;
+    const char *remedy; /* NULL: the finding is the verdict, which has its own */
     bool (*say)(const struct status *status, struct buffer *summary);
     node_test test; /* in place of `say`, with the predicates for one node and for several */
     const char *one, *several;
 } findings[] = {
     /* clang-format off */
-    { LEVEL_CHANGING, .say = say_loading }, /* this node's view of the others is not current */
-    { LEVEL_CHANGING, .say = say_forming },
-    { LEVEL_CRITICAL, .say = say_outage },
-    { LEVEL_CRITICAL, .say = say_refusal },
-    { LEVEL_CRITICAL, NULL, is_missing_owner, "has slots and does not answer",
+    { LEVEL_CHANGING, "Wait: this ends by itself",
+      .say = say_loading }, /* this node's view of the others is not current */
+    { LEVEL_CHANGING, NULL, .say = say_forming },
+    { LEVEL_CRITICAL, NULL, .say = say_outage },
+    { LEVEL_CRITICAL, "Remove the cause on that node", .say = say_refusal },
+    { LEVEL_CRITICAL, start_node, NULL, is_missing_owner, "has slots and does not answer",
       "have slots and do not answer" },
-    { LEVEL_WARNING, .say = say_risk },
-    { LEVEL_WARNING, NULL, is_missing, "does not answer", "do not answer" },
-    { LEVEL_WARNING, NULL, cannot_save, "cannot write its files", "cannot write their files" },
-    { LEVEL_WARNING, NULL, is_full, "is nearly out of memory", "are nearly out of memory" },
-    { LEVEL_WARNING, NULL, has_no_stream, "is not connected to its primary",
-      "are not connected to their primaries" },
-    { LEVEL_WARNING, NULL, lags, "lags behind its primary", "lag behind their primaries" },
-    { LEVEL_CHANGING, NULL, is_loading, "is loading its data", "are loading their data" },
-    { LEVEL_CHANGING, .say = say_moves },
-    { LEVEL_CHANGING, NULL, syncs, "is in a full sync", "are in a full sync" },
-    { LEVEL_WARNING, .say = say_shape_missed }, /* a sync may be mending that */
-    { LEVEL_CHANGING, .say = say_shape_changing },
-    { LEVEL_OK, .say = say_unreported },
+    { LEVEL_WARNING, NULL, .say = say_risk },
+    { LEVEL_WARNING, start_node, NULL, is_missing, "does not answer", "do not answer" },
+    { LEVEL_WARNING, "Check the disk and the directory; the log has the error", NULL, cannot_save,
+      "cannot write its files", "cannot write their files" },
+    { LEVEL_WARNING, "Raise maxmemory, or delete keys", NULL, is_full, "is nearly out of memory",
+      "are nearly out of memory" },
+    { LEVEL_WARNING, "Check the primary, the network and primaryauth", NULL, has_no_stream,
+      "is not connected to its primary", "are not connected to their primaries" },
+    { LEVEL_WARNING, "Check the network, and the load on the replica's host", NULL, lags,
+      "lags behind its primary", "lag behind their primaries" },
+    { LEVEL_CHANGING, "", NULL, is_loading, "is loading its data", "are loading their data" },
+    { LEVEL_CHANGING, "", .say = say_moves },
+    { LEVEL_CHANGING, "", NULL, syncs, "is in a full sync", "are in a full sync" },
+    { LEVEL_WARNING, "Add what is missing, or change the shape with eir-cli --cluster scale",
+      .say = say_shape_missed }, /* a sync may be mending that */
+    { LEVEL_CHANGING, "", .say = say_shape_changing },
+    { LEVEL_OK, "", .say = say_unreported },
     /* clang-format on */
 };
 
@@ -214,15 +222,20 @@ static bool say_nodes(const struct status *status, const struct finding *finding
     return true;
 }
 
-enum health_level status_judge(const struct status *status, struct buffer *summary)
+struct judgement status_judge(const struct status *status, struct buffer *summary)
 {
     for (size_t i = 0; i < COUNT_OF(findings); i++) {
         const struct finding *finding = &findings[i];
         ensure(summary->size == 0);
-        if (finding->say != NULL ? finding->say(status, summary)
-                                 : say_nodes(status, finding, summary))
-            return finding->level;
+        bool applies = finding->say != NULL ? finding->say(status, summary)
+                                            : say_nodes(status, finding, summary);
+        if (!applies) continue;
+        if (finding->remedy != NULL)
+            return (struct judgement){ finding->level, finding->remedy, 0 };
+        const struct status_verdict *verdict = &status->cluster->verdict;
+        return (struct judgement){ finding->level, status_text_at(status, verdict->remedy),
+                                   verdict->since_wall_ms };
     }
     buffer_append_text(summary, "All is well");
-    return LEVEL_OK;
+    return (struct judgement){ LEVEL_OK, "", 0 };
 }

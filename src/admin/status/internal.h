@@ -1,4 +1,5 @@
-/* A status as plain values: capture.c fills it in, health.c judges it, print.c makes JSON of it. */
+/* A status as plain values: capture.c fills it in, health.c and impact.c judge it, and print.c
+ * makes JSON of it. */
 #ifndef EIR_ADMIN_STATUS_INTERNAL_H
 #define EIR_ADMIN_STATUS_INTERNAL_H
 
@@ -7,6 +8,7 @@
 #include "cluster/codec/stats.h"
 #include "cluster/health.h"
 #include "cluster/planner/plan.h"
+#include "node/bus/peer_events.h"
 #include "node/bus/survival.h"
 
 #define STATUS_EVENTS_MAX 30
@@ -18,7 +20,7 @@ enum node_condition {
     CONDITION_UNKNOWN,     /* the primary of a stand-alone replica, while the link is down */
     CONDITION_UNREACHABLE, /* no link, or no answers, but no timeout has passed yet */
     CONDITION_SUSPECTED,   /* PFAIL */
-    CONDITION_DOWN,        /* FAIL */
+    CONDITION_DOWN,        /* FAIL, or its host refuses connections */
 };
 
 /* The place of a terminated text in `texts` of the status. 0 is the empty text. */
@@ -33,6 +35,8 @@ struct status_node {
     ptrdiff_t primary; /* the index of a replica's; -1: none or unknown */
     unsigned slot_count;
     bool is_eir, is_voter, is_leader, is_draining;
+    bool refuses_slots, refuses_writes; /* by the verdict */
+    time_ms missing_wall_ms;            /* since when it does not answer; 0: it does, or unknown */
     bool has_lag;
     struct replica_stats lag;
     bool has_stats;
@@ -44,6 +48,7 @@ struct status_node {
 struct status_verdict {
     enum health_state state;
     bool is_ok;
+    unsigned slots_refused;
     bool is_forming; /* there is no cluster yet, and no operator is needed for one */
     status_text summary, remedy;
     time_ms since_wall_ms, until_wall_ms; /* 0: none */
@@ -51,7 +56,7 @@ struct status_verdict {
 
 struct status_cluster {
     const char *mode; /* static */
-    bool hides_cluster;
+    bool hides_cluster, reads_when_down;
     status_text name;
     struct status_verdict verdict;
     uint64_t epoch;
@@ -61,6 +66,7 @@ struct status_cluster {
     status_text plan_reason;
     struct shape_size wanted;
     unsigned slots_to_move;
+    struct peer_events events;
     int16_t owners[SLOT_COUNT]; /* indexes of nodes; -1: none */
 };
 
@@ -82,8 +88,15 @@ static inline const char *status_text_at(const struct status *status, status_tex
 
 enum health_level { LEVEL_OK, LEVEL_CHANGING, LEVEL_WARNING, LEVEL_CRITICAL };
 
-/* Says the worst that is to be said, as one sentence without its full stop. */
-enum health_level status_judge(const struct status *status, struct buffer *summary);
+struct judgement {
+    enum health_level level;
+    const char *remedy;    /* borrowed from the status; empty: nothing is to be done */
+    time_ms since_wall_ms; /* 0: unknown */
+};
+
+/* These say one sentence without its full stop: the worst finding, and what clients experience. */
+struct judgement status_judge(const struct status *status, struct buffer *summary);
+void status_print_impact(const struct status *status, struct buffer *into);
 void status_print_address(const struct status *status, const struct status_node *node,
                           struct buffer *into);
 

@@ -57,8 +57,13 @@ static void print_health(struct json *json, const struct status *status)
                                           [LEVEL_CRITICAL] = "critical" };
     struct buffer text = { 0 };
     json_open(json, "health", '{');
-    json_text(json, "level", levels[status_judge(status, &text)]);
+    struct judgement judgement = status_judge(status, &text);
+    json_text(json, "level", levels[judgement.level]);
     print_buffer(json, "summary", &text);
+    status_print_impact(status, &text);
+    print_buffer(json, "impact", &text);
+    print_time(json, "since", judgement.since_wall_ms);
+    print_optional(json, "remedy", judgement.remedy);
     if (status->cluster != NULL)
         buffer_printf(&text, "This cluster %s.", status->cluster->survival.clause);
     else
@@ -98,6 +103,23 @@ static void print_move(struct json *json, const struct move_stats *move)
     json_close(json, '}');
 }
 
+static void print_details(struct json *json, const struct node_stats *stats)
+{
+    const struct node_details *details = &stats->details;
+    if (!stats->has_details) {
+        json_null(json, "details");
+        return;
+    }
+    json_open(json, "details", '{');
+    json_text(json, "version", details->version);
+    json_integer(json, "errors_per_s", (int64_t)details->errors_per_s);
+    json_integer(json, "command_ns", (int64_t)details->command_ns);
+    json_boolean(json, "aof", details->has_aof);
+    json_boolean(json, "snapshots", details->has_save_points);
+    print_time(json, "last_backup", (time_ms)details->last_backup_s * 1000);
+    json_close(json, '}');
+}
+
 static void print_stats(struct json *json, const struct status_node *node)
 {
     const struct node_stats *stats = &node->stats;
@@ -117,6 +139,7 @@ static void print_stats(struct json *json, const struct status_node *node)
     json_boolean(json, "loading", stats->is_loading);
     json_integer(json, "synced_keys", (int64_t)stats->synced_key_count);
     print_optional(json, "problem", stats->problem);
+    print_details(json, stats);
     json_open(json, "moves", '[');
     for (unsigned i = 0; i < stats->move_count; i++) print_move(json, &stats->moves[i]);
     json_close(json, ']');
@@ -164,13 +187,44 @@ static void print_node(struct json *json, const struct status *status,
     print_id(json, "shard", &node->shard_id);
     json_text(json, "role", roles[node->role]);
     json_text(json, "state", conditions[node->condition]);
+    print_time(json, "down_since", node->missing_wall_ms);
     json_integer(json, "slot_count", node->slot_count);
+    bool is_all_down = status->cluster != NULL && status->cluster->verdict.state == HEALTH_DOWN;
+    json_boolean(json, "slots_refused",
+                 node->slot_count > 0 && (is_all_down || node->refuses_slots));
     json_boolean(json, "eir", node->is_eir);
     json_boolean(json, "voter", node->is_voter);
     json_boolean(json, "leader", node->is_leader);
     json_boolean(json, "draining", node->is_draining);
     print_replication(json, node);
     print_stats(json, node);
+    json_close(json, '}');
+}
+
+/* ---- events ---- */
+
+static void print_step(struct json *json, const char *name, time_ms wall_ms)
+{
+    if (wall_ms != 0) json_integer(json, name, wall_ms);
+}
+
+static void print_event(struct json *json, const struct event_record *record,
+                        const struct node_id *reporter)
+{
+    json_open(json, NULL, '{');
+    json_integer(json, "id", (int64_t)record->id);
+    json_integer(json, "time", record->wall_ms);
+    json_text(json, "level", event_record_level(record));
+    json_text(json, "kind", record->kind);
+    json_text(json, "message", record->message);
+    print_id(json, "reporter", reporter);
+    print_optional(json, "node", record->node);
+    print_optional(json, "other", record->other);
+    print_optional(json, "cause", record->cause);
+    print_step(json, "last_heard", record->timeline.last_heard_ms);
+    print_step(json, "detected", record->timeline.detected_ms);
+    print_step(json, "elected", record->timeline.elected_ms);
+    print_step(json, "first_write", record->timeline.first_write_ms);
     json_close(json, '}');
 }
 
@@ -225,30 +279,14 @@ static void print_cluster(struct json *json, const struct status *status)
     print_verdict(json, status);
     print_plan(json, status);
     print_slots(json, cluster->owners);
+    json_open(json, "events", '[');
+    for (size_t i = 0; i < cluster->events.count; i++)
+        print_event(json, cluster->events.items[i].record, &cluster->events.items[i].reporter);
+    json_close(json, ']');
     json_close(json, '}');
 }
 
 /* ---- the whole ---- */
-
-static void print_step(struct json *json, const char *name, time_ms wall_ms)
-{
-    if (wall_ms != 0) json_integer(json, name, wall_ms);
-}
-
-static void print_event(struct json *json, const struct event_record *record)
-{
-    json_open(json, NULL, '{');
-    json_integer(json, "id", (int64_t)record->id);
-    json_integer(json, "time", record->wall_ms);
-    json_text(json, "level", event_record_level(record));
-    json_text(json, "kind", record->kind);
-    json_text(json, "message", record->message);
-    print_step(json, "last_heard", record->timeline.last_heard_ms);
-    print_step(json, "detected", record->timeline.detected_ms);
-    print_step(json, "elected", record->timeline.elected_ms);
-    print_step(json, "first_write", record->timeline.first_write_ms);
-    json_close(json, '}');
-}
 
 void status_print(const struct status *status, struct buffer *into)
 {
@@ -262,7 +300,8 @@ void status_print(const struct status *status, struct buffer *into)
     for (size_t i = 0; i < status->node_count; i++) print_node(&json, status, &status->nodes[i]);
     json_close(&json, ']');
     json_open(&json, "events", '[');
-    for (size_t i = 0; i < status->event_count; i++) print_event(&json, status->events[i]);
+    for (size_t i = 0; i < status->event_count; i++)
+        print_event(&json, status->events[i], &status->nodes[0].id);
     json_close(&json, ']');
     json_close(&json, '}');
     buffer_append_byte(&json.text, '\n');

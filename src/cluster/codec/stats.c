@@ -1,9 +1,13 @@
-/* The encoding of statistics. Both messages are light ones; the question has no body.
+/* The encoding of statistics. Both messages are light ones. Release 0.3 takes neither a question
+ * with a body nor an answer with details, and only such a question gets such an answer.
  *
  *   header  | RCmb | length 4 | version 2 | 0 0 | c573 | 0 0 |
+ *   question  nothing, or | known event id 8 |
  *   answer  | used 8 | maxmemory 8 | keys 8 | commands 8 | clients 4 | uptime 4 | evicts 1 |
  *           | loading 1 | stream 1 | synced keys 8 | n 4 | problem | n 4 | n x replica |
- *           | n 4 | n x move |
+ *           | n 4 | n x move | details, or nothing |
+ *   details | n 4 | version | errors 8 | command ns 8 | backup 8 | AOF 1 | save points 1 |
+ *           | n 4 | events, as in node/core/events_codec.h |
  *   replica | id 40 | lag 8 | age 4 |
  *   move    | target 40 | phase 1 | copied 8 | total 8 | slots 2 | n 4 | n x (first 2, last 2) | */
 #include "cluster/codec/stats.h"
@@ -34,9 +38,16 @@ static void put_header(struct buffer *into, size_t body_size)
     put_number(into, HEADER_TAIL, 8);
 }
 
-void stats_write_question(struct buffer *into)
+void stats_write_question(const struct stats_question *question, struct buffer *into)
 {
-    put_header(into, 0);
+    put_header(into, question->wants_details ? 8 : 0);
+    if (question->wants_details) put_number(into, question->known_event_id, 8);
+}
+
+static void put_text(struct buffer *into, struct bytes text)
+{
+    put_number(into, text.size, 4);
+    if (text.size > 0) buffer_append(into, text);
 }
 
 static void put_amount(struct buffer *into, uint64_t amount)
@@ -58,7 +69,17 @@ static void put_move(struct buffer *into, const struct move_stats *move)
     }
 }
 
-void stats_write_answer(const struct node_stats *stats, struct buffer *into)
+static void put_details(struct buffer *into, const struct node_details *details)
+{
+    put_text(into, bytes_text(details->version));
+    put_amount(into, details->errors_per_s);
+    put_amount(into, details->command_ns);
+    put_amount(into, details->last_backup_s);
+    put_number(into, details->has_aof, 1);
+    put_number(into, details->has_save_points, 1);
+}
+
+void stats_write_answer(const struct node_stats *stats, struct bytes events, struct buffer *into)
 {
     struct buffer body = { 0 };
     put_amount(&body, stats->used_bytes);
@@ -71,8 +92,7 @@ void stats_write_answer(const struct node_stats *stats, struct buffer *into)
     put_number(&body, stats->is_loading, 1);
     put_number(&body, stats->stream, 1);
     put_amount(&body, stats->synced_key_count);
-    put_number(&body, strlen(stats->problem), 4);
-    buffer_append_text(&body, stats->problem);
+    put_text(&body, bytes_text(stats->problem));
     put_number(&body, stats->replica_count, 4);
     for (unsigned i = 0; i < stats->replica_count; i++) {
         put_id(&body, &stats->replicas[i].id);
@@ -81,6 +101,10 @@ void stats_write_answer(const struct node_stats *stats, struct buffer *into)
     }
     put_number(&body, stats->move_count, 4);
     for (unsigned i = 0; i < stats->move_count; i++) put_move(&body, &stats->moves[i]);
+    if (stats->has_details) {
+        put_details(&body, &stats->details);
+        put_text(&body, events);
+    }
     put_header(into, body.size);
     buffer_append(into, buffer_bytes(&body));
     buffer_fini(&body);
@@ -97,11 +121,13 @@ static void take_header(struct cursor *cursor)
     if (take_number(cursor, 8) != HEADER_TAIL || !is_signed || !is_whole) cursor->failed = true;
 }
 
-bool stats_is_question(struct bytes message)
+enum err stats_read_question(struct bytes message, struct stats_question *question)
 {
     struct cursor cursor = { .left = message };
     take_header(&cursor);
-    return cursor_end(&cursor) == ERR_NONE;
+    *question = (struct stats_question){ .wants_details = cursor.left.size > 0 };
+    if (question->wants_details) question->known_event_id = take_number(&cursor, 8);
+    return cursor_end(&cursor);
 }
 
 static uint64_t take_up_to(struct cursor *cursor, size_t size, uint64_t max)
@@ -116,13 +142,14 @@ static uint64_t take_amount(struct cursor *cursor)
     return take_up_to(cursor, 8, COUNT_MAX);
 }
 
-static void take_problem(struct cursor *cursor, char problem[STATS_TEXT_MAX])
+/* `into` is all zero. */
+static void take_text(struct cursor *cursor, char *into, size_t capacity)
 {
-    size_t size = take_count(cursor, STATS_TEXT_MAX - 1, 1);
+    size_t size = take_count(cursor, capacity - 1, 1);
     const char *text = take(cursor, size);
     if (text == NULL) return;
     if (memchr(text, 0, size) != NULL) cursor->failed = true;
-    memcpy(problem, text, size);
+    memcpy(into, text, size);
 }
 
 static void take_move(struct cursor *cursor, struct move_stats *move)
@@ -140,7 +167,17 @@ static void take_move(struct cursor *cursor, struct move_stats *move)
     }
 }
 
-enum err stats_read_answer(struct bytes message, struct node_stats *stats)
+static void take_details(struct cursor *cursor, struct node_details *details)
+{
+    take_text(cursor, details->version, sizeof(details->version));
+    details->errors_per_s = take_amount(cursor);
+    details->command_ns = take_amount(cursor);
+    details->last_backup_s = take_amount(cursor);
+    details->has_aof = take_bool(cursor);
+    details->has_save_points = take_bool(cursor);
+}
+
+enum err stats_read_answer(struct bytes message, struct node_stats *stats, struct bytes *events)
 {
     struct cursor cursor = { .left = message };
     *stats = (struct node_stats){ 0 };
@@ -155,7 +192,7 @@ enum err stats_read_answer(struct bytes message, struct node_stats *stats)
     stats->is_loading = take_bool(&cursor);
     stats->stream = (enum stream_phase)take_up_to(&cursor, 1, STREAM_PHASE_COUNT - 1);
     stats->synced_key_count = take_amount(&cursor);
-    take_problem(&cursor, stats->problem);
+    take_text(&cursor, stats->problem, sizeof(stats->problem));
     stats->replica_count = (uint8_t)take_count(&cursor, STATS_REPLICAS_MAX, NODE_ID_SIZE);
     for (unsigned i = 0; i < stats->replica_count; i++) {
         take_id(&cursor, &stats->replicas[i].id);
@@ -164,5 +201,13 @@ enum err stats_read_answer(struct bytes message, struct node_stats *stats)
     }
     stats->move_count = (uint8_t)take_count(&cursor, STATS_MOVES_MAX, NODE_ID_SIZE);
     for (unsigned i = 0; i < stats->move_count; i++) take_move(&cursor, &stats->moves[i]);
+    *events = BYTES("");
+    stats->has_details = cursor.left.size > 0;
+    if (stats->has_details) {
+        take_details(&cursor, &stats->details);
+        size_t size = take_count(&cursor, UINT32_MAX, 1);
+        *events = bytes_of(cursor.left.data, size);
+        (void)take(&cursor, size);
+    }
     return cursor_end(&cursor);
 }

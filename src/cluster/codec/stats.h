@@ -14,6 +14,7 @@
 #define STATS_MOVES_MAX    4
 #define STATS_RANGES_MAX   8
 #define STATS_TEXT_MAX     160 /* with the terminator */
+#define STATS_VERSION_MAX  32  /* likewise */
 
 /* The numbers of these enums are on the wire. */
 enum stream_phase {
@@ -52,11 +53,25 @@ struct move_stats {
     } ranges[STATS_RANGES_MAX];
 };
 
+/* What nodes tell each other since release 0.4. */
+struct node_details {
+    char version[STATS_VERSION_MAX];
+    uint64_t errors_per_s;
+    uint64_t command_ns;    /* the mean of the commands of the last moments; 0: there were none */
+    uint64_t last_backup_s; /* Unix time; 0: none is known */
+    bool has_aof, has_save_points;
+};
+
+struct stats_question {
+    bool wants_details;
+    uint64_t known_event_id; /* with the details: the asker has the events up to this one */
+};
+
 struct node_stats {
     uint64_t used_bytes;
     uint64_t maxmemory_bytes; /* 0: no limit */
     uint64_t key_count;
-    uint64_t commands_per_s;
+    uint64_t commands_per_s; /* of clients; release 0.3 counts all */
     uint32_t client_count;
     uint32_t uptime_s;
     bool evicts; /* so it is normal that its memory is full */
@@ -67,14 +82,18 @@ struct node_stats {
     uint8_t replica_count, move_count;
     struct replica_stats replicas[STATS_REPLICAS_MAX];
     struct move_stats moves[STATS_MOVES_MAX];
+    bool has_details;
+    struct node_details details;
 };
 
 void move_stats_add_slots(struct move_stats *move, unsigned first, unsigned last);
 
-/* Whole messages, with the bus header. */
-void stats_write_question(struct buffer *into);
-void stats_write_answer(const struct node_stats *stats, struct buffer *into);
-bool stats_is_question(struct bytes message);
-NODISCARD enum err stats_read_answer(struct bytes message, struct node_stats *stats);
+/* Whole messages, with the bus header. `events` go only with details, and are opaque here; those
+ * that are read are a part of the message. */
+void stats_write_question(const struct stats_question *question, struct buffer *into);
+void stats_write_answer(const struct node_stats *stats, struct bytes events, struct buffer *into);
+NODISCARD enum err stats_read_question(struct bytes message, struct stats_question *question);
+NODISCARD enum err stats_read_answer(struct bytes message, struct node_stats *stats,
+                                     struct bytes *events);
 
 #endif

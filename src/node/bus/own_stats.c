@@ -3,6 +3,7 @@
 
 #include "base/memory.h"
 #include "cluster/view.h"
+#include "node/backup/last.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
 #include "node/repl/follow.h"
@@ -80,18 +81,33 @@ static void add_open_slots(const struct cluster *cluster, struct node_stats *sta
     }
 }
 
+static struct node_details details_of(const struct node *node)
+{
+    uint64_t commands = turns_rate(node, RATE_COMMANDS);
+    return (struct node_details){
+        .version = EIR_VERSION,
+        .errors_per_s = turns_rate(node, RATE_ERRORS),
+        .command_ns = commands > 0 ? turns_rate(node, RATE_COMMAND_NS) / commands : 0,
+        .last_backup_s = (uint64_t)MAX(backup_last_time_s(node), 0),
+        .has_aof = node->config->appendonly,
+        .has_save_points = node->config->save.count > 0,
+    };
+}
+
 void own_stats_gather(const struct node *node, struct node_stats *stats)
 {
     *stats = (struct node_stats){
         .used_bytes = memory_used(),
         .maxmemory_bytes = (uint64_t)node->config->maxmemory_bytes,
         .key_count = count_keys(node->keyspace),
-        .commands_per_s = turns_rate(node, RATE_COMMANDS),
+        .commands_per_s = turns_rate(node, RATE_CLIENT_COMMANDS),
         .uptime_s = (uint32_t)((node->clock.now_ms - node->started.now_ms) / 1000),
         .evicts = node->config->maxmemory_policy != CONFIG_POLICY_NOEVICTION,
         .is_loading = node_is_loading(node),
         .stream = stream_phase_of(node),
         .synced_key_count = count_keys(node->follow->incoming),
+        .has_details = true,
+        .details = details_of(node),
     };
     const char *problem = permit_why_not_serving(node);
     if (problem == NULL && !node_is_replica(node)) problem = engine_why_no_writes(node->engine);

@@ -13,6 +13,7 @@
 #include "cluster/view.h"
 #include "node/auth/admission.h"
 #include "node/bus/own_stats.h"
+#include "node/bus/peer_events.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
 
@@ -34,6 +35,7 @@ struct row {
     struct node_id id;
     time_ms asked_ms, answered_ms; /* last; 0: never */
     time_ms awaited_ms;            /* since the first unanswered question; 0: there is none */
+    uint64_t known_event_id;
     struct node_stats stats;
 };
 
@@ -42,6 +44,7 @@ struct peer_table {
     size_t count;
     bool is_round_due;
     time_ms round_ms, first_round_ms;
+    struct peer_events events;
 };
 
 /* The index of the node at the other end, or -1. */
@@ -130,9 +133,12 @@ static void ask_round(struct node *node, struct peer_table *table)
         count = rank(chosen, count, size, (struct candidate){ link, row, urgency_of(row, now_ms) });
     }
     for (size_t i = 0; i < count; i++) {
-        struct buffer question = { 0 };
-        stats_write_question(&question);
-        send_message(node, chosen[i].link, &question);
+        /* Details came with the same release as the keys of members. */
+        struct stats_question question = { .wants_details = chosen[i].link->takes_keys,
+                                           .known_event_id = chosen[i].row->known_event_id };
+        struct buffer message = { 0 };
+        stats_write_question(&question, &message);
+        send_message(node, chosen[i].link, &message);
         chosen[i].row->asked_ms = now_ms;
         if (chosen[i].row->awaited_ms == 0) chosen[i].row->awaited_ms = now_ms;
     }
@@ -168,14 +174,29 @@ struct peer_stats peer_stats_find(const struct node *node, size_t index)
     return (struct peer_stats){ &row->stats, node->clock.now_ms - row->answered_ms, false };
 }
 
+const struct peer_events *peer_stats_events(struct node *node)
+{
+    struct peer_table *table = node->peer_table;
+    struct row *own = find_row(node, table, 0);
+    if (own == NULL) return &table->events;
+    struct buffer records = { 0 };
+    peer_events_write(node->events, own->known_event_id, &records);
+    peer_events_merge(&table->events, &own->id, buffer_bytes(&records), &own->known_event_id);
+    buffer_fini(&records);
+    return &table->events;
+}
+
 /* ---- receiving ---- */
 
-static void answer(struct node *node, struct link *link)
+static void answer(struct node *node, struct link *link, const struct stats_question *question)
 {
     struct node_stats stats;
     own_stats_gather(node, &stats);
-    struct buffer message = { 0 };
-    stats_write_answer(&stats, &message);
+    stats.has_details = question->wants_details;
+    struct buffer events = { 0 }, message = { 0 };
+    if (question->wants_details) peer_events_write(node->events, question->known_event_id, &events);
+    stats_write_answer(&stats, buffer_bytes(&events), &message);
+    buffer_fini(&events);
     send_message(node, link, &message);
 }
 
@@ -184,13 +205,16 @@ void peer_stats_receive(struct node *node, struct link *link, struct bytes messa
     if (node->debug->drops_messages && node->debug->dropped_type == -2) return;
     ptrdiff_t index = find_peer(node, link);
     if (index < 0) return;
-    if (stats_is_question(message)) {
-        answer(node, link);
+    struct stats_question question;
+    if (stats_read_question(message, &question) == ERR_NONE) {
+        answer(node, link, &question);
         return;
     }
     struct row *row = find_row(node, node->peer_table, index);
     struct node_stats stats;
-    if (row == NULL || !may_ask(node, link) || stats_read_answer(message, &stats)) return;
+    struct bytes events;
+    if (row == NULL || !may_ask(node, link) || stats_read_answer(message, &stats, &events)) return;
+    peer_events_merge(&node->peer_table->events, &row->id, events, &row->known_event_id);
     row->stats = stats;
     row->answered_ms = node->clock.now_ms;
     row->awaited_ms = 0;
@@ -201,6 +225,7 @@ void peer_stats_receive(struct node *node, struct link *link, struct bytes messa
 static void peer_stats_forget(struct node *node)
 {
     struct peer_table *table = node->peer_table;
+    peer_events_fini(&table->events);
     memory_free(table->rows);
     table->rows = NULL;
     table->count = 0;

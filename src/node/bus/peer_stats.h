@@ -7,6 +7,7 @@
 
 struct link;
 struct node;
+struct peer_events;
 
 struct peer_stats {
     const struct node_stats *stats; /* borrowed until the next turn; NULL: unknown */
@@ -20,6 +21,8 @@ void peer_stats_refresh(struct node *node);
 bool peer_stats_are_ready(struct node *node);
 /* Of the known node with this index. */
 struct peer_stats peer_stats_find(const struct node *node, size_t index);
+/* Those of this node, and what the others have told. Borrowed until the next turn. */
+const struct peer_events *peer_stats_events(struct node *node);
 
 /* A bus message of a type that the cluster core does not know. */
 void peer_stats_receive(struct node *node, struct link *link, struct bytes message);

@@ -139,7 +139,12 @@ void turns_cron(struct node *node)
     time_ms passed_ms = node->clock.now_ms - turns->rated_ms;
     if (passed_ms <= 0) return;
     turns->rated_ms = node->clock.now_ms;
-    rate_sample(turns, RATE_COMMANDS, engine_counters(node->engine)->commands, passed_ms);
+    const struct engine_counters *counters = engine_counters(node->engine);
+    uint64_t internal = MIN(counters->internal_commands, counters->commands);
+    rate_sample(turns, RATE_COMMANDS, counters->commands, passed_ms);
+    rate_sample(turns, RATE_CLIENT_COMMANDS, counters->commands - internal, passed_ms);
+    rate_sample(turns, RATE_COMMAND_NS, counters->command_ns, passed_ms);
+    rate_sample(turns, RATE_ERRORS, counters->error_replies, passed_ms);
     rate_sample(turns, RATE_NET_IN, node->traffic.net_in, passed_ms);
     rate_sample(turns, RATE_NET_OUT, node->traffic.net_out, passed_ms);
     rate_sample(turns, RATE_REPL_IN, node->traffic.net_repl_in, passed_ms);

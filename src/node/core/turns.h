@@ -13,6 +13,9 @@ struct node;
 
 enum turn_rate {
     RATE_COMMANDS,
+    RATE_CLIENT_COMMANDS,
+    RATE_COMMAND_NS,
+    RATE_ERRORS,
     RATE_NET_IN,
     RATE_NET_OUT,
     RATE_REPL_IN,

@@ -33,6 +33,8 @@ static const struct option_row rows[] = {
     { "--cluster-to", OPTION_TEXT, FIELD(to), 0, 0 },
     { "--cluster-slots", OPTION_INTEGER, FIELD(slots), 0, INT32_MAX },
     { "--follow", OPTION_FLAG, FIELD(follows), 0, 0 },
+    { "--since", OPTION_TEXT, FIELD(since), 0, 0 },
+    { "--level", OPTION_TEXT, FIELD(level), 0, 0 },
     { "--cluster-yes", OPTION_FLAG, FIELD(says_yes), 0, 0 },
     { "--cluster-timeout", OPTION_INTEGER, FIELD(timeout_ms), 1, INT32_MAX },
     { "--cluster-pipeline", OPTION_INTEGER, FIELD(pipeline), 1, 100000 },

@@ -10,6 +10,7 @@
 #include "os/clock.h"
 #include "os/terminal.h"
 #include "tools/common/json.h"
+#include "tools/common/since.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -49,6 +50,8 @@ struct history {
     struct event_source *sources;
     size_t count;
     size_t round;
+    time_ms since_ms; /* Unix time; earlier events are not shown */
+    bool shows_notices;
 };
 
 /* ---- asking -------------------------------------------------------------------------------- */
@@ -169,6 +172,12 @@ static int compare_entries(const void *left, const void *right)
     return (a->id > b->id) - (a->id < b->id);
 }
 
+static bool is_wanted(const struct history *history, const struct resp_value *map)
+{
+    return field_integer(map, "time") >= history->since_ms &&
+           (history->shows_notices || strcmp(field_text(map, "level"), "notice") != 0);
+}
+
 /* The events of this round's replies that were not shown yet. The caller frees the array. */
 static struct entry *merge(struct history *history, size_t *count)
 {
@@ -184,6 +193,7 @@ static struct entry *merge(struct history *history, size_t *count)
             int64_t id = field_integer(map, "id");
             if (id <= source->last_id) continue;
             source->last_id = id;
+            if (!is_wanted(history, map)) continue;
             entries[(*count)++] = (struct entry){ source, map, field_integer(map, "time"), id };
         }
     }
@@ -323,10 +333,36 @@ static bool show_round(struct history *history, bool is_document)
     return has_answer;
 }
 
+static bool read_filters(const struct cluster_options *options, struct history *history)
+{
+    struct console *console = history->view->console;
+    struct bytes level = bytes_text(options->level != NULL ? options->level : "notice");
+    history->shows_notices = bytes_equal(level, BYTES("notice"));
+    if (!history->shows_notices && !bytes_equal(level, BYTES("warning"))) {
+        console_fail(console, "[ERR] --level takes notice or warning, not '%s'\n", options->level);
+        return false;
+    }
+    if (options->since == NULL) return true;
+    struct since since;
+    if (!since_read(bytes_text(options->since), clock_wall_ms(), &since)) {
+        console_fail(console,
+                     "[ERR] --since takes an age such as 90s, 15m, 2h or 1d, or a time such as "
+                     "2026-03-01T16:50, not '%s'\n",
+                     options->since);
+        return false;
+    }
+    history->since_ms = since.wall_ms;
+    /* Twice, because summer time may begin or end between the first guess and the moment. */
+    for (int i = 0; since.is_local && i < 2; ++i)
+        history->since_ms = since.wall_ms - clock_zone_offset_ms(history->since_ms);
+    return true;
+}
+
 int subcommand_events(struct cluster_run *run)
 {
     struct view *view = &run->view;
     struct history history = { .view = view, .muted = { .is_muted = true } };
+    if (!read_filters(run->options, &history)) return 1;
     struct members members;
     struct server *entry = server_create(&view->options, view->console, run->host, run->port);
     if (entry == NULL || !server_refresh(entry, &members)) {

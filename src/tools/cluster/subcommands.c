@@ -26,6 +26,8 @@ static const struct subcommand_row rows[] = {
     { "check", subcommand_check, 1, 2, true, NODE, "--cluster-search-multiple-owners\n" },
     { "info", subcommand_info, 1, 2, true, NODE, "" },
     { "events", subcommand_events, 1, 2, true, NODE,
+      "--since <age such as 15m, or time such as 2026-03-01T16:50>\n"
+      "--level <notice or warning>\n"
       "--follow (with --json: one object per line)\n" },
     { "fix", subcommand_fix, 1, 2, true, NODE,
       "--cluster-search-multiple-owners\n"

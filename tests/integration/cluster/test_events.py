@@ -127,6 +127,45 @@ class OneNode(eirtest.TestCase):
             for words in (-1,), ("x",), (1, 2):
                 self.assertEqual(client.ask("CLUSTER", "EVENTS", *words).code, "ERR")
 
+    def test_since_and_level_narrow_the_history(self):
+        node = self.new_server(cluster_enabled="yes")
+        pathlib.Path(node.folder, events.FILE).write_bytes(b"spoilt")
+        node.start().call("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        node.call("DEBUG", "SLEEP", 0.3)
+        stall = events.wait(node, "stalled")
+        node.call("CONFIG", "SET", "maxmemory", 1)
+        wait_until(lambda: node.client().ask("SET", "k", "v").code == "OOM")
+        events.wait(node, "maxmemory-refuses")
+
+        def run(*words):
+            return cluster_cli.Tool(eirtest.eir_cli(), "events", place(node), *words,
+                                    options=["--json"], environment={"TZ": "EAST-2"}).end()
+
+        def shown(*words):
+            return json.loads(run(*words).out)["events"]
+
+        def text(at_ms, hours):
+            moment = time.gmtime(at_ms // 1000 + hours * 3600)
+            return time.strftime("%Y-%m-%dT%H:%M:%S", moment) + ".%03d" % (at_ms % 1000)
+
+        everything = shown()
+        for since in "1h30m", "999999999d", "2024-02-29", "1970-01-01 00:00":
+            self.assertEqual(shown("--since", since)[:len(everything)], everything)
+        for at_ms in stall["time"], stall["time"] + 1:
+            later = [event for event in everything if event["time"] >= at_ms]
+            for since in (text(at_ms, 0) + "Z", text(at_ms, 2), text(at_ms, 1) + "+01:00",
+                          text(at_ms, -5) + "-05:00"):
+                self.assertEqual(shown("--since", since)[:len(later)], later, since)
+        self.assertNotIn("started", [event["kind"] for event in shown("--since", "0s")])
+        self.assertEqual(shown("--since", "9999-12-31"), [])
+        self.assertEqual({event["level"] for event in everything}, {"notice", "warning"})
+        self.assertEqual({event["level"] for event in shown("--level", "warning")}, {"warning"})
+        for words in (("--level", "loud"), *(("--since", since) for since in (
+                "", "15", "m", "-1h", "2026-02-29", "2026-03-01T24:00", "2026-03-01T16:50x"))):
+            done = run(*words)
+            self.assertEqual(done.status, 1, words)
+            self.assertIn(words[0] + " takes", done.out + done.err)
+
     def test_it_works_in_standalone_client_mode_and_not_without_a_cluster(self):
         member = one_shard.Member()
         self.addCleanup(member.cleanup)

@@ -85,7 +85,10 @@ class Content(PagesCase):
     def test_a_server_tells_of_full_memory_and_of_a_lost_primary(self):
         server = self.start_with_pages(maxmemory=1000)
         self.assertEqual(server.client().ask("SET", "k", "v").code, "OOM")
-        self.assertIn("refuses writes: OOM", status(server)["health"]["summary"])
+        health = status(server)["health"]
+        self.assertIn("refuses writes: OOM", health["summary"])
+        self.assertEqual((health["impact"], health["remedy"]),
+                         ("Writes are refused", "Remove the cause on that node"))
         server.call("CONFIG", "SET", "maxmemory", 1 << 30)
         wait_until(lambda: status(server)["health"]["level"] == "ok", 20)
         server.call("REPLICAOF", "127.0.0.1", eirtest.free_port())
@@ -105,6 +108,7 @@ class Content(PagesCase):
             client.send(*[word.replace(";", " ") for word in cause.split()])
             wait_until(lambda words=words: words in status(server)["health"]["summary"], 30)
             self.assertEqual(status(server)["health"]["level"], "critical")
+            self.assertIn("refused", status(server)["health"]["impact"])
             other.call(*cure.split())
             wait_until(lambda: status(server)["health"]["level"] == "ok", 30)
 
@@ -137,6 +141,61 @@ class Content(PagesCase):
         wait_until(lambda: entry(viewer, replica)["state"] != "up", 30)
         self.assertIsNone(entry(viewer, replica)["stats"])
         self.assertIn(status(viewer)["health"]["level"], ("warning", "critical"))
+
+    def test_only_the_commands_of_clients_are_counted(self):
+        cluster = self.start_named_cluster(shards=1, replicas=1)
+        primary = cluster.primary_of(0)
+        replica, = cluster.replicas_of(primary)
+        with primary.client() as client:
+            def rates():
+                client.call("EVAL", "for i = 1, 5000 do redis.call('INCR', KEYS[1]) end", 1, "n")
+                found = [entry(primary, node)["stats"] for node in (primary, replica)]
+                is_busy = int(replica.client().info("stats")["instantaneous_ops_per_sec"]) > 5000
+                return is_busy and all(found) and found[0]["commands_per_s"] > 0 and [
+                    entry(node, node)["stats"]["commands_per_s"] for node in (primary, replica)]
+            self.assertLess(max(wait_until(rates, 30)), 1000)
+
+    def test_a_node_shows_the_details_and_the_failover_of_others(self):
+        cluster = self.start_named_cluster(shards=3, replicas=1)
+        viewer, primary = cluster.primary_of(0), cluster.primary_of(SLOT_COUNT - 1)
+        replica, = cluster.replicas_of(primary)
+        replica.call("CONFIG", "SET", "appendonly", "yes", "save", "")
+        replica.call("CLUSTER", "BACKUP-DONE")
+        done_s = int(replica.client().info("persistence")["eir_last_backup_time"])
+        wanted = {"version": status(viewer)["version"], "aof": True, "snapshots": False,
+                  "last_backup": done_s * 1000}
+        wait_until(lambda: wanted.items() <= (
+            entry(viewer, replica)["stats"] or {}).get("details", {}).items(), 30)
+        old, new = entry(viewer, primary)["id"], entry(viewer, replica)["id"]
+
+        def failovers():
+            return [event for event in status(viewer)["cluster"]["events"]
+                    if event["kind"] == "failover" and event["other"] == old]
+        before_ms = status(viewer)["time"]
+        primary.kill()
+        wait_until(failovers, 60)
+        key = eirtest.keys_of_slots([SLOT_COUNT - 1])[SLOT_COUNT - 1]
+        with replica.client() as client:
+            wait_until(lambda: not hasattr(client.ask("SET", key, "value"), "code"), 30)
+        wait_until(lambda: "first_write" in failovers()[0], 30)
+        failover, = failovers()
+        self.assertEqual((failover["reporter"], failover["node"]), (new, new))
+        self.assertIn("the old primary", failover["cause"])
+        dead, found = entry(viewer, primary), status(viewer)
+        self.assertEqual(dead["state"], "down")
+        self.assertTrue(before_ms - 60000 < dead["down_since"] <= found["time"], dead)
+        self.assertEqual({event["reporter"] for event in found["events"]}, {found["nodes"][0]["id"]})
+
+    @eirtest.needs_released
+    def test_release_0_3_and_this_one_show_each_others_figures(self):
+        programs = [eirtest.eir_server(), eirtest.released_server(3)]
+        cluster = eirtest.Cluster(shards=2, replicas=0, form="commands", programs=programs,
+                                  node_timeout_ms=60000)
+        self._servers += cluster.nodes
+        give_pages(cluster.nodes)
+        ours, released = cluster.start().nodes
+        self.assertIsNone(wait_until(lambda: entry(ours, released)["stats"], 30)["details"])
+        self.assertGreater(wait_until(lambda: entry(released, ours)["stats"], 30)["used_bytes"], 0)
 
     @eirtest.needs_peer
     @eirtest.needs_released

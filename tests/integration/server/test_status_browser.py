@@ -6,6 +6,7 @@ import http.server
 import json
 import os
 import pathlib
+import re
 import threading
 
 import eirtest
@@ -22,6 +23,8 @@ def hundred_nodes(sample):
     """A real status, with its node made into 33 shards of three and a witness."""
     made = copy.deepcopy(sample)
     made["health"] = {"level": "warning", "summary": "Node eir-40 is down",
+                      "impact": "All requests are served", "since": sample["time"] - 754_000,
+                      "remedy": "Start that node, or replace it",
                       "survival": "This cluster survives the loss of any one node."}
     made["cluster"].update(mode="consensus", voters=7, voters_reachable=7, slots=[
         [shard * SLOT_COUNT // 33, (shard + 1) * SLOT_COUNT // 33 - 1, 3 * shard]
@@ -40,7 +43,8 @@ def hundred_nodes(sample):
     for first, last, owner in made["cluster"]["slots"]:
         made["nodes"][owner]["slot_count"] = last - first + 1
     made["nodes"][99].update(role="witness")
-    made["nodes"][40].update(state="down", stats=None, lag=None, link=None)
+    made["nodes"][40].update(state="down", stats=None, lag=None, link=None,
+                             down_since=sample["time"] - 754_000)
     made["nodes"][71].update(link="syncing", lag=None)
     made["nodes"][71]["stats"].update(synced_keys=4_000_000)
     return made
@@ -94,7 +98,10 @@ class Page(PagesCase, planner.PlannerCase):
         self.browser.wait_text("#totals", "Keys 4,096")
         for node in cluster.nodes:
             self.wait_row(node, node.options["availability-zone"], "Up", "MiB")
-        self.wait_row(replica, "Replica", "this node", " B ")
+        self.wait_row(replica, "Replica", "this node", " B ", status(replica)["version"],
+                      "no backup")
+        self.browser.wait_text("#impact", "All requests are served")
+        self.browser.wait_text("#slots-note", "all 16,384 are served")
         self.scene("well")
 
         self.browser.evaluate("window.kept = document.querySelector('tr.node')")
@@ -104,14 +111,47 @@ class Page(PagesCase, planner.PlannerCase):
         name = primary.options["cluster-announce-human-nodename"]
         self.browser.wait_text("#summary", "Node %s is down" % name)
         self.browser.wait_text("#survival", "does not survive")
-        self.browser.evaluate("document.getElementById('more').click()")  # stalls add events too
-        self.browser.wait_text("#events li", name)
+        self.browser.wait_text("tr.problem.critical", "Down since")
+        self.browser.wait_text("#events li.failover", "replaced %s. Cause: the old primary" % name)
+        entry, = (text for text in self.browser.texts("li.failover") if "replaced " + name in text)
+        self.assertRegex(entry, r"Failover in [\d.]+ m?s")
         self.assertTrue(self.browser.evaluate("kept.isConnected"), "rows are updated in place")
         self.scene("failover")
+        self.browser.evaluate("document.getElementById('more').click()")
+        self.browser.wait_text("#events li", "in place of " + name)
 
         primary.start()
         self.wait_row(primary, "Replica", "Up", "MiB")
         self.browser.wait_text("#summary", "All is well")
+
+    def test_an_outage_is_told_as_clients_see_it(self):
+        cluster = self.start_named_cluster(shards=3, replicas=0, node_timeout_ms=2000,
+                                           cluster_require_full_coverage="no")
+        viewer, second, third = (cluster.primary_of(slot) for slot in (0, 8000, SLOT_COUNT - 1))
+        self.open(viewer.pages)
+        self.browser.wait_text("#impact", "All requests are served")
+        with viewer.client() as client:
+            def shows_errors():
+                for _ in range(20):
+                    client.ask("GET")
+                return any(re.match("Errors/s [1-9]", text)
+                           for text in self.browser.texts("figcaption"))
+            wait_until(shows_errors, 30, "errors in their graph")
+        wait_until(lambda: self.browser.evaluate(
+            "document.querySelector('figure.errors path').getTotalLength() > 0"), 30, "a line")
+
+        third.kill()
+        self.browser.wait_text("#impact", "Requests for 33% of the slots are refused")
+        self.browser.wait_text("#since", "since")
+        self.browser.wait_text("#remedy", "What to do: Start")
+        wait_until(lambda: self.browser.texts(".run.lost") == ["Shard 3"], 30, "one is crossed")
+        self.scene("partly-down")
+
+        second.kill()
+        self.browser.wait_text("#impact", "All requests are refused")
+        self.browser.wait_text("#slots-note", "0 served, 16,384 not served")
+        self.assertEqual(len(self.browser.texts(".run.lost")), 3)
+        self.scene("down")
 
     def test_a_rebalance_is_shown_with_its_progress(self):
         cluster = self.start_named_cluster(shards=3, replicas=0, node_timeout_ms=15000)
@@ -138,6 +178,9 @@ class Page(PagesCase, planner.PlannerCase):
         self.browser.wait_text("#slots", "Shard 4")
         wait_until(lambda: self.browser.texts("#work") == [], 20, "no move is left")
         self.scene("rebalanced")
+        titles = self.browser.texts("tr.shard")
+        self.open(sources[1].pages)
+        wait_until(lambda: self.browser.texts("tr.shard") == titles, 20, "a new tab agrees")
         data.check()
 
     def test_a_stand_alone_server_that_blocks_and_stops(self):
@@ -153,9 +196,9 @@ class Page(PagesCase, planner.PlannerCase):
 
         with server.client() as client:
             client.send("DEBUG", "SLEEP", 100)
-            self.browser.wait_text("#summary", "This node is busy")
+            self.browser.wait_text("#impact", "This node is busy")
             server.kill()
-        self.browser.wait_text("#summary", "This node does not answer")
+        self.browser.wait_text("#impact", "This node does not answer")
         self.wait_row(replica, "Replica")
         self.scene("gone")
         server.start()

@@ -12,16 +12,26 @@ const LARGE_NODES = 16; // from so many on there are an overview and filters
 const EVENTS_FOLDED = 8;
 const WORK_ROWS_MAX = 12;
 const HUES = 6;
+const GRAPH_MS = 300000;
+const GRAPH_GAP_MS = 5000; // the line breaks where nothing was collected for so long
+const GRAPH_WIDTH = 300;
+const GRAPH_HEIGHT = 40;
+const REPEAT_MS = 5000; // nodes that say the same within it get one entry
 // As in health.c.
 const ACK_AGE_MAX_MS = 5000;
 const FULL_SHARE = 0.9;
 const LEVELS = ["ok", "unknown", "changing", "warning", "critical"];
 
-const view = { status: null, failure: null, isPaused: false, showsAllEvents: false, order: [] };
+const view = { status: null, failure: null, isPaused: false, showsAllEvents: false,
+               samples: [], finding: null };
 
 // ---- elements ----
 
 const byId = id => document.getElementById(id);
+
+const SVG_TAGS = ["svg", "path"];
+const create = tag => (SVG_TAGS.includes(tag)
+  ? document.createElementNS("http://www.w3.org/2000/svg", tag) : document.createElement(tag));
 
 // h("td.lag", {title: "..."}, children...). Children that are null, false or "" are left out.
 function h(selector, attributes, ...children) {
@@ -45,7 +55,7 @@ function patch(parent, ...children) {
     const old = parent.childNodes[index];
     let node = old;
     if (old?.nodeName.toLowerCase() !== (child.tag ?? "#text")) {
-      node = child.tag ? document.createElement(child.tag) : document.createTextNode("");
+      node = child.tag ? create(child.tag) : document.createTextNode("");
       if (old) old.replaceWith(node);
       else parent.append(node);
     }
@@ -88,12 +98,13 @@ function duration(ms) {
 
 const clock = ms => new Date(ms).toLocaleTimeString("en-GB");
 
-function moment(ms, nowMs) {
-  const date = new Date(ms);
-  if (date.toDateString() === new Date(nowMs).toDateString())
-    return `${clock(ms)}.${String(date.getMilliseconds()).padStart(3, "0")}`;
-  return `${date.toLocaleDateString("en-GB", { day: "numeric", month: "short" })} ${clock(ms)}`;
-}
+const isSameDay = (ms, nowMs) => new Date(ms).toDateString() === new Date(nowMs).toDateString();
+const day = ms => new Date(ms).toLocaleDateString("en-GB", { day: "numeric", month: "short" });
+const when = (ms, nowMs) => (isSameDay(ms, nowMs) ? clock(ms) : `${day(ms)} ${clock(ms)}`);
+const moment = (ms, nowMs) =>
+  when(ms, nowMs) + (isSameDay(ms, nowMs) ? `.${String(ms % 1000).padStart(3, "0")}` : "");
+const nanoseconds = ns => scaled(ns, 1000, [" ns", " µs", " ms", " s"]);
+const milliseconds = ms => (ms < 120000 ? scaled(ms, 1000, [" ms", " s"]) : duration(ms));
 
 function rangesText(ranges, slotCount) {
   const shown = ranges.slice(0, 3);
@@ -123,10 +134,12 @@ const isMissing = node => node.state !== "up" && node.state !== "unknown";
 function stateOf(node) {
   if (node.state === "unknown") return ["unknown", "Unknown"];
   if (node.state === "down") return ["critical", "Down"];
-  if (node.state === "suspected") return ["warning", "Suspected"];
+  // Without a majority nobody is marked FAIL, however long it has been dead.
+  if (node.state === "suspected") return ["critical", "Suspected"];
   if (node.state === "unreachable") return ["warning", "No answer"];
   if (node.stats?.loading) return ["changing", "Loading"];
   if (node.link === "syncing") return ["changing", "Syncing"];
+  if (node.slots_refused) return ["critical", "Not serving"];
   if (node.stats?.problem) return [node.slot_count > 0 ? "critical" : "warning", "Not serving"];
   if (node.stats && isFull(node.stats)) return ["warning", "Memory full"];
   if (node.link === "down") return ["warning", "Link down"];
@@ -142,15 +155,11 @@ function headOf(node, nodes, owners) {
   return head.slot_count > 0 ? head : owners.get(head.shard) ?? head;
 }
 
-// Shards are numbered by their first slots, and keep their order while the page is open.
+// By their first slots, and by nothing that a tab remembers: all viewers mean the same by a number.
 function numberShards(shards) {
   const key = shard => shard.head.shard ?? shard.head.id;
-  const place = shard => {
-    const known = view.order.indexOf(key(shard));
-    return known >= 0 ? known - view.order.length : shard.ranges[0]?.[0] ?? SLOT_COUNT;
-  };
-  shards.sort((a, b) => place(a) - place(b));
-  view.order = shards.map(key);
+  const place = shard => shard.ranges[0]?.[0] ?? SLOT_COUNT;
+  shards.sort((a, b) => place(a) - place(b) || (key(a) < key(b) ? -1 : 1));
   shards.forEach((shard, index) => {
     shard.number = index + 1;
     shard.hue = `hue-${index % HUES}`;
@@ -192,25 +201,43 @@ function summaryOf(status, model) {
     status.nodes.find(node => node.address === address)?.name ?? address);
 }
 
-function remedyOf(status) {
-  const verdict = status.cluster?.health;
-  if (!verdict?.remedy || verdict.summary !== status.health.summary) return "";
-  const bound = verdict.until ? `, until ${clock(verdict.until)} at the latest` : "";
-  return `Since ${clock(verdict.since)}${bound}. ${verdict.remedy}.`;
+function remedyOf({ health, cluster, time }) {
+  const until = cluster?.health.summary === health.summary && cluster.health.until;
+  return health.remedy && [h("b", {}, "What to do: "), `${health.remedy}.`,
+                           until && ` The wait ends by ${when(until, time)}.`];
+}
+
+// Where the server does not know when a finding began, the page tells when it first saw it.
+function noteFinding({ health, time }) {
+  const key = `${health.impact} ${health.remedy}`;
+  if (view.finding?.key !== key) view.finding = { key, time };
+}
+
+function sinceOf({ health, time }) {
+  if (!health.remedy) return "";
+  return health.since ? `since ${when(health.since, time)} (${duration(time - health.since)})`
+    : `since ${when(view.finding.time, time)} or earlier`;
 }
 
 function showHealth(model) {
   const { failure, status } = view;
   const level = failure ? "unknown" : status.health.level;
-  const summary = failure ? failure.summary : summaryOf(status, model);
+  const headline = failure ? failure.summary : status.health.impact;
+  const since = failure ? "" : sinceOf(status);
+  // The time goes with what is wrong: the first line if clients suffer, or else the finding.
+  const isServed = headline === "All requests are served";
   const age = status ? ` What is shown below is from ${clock(status.time)}.` : "";
   byId("health").dataset.level = level;
-  patch(byId("summary"), summary);
+  patch(byId("impact"), headline);
+  patch(byId("since"), !isServed && since);
+  patch(byId("summary"), !failure && summaryOf(status, model),
+        isServed && since && h("span.muted", {}, ` ${since}`));
   patch(byId("remedy"), failure ? "" : remedyOf(status));
   patch(byId("survival"),
         failure ? failure.detail + age : withNames(status.health.survival, model));
   byId("content").classList.toggle("stale", failure !== null);
-  document.title = `${summary} · ${status?.cluster?.name ?? "Eir"}`;
+  const title = isServed ? summaryOf(status, model) : headline;
+  document.title = `${title} · ${status?.cluster?.name ?? "Eir"}`;
 }
 
 function showFrame({ status, cluster, nodes }) {
@@ -231,7 +258,12 @@ function total(nodes, of, format) {
   return (known.length < nodes.length ? "≥ " : "") + format(sum(known, node => of(node.stats)));
 }
 
-function showTotals({ cluster, nodes, shards }) {
+// A replica of release 0.3 counts its primary's stream among its commands.
+const withClients = ({ cluster, nodes }) =>
+  (cluster ? nodes.filter(node => node.slot_count > 0 || node.stats?.details) : [nodes[0]]);
+
+function showTotals(model) {
+  const { cluster, nodes, shards } = model;
   const outOf = (part, whole) => [part, h("small", {}, ` of ${whole}`)];
   const counted = cluster ? nodes.filter(node => !isMissing(node)) : [nodes[0]];
   const owners = cluster ? nodes.filter(node => node.slot_count > 0) : counted;
@@ -248,12 +280,65 @@ function showTotals({ cluster, nodes, shards }) {
   ];
   figures.push(["Keys", total(owners, stats => stats.keys, amount)],
                ["Memory", total(counted, stats => stats.used_bytes, bytes)],
-               ["Commands/s", total(owners, stats => stats.commands_per_s, amount)]);
+               ["Commands/s", total(withClients(model), stats => stats.commands_per_s, amount)]);
   patch(byId("totals"), figures.map(([name, value]) =>
     h("div", {}, h("dt", {}, name), h("dd", {}, value))));
 }
 
+// ---- graphs: the page collects their samples while it is open ----
+
+const GRAPHS = [["requests", "Commands/s", amount], ["errors", "Errors/s", amount],
+                ["latency", "Latency", nanoseconds], ["memory", "Memory", bytes]];
+
+function collectSample(status) {
+  if (view.samples.at(-1)?.time === status.time) return;
+  const all = status.nodes.map(node => node.stats).filter(Boolean);
+  const detailed = all.filter(stats => stats.details);
+  const timed = sum(detailed, stats => stats.commands_per_s);
+  const busyNs = sum(detailed, stats => stats.commands_per_s * stats.details.command_ns);
+  view.samples = view.samples.filter(({ time }) =>
+    time < status.time && time >= status.time - GRAPH_MS);
+  view.samples.push({
+    time: status.time,
+    requests: sum(withClients(status), node => node.stats?.commands_per_s ?? 0),
+    errors: sum(detailed, stats => stats.details.errors_per_s),
+    latency: timed > 0 ? busyNs / timed : null,
+    memory: sum(all, stats => stats.used_bytes),
+  });
+}
+
+// The scale begins at zero, and the time ends with the last sample.
+function lineOf(samples, key, top, spanMs) {
+  const end = samples.at(-1).time;
+  return samples.map((sample, index) => {
+    if (sample[key] === null) return "";
+    const last = samples[index - 1];
+    const x = GRAPH_WIDTH * (1 - (end - sample.time) / spanMs);
+    const y = GRAPH_HEIGHT * (1 - sample[key] / (top || 1));
+    const point = `${x.toFixed(1)} ${y.toFixed(1)}`;
+    const goesOn = last && last[key] !== null && sample.time - last.time < GRAPH_GAP_MS;
+    return goesOn ? `L${point}` : `M${point}h0`;
+  }).join("");
+}
+
+function showGraphs() {
+  const { samples } = view;
+  const minutes = Math.ceil((samples.at(-1).time - samples[0].time) / 60000) || 1;
+  patch(byId("graphs"), GRAPHS.map(([key, name, format]) => {
+    const top = Math.max(...samples.map(sample => sample[key] ?? 0));
+    const now = samples.at(-1)[key];
+    return h(`figure.${key === "errors" && top > 0 ? "errors" : ""}`, {},
+      h("figcaption", {}, h("span", {}, name), " ", h("b", {}, now === null ? "–" : format(now))),
+      h("svg", { viewBox: `0 0 ${GRAPH_WIDTH} ${GRAPH_HEIGHT}`, preserveAspectRatio: "none",
+                 "aria-hidden": "true" },
+        h("path", { d: lineOf(samples, key, top, minutes * 60000) })),
+      h("small", {}, `last ${minutes} min, peak ${format(top)}`));
+  }));
+}
+
 // ---- the slot map ----
+
+const isServing = node => !isMissing(node) && !node.slots_refused;
 
 // [first, last, owner] for all slots, with the owner -1 where there is none.
 function runsOf(slots) {
@@ -279,19 +364,19 @@ function showSlots({ cluster, nodes, groups, moves }) {
     const pixels = (last - first + 1) * slotPixels;
     const name = shard ? `Shard ${shard.number}` : "No owner";
     const label = pixels > 70 ? name : pixels > 20 && shard?.number;
-    const look = !shard || isMissing(shard.head) ? "lost" : shard.hue;
-    return h(`div.run.${look}.${pixels > 5 ? "wide" : ""}`,
-             { style: place(first, last), title: `${name}: slots ${first}–${last}` },
+    const look = shard && isServing(shard.head) ? shard.hue : "lost";
+    const title = `${name}: slots ${first}–${last}${look === "lost" ? ", not served" : ""}`;
+    return h(`div.run.${look}.${pixels > 5 ? "wide" : ""}`, { style: place(first, last), title },
              h("span", {}, label));
   });
   patch(byId("slots"), runs, moves.map(move => move.slots.map(([first, last]) =>
     h("div.moving", { style: place(first, last), title: `Moving: slots ${first}–${last}` }))));
 
-  const served = sum(nodes, node => (isMissing(node) ? 0 : node.slot_count));
+  const served = sum(nodes, node => (isServing(node) ? node.slot_count : 0));
   const moving = sum(moves, move => move.slot_count);
   const note = [
-    served === SLOT_COUNT ? `all ${integer(SLOT_COUNT)} have a primary`
-      : `${integer(SLOT_COUNT - served)} without a working primary (crossed)`,
+    served === SLOT_COUNT ? `all ${integer(SLOT_COUNT)} are served`
+      : `${integer(served)} served, ${integer(SLOT_COUNT - served)} not served (crossed)`,
     moving > 0 && `${integer(moving)} moving (striped)`,
   ].filter(Boolean).join(", ");
   patch(byId("slots-note"), note);
@@ -347,7 +432,8 @@ function showWork(model) {
 // ---- shards and nodes ----
 
 const COLUMNS = { name: "Node", role: "Role", state: "State", zone: "Zone", lag: "Lag",
-                  memory: "Memory", keys: "Keys", load: "Commands/s" };
+                  memory: "Memory", keys: "Keys", load: "Commands/s", files: "Persistence" };
+const COLUMN_COUNT = Object.keys(COLUMNS).length;
 
 const nothing = h("span.muted", {}, "–");
 
@@ -376,6 +462,22 @@ function memoryOf(stats) {
            meter(share, { "aria-hidden": "true" }, isFull(stats) ? "full" : ""));
 }
 
+function persistenceOf({ details }, model) {
+  if (!details) return h("small", { title: "Release 0.3 does not report this" }, "unknown");
+  const kinds = [details.aof && "AOF", details.snapshots && "RDB"].filter(Boolean);
+  const age = details.last_backup && duration(Math.max(model.status.time - details.last_backup, 0));
+  return [kinds.join(", ") || "None",
+          model.cluster && h("small", {}, age ? ` · backup ${age} ago` : " · no backup")];
+}
+
+// What a node that is not well has to add to its state.
+function troubleOf(node, model) {
+  const { time } = model.status;
+  if (!node.down_since) return node.stats?.problem;
+  return `${node.state === "down" ? "Down" : "No answer"} since ${when(node.down_since, time)} ` +
+    `(${duration(time - node.down_since)})`;
+}
+
 function roleOf(node, shard, model) {
   if (node.role === "witness") return "Witness";
   if (node.role === "replica") return "Replica";
@@ -389,10 +491,11 @@ function nodeRows(node, shard, model) {
   const figure = (column, value) => h(`td.${column}`, { "data-label": COLUMNS[column] }, value);
   const reported = of => (stats ? of(stats) : unknown(node, model));
   const notes = [node.name && !node.address.startsWith(":") && node.address,
-                 node === model.nodes[0] && "this node",
+                 stats?.details?.version, node === model.nodes[0] && "this node",
                  model.cluster && !node.eir && node.state === "up" && "Valkey"].filter(Boolean);
   const details = [node.id, stats && `up for ${duration(stats.uptime_s * 1000)}`,
                    stats && plural(stats.clients, "client")].filter(Boolean);
+  const trouble = troubleOf(node, model);
   const vote = node.leader ? "leader" : node.voter && "voter";
   return [
     h(`tr.node.${level}.${node === shard?.head ? "primary" : ""}`, {},
@@ -405,8 +508,9 @@ function nodeRows(node, shard, model) {
       figure("lag", lagOf(node)),
       figure("memory", reported(memoryOf)),
       figure("keys", reported(() => amount(stats.keys))),
-      figure("load", reported(() => amount(stats.commands_per_s)))),
-    stats?.problem && h(`tr.problem.${level}`, {}, h("td", { colspan: 8 }, stats.problem)),
+      figure("load", reported(() => amount(stats.commands_per_s))),
+      figure("files", reported(() => persistenceOf(stats, model)))),
+    trouble && h(`tr.problem.${level}`, {}, h("td", { colspan: COLUMN_COUNT }, trouble)),
   ];
 }
 
@@ -429,7 +533,7 @@ function isShown(nodes) {
 
 function nodeGroup(id, title, nodes, shard, model) {
   return nodes.length > 0 && isShown(nodes) && h("tbody", { id },
-    h("tr.shard", {}, h("th", { colspan: 8, scope: "rowgroup" }, title)),
+    h("tr.shard", {}, h("th", { colspan: COLUMN_COUNT, scope: "rowgroup" }, title)),
     nodes.map(node => nodeRows(node, shard, model)));
 }
 
@@ -457,7 +561,8 @@ function showNodes(model) {
               null, model),
   ].filter(Boolean);
   if (groups.length === 0)
-    groups.push(h("tbody", {}, h("tr", {}, h("td.empty", { colspan: 8 }, "No node matches"))));
+    groups.push(h("tbody", {},
+                  h("tr", {}, h("td.empty", { colspan: COLUMN_COUNT }, "No node matches"))));
   patch(byId("nodes"), h("thead", {}, h("tr", {}, Object.entries(COLUMNS).map(([key, name]) =>
     h(`th.${key}`, { scope: "col" }, name)))), groups);
 }
@@ -472,17 +577,63 @@ function timelineOf(event) {
     (index === 0 ? name : `${name} +${integer(ms - steps[0][1])} ms`)).join(" → "));
 }
 
+// What the nodes say on the way to a failover, and just after it.
+const FAILOVER_STEPS = new RegExp("^(node-(failed|failure-reported|promoted)|election-|vote-|" +
+  "promotion-|tenure-|fence-|first-write|(manual|planned)-failover-|follows-successor|" +
+  "cluster-(down|state-changed)|primary-(lost|connecting|unreachable|mode-enabled)|" +
+  "replication-id-changed|survival-changed|leader-changed|voters-changed)");
+
+const isFailover = event => event.kind === "failover";
+const startOf = failover => failover.last_heard ?? failover.detected ?? failover.time;
+const isStepOf = (failover, event) => FAILOVER_STEPS.test(event.kind) &&
+  (!event.kind.startsWith("node-") || [failover.node, failover.other].includes(event.node)) &&
+  event.time >= startOf(failover) && event.time <= failover.time + REPEAT_MS;
+
+// Newest first. Each has its event, and the ids of the nodes that have said the same.
+function entriesOf(events) {
+  const entries = [];
+  for (const event of events) {
+    const same = entries.findLast(entry => entry.event.message === event.message &&
+      event.time - entry.event.time < REPEAT_MS && !entry.reporters.includes(event.reporter));
+    if (same) same.reporters.push(event.reporter);
+    else entries.push({ event, reporters: [event.reporter] });
+  }
+  return entries.reverse();
+}
+
+// A failover stands for its steps, and the last one is shown however much has happened since.
+function folded(entries) {
+  const failovers = entries.map(entry => entry.event).filter(isFailover);
+  return entries.filter(({ event }) => !failovers.some(failover => isStepOf(failover, event)))
+    .filter(({ event }, index) => index < EVENTS_FOLDED || event === failovers[0]);
+}
+
+function failoverText(event, model) {
+  const took = milliseconds(event.time - startOf(event));
+  return [h("b", {}, `Failover in ${took}: `),
+          withNames(`${event.node} replaced ${event.other}. Cause: ${event.cause}`, model)];
+}
+
+function eventRow({ event, reporters }, model) {
+  const others = reporters.length > 1 ? ` and ${reporters.length - 1} more` : "";
+  const reporter = model.cluster &&
+    h("span.muted", {}, h("bdi", {}, withNames(reporters[0], model)), `${others}: `);
+  return h(`li.${isFailover(event) ? "failover" : ""}`, {},
+    event.level === "warning" ? h("span.mark.warning", { role: "img", "aria-label": "Warning" })
+      : isFailover(event) ? mark("changing") : h("span", {}),
+    h("time", { datetime: new Date(event.time).toJSON() }, moment(event.time, model.status.time)),
+    h("span", {},
+      isFailover(event) ? failoverText(event, model) : [reporter, withNames(event.message, model)],
+      timelineOf(event)));
+}
+
 function showEvents(model) {
-  const events = [...model.status.events].reverse();
-  byId("more").hidden = events.length <= EVENTS_FOLDED;
+  const entries = entriesOf((model.cluster ?? model.status).events);
+  const few = folded(entries);
+  patch(byId("events-note"), `of ${model.cluster ? "all nodes" : "this node"}, newest first`);
+  byId("more").hidden = few.length === entries.length;
   patch(byId("more"), view.showsAllEvents ? "Show fewer" : "Show more");
-  const rows = events.slice(0, view.showsAllEvents ? Infinity : EVENTS_FOLDED).map(event =>
-    h("li", {},
-      event.level === "warning" ? h("span.mark.warning", { role: "img", "aria-label": "Warning" })
-        : h("span", {}),
-      h("time", { datetime: new Date(event.time).toISOString() },
-        moment(event.time, model.status.time)),
-      h("span", {}, withNames(event.message, model), timelineOf(event))));
+  const rows = (view.showsAllEvents ? entries : few).map(entry => eventRow(entry, model));
   patch(byId("events"), rows.length > 0 ? rows : h("li.empty", {}, "None so far"));
 }
 
@@ -493,7 +644,8 @@ function show() {
   if (model || view.failure) showHealth(model);
   if (!model) return;
   byId("content").hidden = false;
-  for (const part of [showFrame, showTotals, showSlots, showWork, showNodes, showEvents])
+  for (const part of [showFrame, showTotals, showGraphs, showSlots, showWork, showNodes,
+                      showEvents])
     part(model);
 }
 
@@ -518,6 +670,10 @@ async function poll() {
   if (!view.isPaused && !document.hidden) {
     const outcome = await fetchStatus();
     if (!view.isPaused) Object.assign(view, outcome);
+    if (!view.isPaused && outcome.status) {
+      collectSample(outcome.status);
+      noteFinding(outcome.status);
+    }
   }
   setTimeout(poll, POLL_MS);
   if (!document.hidden) show();

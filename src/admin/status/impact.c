@@ -1,0 +1,80 @@
+/* The first line of the status page: what clients experience, whatever the cause. */
+#include "admin/status/internal.h"
+
+/* From the mildest to the worst. */
+enum impact { IMPACT_NONE, IMPACT_HINDERED, IMPACT_NO_WRITES, IMPACT_SILENT, IMPACT_REFUSED };
+
+static const struct {
+    const char *whole;
+    const char *subject, *predicate; /* around a share of the slots */
+} sentences[] = {
+    /* clang-format off */
+    [IMPACT_NONE] = { "All requests are served", NULL, NULL },
+    [IMPACT_HINDERED] = { "Some requests are refused or delayed", "Some requests",
+                          "are refused or delayed" },
+    [IMPACT_NO_WRITES] = { "Writes are refused", "Writes", "are refused" },
+    [IMPACT_SILENT] = { "Requests may get no answer", "Requests", "may get no answer" },
+    [IMPACT_REFUSED] = { "All requests are refused", "Requests", "are refused" },
+    /* clang-format on */
+};
+
+/* On the clients of a primary. */
+static enum impact impact_of(const struct status_node *node)
+{
+    struct bytes problem = bytes_text(node->stats.problem);
+    if (node->stats.is_loading) return IMPACT_REFUSED;
+    if (node->condition >= CONDITION_UNREACHABLE) return IMPACT_SILENT;
+    if (bytes_starts_with(problem, BYTES("OOM")) || bytes_starts_with(problem, BYTES("MISCONF")) ||
+        bytes_starts_with(problem, BYTES("NOREPLICAS")))
+        return IMPACT_NO_WRITES;
+    return problem.size > 0 || node->refuses_writes ? IMPACT_HINDERED : IMPACT_NONE;
+}
+
+static void say(enum impact impact, unsigned slot_count, struct buffer *into)
+{
+    if (impact == IMPACT_NONE || slot_count >= SLOT_COUNT) {
+        buffer_append_text(into, sentences[impact].whole);
+        return;
+    }
+    unsigned percent = MIN((100 * slot_count + SLOT_COUNT / 2) / SLOT_COUNT, 99u);
+    buffer_printf(into, "%s for %s%u%% of the slots %s", sentences[impact].subject,
+                  percent == 0 ? "less than " : "", MAX(percent, 1u), sentences[impact].predicate);
+}
+
+static void say_of_server(const struct status_node *node, struct buffer *into)
+{
+    enum impact impact = impact_of(node);
+    bool is_behind = node->role == ROLE_REPLICA && node->stats.stream != STREAM_UP;
+    if (is_behind && impact != IMPACT_REFUSED)
+        buffer_append_text(into, "Reads get old data, or are refused");
+    else
+        say(impact, SLOT_COUNT, into);
+}
+
+static void say_of_primaries(const struct status *status, struct buffer *into)
+{
+    unsigned slot_counts[COUNT_OF(sentences)] = { 0 };
+    for (size_t i = 0; i < status->node_count; i++)
+        slot_counts[impact_of(&status->nodes[i])] += status->nodes[i].slot_count;
+    enum impact worst = IMPACT_REFUSED;
+    while (worst > IMPACT_NONE && slot_counts[worst] == 0) worst--;
+    say(worst, slot_counts[worst], into);
+}
+
+void status_print_impact(const struct status *status, struct buffer *into)
+{
+    const struct status_cluster *cluster = status->cluster;
+    if (cluster == NULL) {
+        say_of_server(status->nodes, into);
+        return;
+    }
+    unsigned refused = cluster->verdict.slots_refused;
+    if (status->loading != 0 || (cluster->verdict.state == HEALTH_DOWN && refused < SLOT_COUNT))
+        buffer_append_text(into, "This node refuses all requests");
+    else if (refused == SLOT_COUNT && cluster->reads_when_down && !cluster->verdict.is_forming)
+        buffer_append_text(into, "All writes are refused, and reads may be");
+    else if (refused > 0)
+        say(IMPACT_REFUSED, refused, into);
+    else
+        say_of_primaries(status, into);
+}

@@ -1,0 +1,31 @@
+/* The recent events of all nodes, merged for the status page. They travel with the statistics. */
+#ifndef EIR_NODE_BUS_PEER_EVENTS_H
+#define EIR_NODE_BUS_PEER_EVENTS_H
+
+#include "base/buffer.h"
+#include "base/event_record.h"
+#include "cluster/codec/types.h"
+
+#define PEER_EVENTS_MAX 100
+
+struct events;
+
+struct peer_event {
+    struct node_id reporter;
+    struct event_record *record; /* owned */
+};
+
+/* All zero is empty. */
+struct peer_events {
+    struct peer_event items[PEER_EVENTS_MAX + 1]; /* oldest first; one more while it is added */
+    size_t count;
+};
+
+/* Appends the latest of a node's events whose ids are above `known_id`, and its last failover. */
+void peer_events_write(const struct events *events, uint64_t known_id, struct buffer *into);
+/* Takes what peer_events_write made, up to a malformed record, and raises `known_id`. */
+void peer_events_merge(struct peer_events *merged, const struct node_id *reporter,
+                       struct bytes records, uint64_t *known_id);
+void peer_events_fini(struct peer_events *merged);
+
+#endif

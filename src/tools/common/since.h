@@ -1,0 +1,17 @@
+/* The start of a period as people type it: an age, or a date with or without a time. */
+#ifndef EIR_TOOLS_COMMON_SINCE_H
+#define EIR_TOOLS_COMMON_SINCE_H
+
+#include "base/bytes.h"
+#include "base/units.h"
+
+struct since {
+    time_ms wall_ms;
+    bool is_local; /* it names no zone, and `wall_ms` reads it as UTC */
+};
+
+/* "90s", "15m", "1h30m", "2d" before `wall_ms`; or "2026-03-01", which "T16:50" or " 16:50", ":07",
+ * ".250", and "Z" or "+01:00" may follow. False for anything else. */
+bool since_read(struct bytes text, time_ms wall_ms, struct since *since);
+
+#endif
