@@ -184,7 +184,8 @@ class Content(PagesCase):
         dead, found = entry(viewer, primary), status(viewer)
         self.assertEqual(dead["state"], "down")
         self.assertTrue(before_ms - 60000 < dead["down_since"] <= found["time"], dead)
-        self.assertEqual({event["reporter"] for event in found["events"]}, {found["nodes"][0]["id"]})
+        self.assertEqual({event["reporter"] for event in found["events"]},
+                         {found["nodes"][0]["id"]})
 
     @eirtest.needs_released
     def test_release_0_3_and_this_one_show_each_others_figures(self):

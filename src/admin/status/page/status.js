@@ -466,8 +466,8 @@ function persistenceOf({ details }, model) {
   if (!details) return h("small", { title: "Release 0.3 does not report this" }, "unknown");
   const kinds = [details.aof && "AOF", details.snapshots && "RDB"].filter(Boolean);
   const age = details.last_backup && duration(Math.max(model.status.time - details.last_backup, 0));
-  return [kinds.join(", ") || "None",
-          model.cluster && h("small", {}, age ? ` · backup ${age} ago` : " · no backup")];
+  return [kinds.join(", ") || "None", " ",
+          model.cluster && h("small", {}, age ? `backup ${age} ago` : "no backup")];
 }
 
 // What a node that is not well has to add to its state.
