@@ -86,10 +86,14 @@ static void run_info(struct call *call)
 {
     struct buffer text = { 0 };
     buffer_reserve(&text, 8 * KIB); /* the default sections, without growing seven times */
+    /* The text is a reply, for which no key is evicted: the figures in it must say so. */
+    int64_t reserved = (int64_t)text.capacity;
+    memory_waits(MEMORY_REPLIES, reserved);
     struct info_sink sink = { .info = &text, .hides_cluster = !call_sees_cluster(call),
  .hides_primary = !call_sees_primary(call) };
     print_sections(node_of(call), call->argv + 1, call->argc - 1, sink);
     reply_verbatim(call, buffer_bytes(&text));
+    memory_waits(MEMORY_REPLIES, -reserved);
     buffer_fini(&text);
 }
 

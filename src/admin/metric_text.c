@@ -41,15 +41,20 @@ struct metric_page {
     uint32_t hint;          /* the family found last; repeated metrics usually keep their order */
 };
 
+#define SAMPLES_RESERVED (1024 * sizeof(struct sample)) /* enough for a typical node */
+
 struct metric_page *metric_page_create(void)
 {
     struct metric_page *page = memory_alloc_zero(sizeof(*page));
-    buffer_reserve(&page->samples, 1024 * sizeof(struct sample)); /* enough for a typical node */
+    buffer_reserve(&page->samples, SAMPLES_RESERVED);
+    /* The page is a reply, for which no key is evicted: the figures on it must say so. */
+    memory_waits(MEMORY_REPLIES, (int64_t)SAMPLES_RESERVED);
     return page;
 }
 
 void metric_page_destroy(struct metric_page *page)
 {
+    memory_waits(MEMORY_REPLIES, -(int64_t)SAMPLES_RESERVED);
     buffer_fini(&page->samples);
     buffer_fini(&page->text);
     buffer_fini(&page->points);

@@ -66,6 +66,8 @@ static inline size_t next_start(char element, struct bytes text, size_t t, bool 
 __attribute__((always_inline)) static inline bool matches(struct bytes pattern, struct bytes text,
                                                           bool nocase)
 {
+    /* As in Valkey, stars do not match the empty text. KEYS and SCAN know "*" themselves. */
+    if (text.size == 0) return pattern.size == 0;
     size_t p = 0;
     size_t common = MIN(pattern.size, text.size);
     while (p < common && pattern.data[p] == text.data[p] && is_literal(text.data[p])) p++;

@@ -129,9 +129,11 @@ void output_append(struct output *output, struct bytes bytes)
 void output_append_shared(struct output *output, struct shared *shared, struct bytes bytes)
 {
     if (bytes.size == 0) return;
-    struct output_block *block = memory_alloc(sizeof(*block));
+    /* As the allocator counts it: a replica that hangs gets one of these for each turn. */
+    size_t size = memory_class(sizeof(struct output_block));
+    struct output_block *block = memory_alloc(size);
     *block = (struct output_block){
-        .shared = shared, .data = bytes.data, .size = bytes.size, .allocated = sizeof(*block)
+        .shared = shared, .data = bytes.data, .size = bytes.size, .allocated = (uint32_t)size
     };
     shared_hold(shared);
     memory_waits(MEMORY_REPLIES, block->allocated);

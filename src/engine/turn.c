@@ -337,6 +337,18 @@ static struct feed *feed_add(struct engine *engine, struct session *session)
     return feed;
 }
 
+/* As in Valkey, the limit is on input that is not parsed yet, so the complete arguments of a
+ * request do not count. They take memory all the same, which the limit's default bounds. */
+static bool is_over_query_limit(const struct engine *engine, const struct feed *feed)
+{
+    const struct session *session = feed->session;
+    size_t limit = engine->settings.query_buffer_max;
+    /* Of a request that is under way its known size counts, so that chance has no part in it. */
+    size_t size = MAX(session_unread(session), feed->wants_more ? session->parser.needed : 0);
+    size_t parsed = MIN(session->parser.offset, size);
+    return size - parsed > limit || size > MAX(limit, GIB);
+}
+
 /* What was not executed stays with the session, and the session in `work` if it can go on. */
 static void feed_finish(struct engine *engine, struct feed *feed, struct list *work)
 {
@@ -361,9 +373,7 @@ static void feed_finish(struct engine *engine, struct feed *feed, struct list *w
     else
         input_drop(session, feed->executed, is_half);
     input_update_flow(engine, session);
-    /* Of a request that is under way its known size counts, so that chance has no part in it. */
-    size_t wanted = feed->wants_more ? session->parser.needed : 0;
-    if (MAX(session_unread(session), wanted) > engine->settings.query_buffer_max) {
+    if (is_over_query_limit(engine, feed)) {
         engine->counters.queries_over_limit++;
         session->fault = FAULT_LENGTH;
         session_close(engine, session, SESSION_CLOSES_NOW);

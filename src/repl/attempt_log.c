@@ -23,3 +23,13 @@ bool attempt_log_failure(struct attempt_log *log, struct bytes reason)
     log->quiet_until_ms = log->begun_ms + REPEAT_PERIOD_MS;
     return true;
 }
+
+bool attempt_log_passing_failure(struct attempt_log *log, struct bytes reason)
+{
+    if (!log->may_log) return false;
+    uint64_t failure = crc64(0, reason);
+    if (failure == log->passing) return attempt_log_failure(log, reason);
+    log->passing = failure;
+    log->may_log = false;
+    return false;
+}

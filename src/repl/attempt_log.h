@@ -12,11 +12,14 @@ struct attempt_log {
     time_ms begun_ms;       /* of the last attempt that could be logged */
     uint64_t failure;       /* the CRC of the last reason that was logged */
     time_ms quiet_until_ms; /* until then, that reason is not logged again */
+    uint64_t passing;       /* the CRC of the last reason that was expected to pass */
 };
 
 /* An attempt begins. Returns whether to log that. */
 bool attempt_log_begin(struct attempt_log *log, time_ms now_ms);
 /* The attempt has failed. Returns whether to log that: true at most once for an attempt. */
 bool attempt_log_failure(struct attempt_log *log, struct bytes reason);
+/* The same for a reason that usually passes at once: it is logged if it is met a second later. */
+bool attempt_log_passing_failure(struct attempt_log *log, struct bytes reason);
 
 #endif

@@ -548,13 +548,14 @@ static void hand_over_refused(struct replica *replica, struct bytes line, time_m
     lose_link(replica, why, now_ms, effects);
 }
 
-/* It loads, or looks after its own data first: nothing is wrong, so that is no warning. */
+/* It loads, or looks after its own data first: nothing is wrong, so that is no warning.
+ * Every new cluster has such a moment, which is not worth an event. */
 static void tell_not_yet(struct replica *replica, struct bytes line, struct repl_effects *effects)
 {
     if (!bytes_starts_with(line, BYTES("-LOADING")) &&
         !bytes_starts_with(line, BYTES("-NOMASTERLINK")))
         return;
-    if (attempt_log_failure(&replica->attempt_log, line))
+    if (attempt_log_passing_failure(&replica->attempt_log, line))
         repl_emit(effects, EVENT_PRIMARY_NOT_READY, .node = event_primary(replica), .quote = line);
 }
 

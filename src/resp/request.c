@@ -299,11 +299,13 @@ struct progress {
     uint32_t wanted;
 };
 
-/* The input ends before the arguments do. A few of them are simply found again from the start. */
+/* The input ends before the arguments do. A few of them are simply found again from the start,
+ * unless the request is so long that its reader may ask where the last one begins: `offset`. */
 static enum request_result suspend(struct request_parser *parser, struct bytes input,
                                    struct request *request, struct progress progress, size_t needed)
 {
-    if (parser->offset > 0 || progress.found > REQUEST_ARGV_FEW) {
+    bool is_long = needed > MIB && progress.found > 0;
+    if (parser->offset > 0 || progress.found > REQUEST_ARGV_FEW || is_long) {
         if (parser->offset == 0) parser->argc = progress.wanted;
         spans_append(parser, input, request, progress.found);
         parser->offset = (size_t)(progress.at - input.data);

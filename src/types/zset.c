@@ -242,8 +242,9 @@ void zset_insert(struct zset **zset, const struct value_rules *rules,
     large_insert(large_of(*zset), hash, member, score);
 }
 
-void zset_append(struct zset **zset, const struct value_rules *rules, struct bytes member,
-                 double score)
+/* `text` is the score as the small form keeps it. */
+static void append(struct zset **zset, const struct value_rules *rules, struct bytes member,
+                   double score, struct bytes text)
 {
     ensure(!isnan(score));
     if (!is_large(*zset) && !small_has_room(*zset, rules, member.size))
@@ -253,9 +254,15 @@ void zset_append(struct zset **zset, const struct value_rules *rules, struct byt
         return;
     }
     struct pack *pack = small_of(*zset);
-    char text[NUMBER_DOUBLE_MAX];
-    pack_insert_pair(&pack, pack_body(pack).size, member, score_text(score, text));
+    pack_insert_pair(&pack, pack_body(pack).size, member, text);
     *zset = (struct zset *)pack;
+}
+
+void zset_append(struct zset **zset, const struct value_rules *rules, struct bytes member,
+                 double score)
+{
+    char text[NUMBER_DOUBLE_MAX];
+    append(zset, rules, member, score, is_large(*zset) ? BYTES_EMPTY : score_text(score, text));
 }
 
 void zset_rescore(struct zset **zset, const struct zset_place *place, struct bytes member,
@@ -487,7 +494,11 @@ struct zset *zset_create_from(struct bytes body, size_t count, const struct valu
             zset_destroy(zset);
             return NULL;
         }
-        zset_append(&zset, &by_count, item.member, item.score);
+        /* Old servers stored -0 in the small form, and Valkey loads it as it is. */
+        if (item.score == 0 && signbit(item.score))
+            append(&zset, &by_count, item.member, item.score, BYTES("-0"));
+        else
+            zset_append(&zset, &by_count, item.member, item.score);
     }
     return zset;
 }

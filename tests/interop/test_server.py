@@ -257,6 +257,14 @@ class Server(eirtest.TestCase):
                         was_over = True
                     self.assertEqual(was_over, is_over, (port, size))
 
+    def test_stars_and_the_empty_name(self):
+        for port in self.ports:
+            with eirtest.Client(port) as client:
+                client.call("SET", "", "v")
+                found = [b"" in client.call("KEYS", pattern) for pattern in ("*", "**", "")]
+                self.assertEqual(found, [True, False, True], port)
+                client.call("DEL", "")
+
     def test_commands_are_listed_with_their_subcommands(self):
         names = [set(eirtest.Client(port).call("COMMAND", "LIST")) for port in self.ports]
         self.assertIn(b"client|list", names[0])

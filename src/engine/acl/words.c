@@ -145,8 +145,7 @@ bool acl_words_match(const struct acl_words *words, struct bytes text, uint8_t m
         if ((word->marks & marks) != marks) continue;
         if (text.size == 0 && word->size > 0) continue; /* as in Valkey, even for "*" */
         if (word->is_prefix) return true;
-        struct bytes rest = bytes_from(acl_word_at(words, i), word->literal);
-        if (glob_matches(rest, bytes_from(text, word->literal))) return true;
+        if (glob_matches(acl_word_at(words, i), text)) return true;
     }
     return false;
 }

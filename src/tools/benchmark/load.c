@@ -380,6 +380,9 @@ static size_t client_replies(struct load *load, struct client *client, struct by
 
 static void client_received(struct load *load, struct client *client, struct bytes bytes)
 {
+    /* A server that refuses a connection says why, without having been asked anything. */
+    if (client->state == CLIENT_IDLE && load->work == NULL && bytes_starts_with(bytes, BYTES("-")))
+        reply_is_error(load, client, bytes);
     if (client->state != CLIENT_BUSY && client->state != CLIENT_GREETING) return; /* a push */
     load->now_ns = clock_ticks();
     if (client->rest.size > 0) {

@@ -88,6 +88,30 @@ class Limits(eirtest.TestCase):
             pass  # closed already
         wait_until(lambda: self.stat("client_query_buffer_limit_disconnections") == 1, 30)
 
+    def test_the_limit_is_on_each_argument_of_a_request(self):
+        self.set("client-query-buffer-limit", MIB)
+        for count, size in (3, 1000000), (30, 100000), (30000, 100):
+            pairs = [word for i in range(count) for word in ("k%d" % i, "x" * size)]
+            self.assertEqual(self.client.call("MSET", *pairs), "OK")
+            self.assertEqual(self.client.call("STRLEN", "k%d" % (count - 1)), size)
+        with self.assertRaises(OSError):
+            self.client.call("MSET", "a", "x" * 1000000, "b", "x" * (2 * MIB))
+
+    def test_a_full_cache_shows_no_more_than_its_limit(self):
+        self.set("maxmemory-policy", "allkeys-lru")
+        self.set("maxmemory", self.stat("used_memory", "memory") + MIB)
+        for i in range(40):
+            pairs = [word for j in range(500) for word in (i * 500 + j, "x" * 99)]
+            self.client.call("MSET", *pairs)
+        self.assertGreater(self.stat("evicted_keys"), 0)
+
+        def excess():
+            self.client.call("SET", "k", "v")
+            memory = self.client.info("memory")
+            return (int(memory["used_memory"]) - int(memory["mem_not_counted_for_evict"])
+                    - int(memory["maxmemory"]))
+        wait_until(lambda: excess() < 2048)
+
     def test_what_a_transaction_queues_counts_as_well(self):
         self.set("client-query-buffer-limit", MIB)
         sender = self.server.client()

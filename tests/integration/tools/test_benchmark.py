@@ -152,6 +152,12 @@ class Plain(eirtest.TestCase):
                       self.run_bad("-a", "wrong", "-t", "ping"))
         self.assertIn("cluster support disabled", self.run_bad("--cluster", "-t", "ping"))
 
+    def test_idle_connections_are_told_why_they_were_refused(self):
+        server = self.start_server(maxclients=3)
+        status, _, err = benchmark("-p", server.port, "-I", "-c", 10)
+        self.assertEqual(status, 1)
+        self.assertIn("ERR max number of clients reached", err)
+
     def test_passwords_and_users_are_sent(self):
         self.server.call("CONFIG", "SET", "requirepass", "secret")
         try:

@@ -19,7 +19,9 @@ START_TEST(each_sign_means_what_valkey_takes_it_for)
         { "", "", true },
         { "", "a", false },
         { "a", "", false },
-        { "*", "", true },
+        { "*", "", false },
+        { "**", "", false },
+        { "a**", "a", true },
         { "*", "abc", true },
         { "a*c", "abbc", true },
         { "a*c", "abbd", false },
@@ -80,7 +82,7 @@ START_TEST(one_place_to_go_back_to_is_enough)
         size_t text_size = (size_t)prng_below(&prng, sizeof(text));
         for (size_t j = 0; j < pattern_size; j++) pattern[j] = "ab*?"[prng_below(&prng, 4)];
         for (size_t j = 0; j < text_size; j++) text[j] = "ab"[prng_below(&prng, 2)];
-        bool expected = slow(pattern, text);
+        bool expected = text_size > 0 ? slow(pattern, text) : pattern_size == 0;
         hits += expected;
         expect(matches(pattern, text) == expected);
     }

@@ -194,6 +194,18 @@ START_TEST(memory_counts_what_it_only_refers_to)
 }
 END_TEST
 
+START_TEST(all_memory_of_references_waits_for_the_reader)
+{
+    struct shared shared = { .references = 1 };
+    struct output other;
+    output_init(&other);
+    size_t before = memory_lasting();
+    for (int i = 0; i < 1000; i++) output_append_shared(&other, &shared, BYTES("x"));
+    ck_assert_uint_eq(memory_lasting(), before);
+    output_fini(&other);
+}
+END_TEST
+
 START_TEST(shared_bytes_are_released_when_they_are_gone)
 {
     append_shared(1000); /* tear_down counts the memory */
@@ -230,6 +242,7 @@ int main(void)
     tcase_add_test(tests, an_idle_connection_is_cheap_and_the_next_reply_allocates_nothing);
     tcase_add_test(tests, a_large_piece_can_be_reserved_at_once);
     tcase_add_test(tests, memory_counts_what_it_only_refers_to);
+    tcase_add_test(tests, all_memory_of_references_waits_for_the_reader);
     tcase_add_test(tests, shared_bytes_are_released_when_they_are_gone);
     tcase_add_test(tests, a_mark_in_an_empty_output_works);
     return suite_run("base/output", tests);

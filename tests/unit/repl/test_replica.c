@@ -21,6 +21,7 @@ static struct buffer story;  /* other effects as words */
 static uint64_t link_number;
 static time_ms now_ms;
 static unsigned warnings; /* in the log */
+static unsigned not_ready; /* events that say so of the primary */
 static size_t memory_before;
 
 static void set_up(void)
@@ -81,6 +82,7 @@ static void perform(void)
         case REPL_HAND_OVER_REFUSED: buffer_printf(&story, "refused: %s ", effect->text); break;
         case REPL_EMIT:
             warnings += event_level(effect->event->kind) == LOG_LEVEL_WARNING;
+            not_ready += effect->event->kind == EVENT_PRIMARY_NOT_READY;
             break;
         case REPL_CHANGED: break;
         case REPL_SNAPSHOT_START:
@@ -301,6 +303,22 @@ START_TEST(a_partial_sync_goes_on_behind_the_offset_and_takes_the_new_id)
     ck_assert(memcmp(lineage->former_id, ID_A, 40) == 0);
     ck_assert_int_eq(lineage->former_end, 128);
     ck_assert_int_eq(lineage->offset, 154);
+}
+END_TEST
+
+START_TEST(a_primary_that_is_not_ready_is_an_event_only_if_that_lasts)
+{
+    follow("h", 1, true);
+    not_ready = 0;
+    for (time_ms began_ms = now_ms; now_ms < began_ms + 5000;) {
+        shake_hands();
+        receive(BYTES("-NOMASTERLINK The cluster has formed, and is electing its voters\r\n"));
+        if (now_ms < began_ms + 1000) ck_assert_uint_eq(not_ready, 0);
+        now_ms = replica_deadline(replica);
+        step(REPLICA_TIMEOUT, BYTES_EMPTY);
+    }
+    ck_assert_uint_eq(not_ready, 1);
+    ck_assert_uint_eq(warnings, 0);
 }
 END_TEST
 
@@ -696,6 +714,7 @@ int main(void)
     tcase_add_test(tcase, everything_that_is_configured_is_said_in_order);
     tcase_add_test(tcase, a_refused_password_ends_the_attempt);
     tcase_add_test(tcase, a_partial_sync_goes_on_behind_the_offset_and_takes_the_new_id);
+    tcase_add_test(tcase, a_primary_that_is_not_ready_is_an_event_only_if_that_lasts);
     tcase_add_test(tcase, a_refusal_is_asked_again_soon_at_first_and_once_a_second_later);
     tcase_add_test(tcase, the_same_failure_is_logged_once_a_minute_and_a_new_one_at_once);
     tcase_add_test(tcase, a_broken_transfer_leaves_data_and_history_alone);

@@ -297,6 +297,17 @@ static struct zset *open_words(size_t count, const char *const *words)
     return open_words_by(&rules, count, words);
 }
 
+START_TEST(a_listpack_keeps_its_negative_zero)
+{
+    static const char *const words[] = { "a", "-0", "b", "0" };
+    struct zset *zset = open_words(COUNT_OF(words), words);
+    struct zset_place place;
+    ck_assert(zset_find(zset, BYTES("a"), &place) && signbit(place.score));
+    ck_assert(zset_find(zset, BYTES("b"), &place) && !signbit(place.score));
+    zset_destroy(zset);
+}
+END_TEST
+
 START_TEST(a_listpack_that_is_no_sorted_set_is_refused)
 {
     static const char *const good[] = { "a", "1", "b", "1", "c", "2.5" };
@@ -403,6 +414,7 @@ int main(void)
     tcase_add_test(tests, the_limits_of_the_small_form_are_those_of_the_rules);
     tcase_add_test(tests, elements_in_their_order_fill_the_leaves);
     tcase_add_test(tests, a_tree_stays_sound_while_it_shrinks);
+    tcase_add_test(tests, a_listpack_keeps_its_negative_zero);
     tcase_add_test(tests, a_listpack_that_is_no_sorted_set_is_refused);
     tcase_add_test(tests, a_listpack_stays_one_whatever_its_members_size);
     tcase_add_test(tests, a_scan_sees_every_member);
