@@ -58,7 +58,7 @@ backup_read_dep = declare_dependency(link_with: backup_read_lib, include_directo
 
 # The parsers of the tools' input, for unit tests and a fuzzer.
 tool_input_lib = static_library('eir_tool_input',
-  files('cli/requests.c', 'client/context.c', 'common/uri.c'),
+  files('cli/requests.c', 'client/context.c', 'common/advice.c', 'common/uri.c'),
   include_directories: src_inc, dependencies: [resp_dep, base_dep])
 tool_input_dep = declare_dependency(link_with: tool_input_lib, include_directories: src_inc,
   dependencies: [resp_dep, base_dep])
@@ -97,6 +97,7 @@ if edit_dep.found()
       'client/options.c',
       'client/sync_file.c',
       'client/transfer.c',
+      'cluster/addresses.c',
       'cluster/adopt.c',
       'cluster/atomic_move.c',
       'cluster/backup.c',

@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "base/number.h"
+#include "tools/common/advice.h"
 #include "tools/common/uri.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -302,6 +303,17 @@ static bool check(const struct benchmark_options *options)
     return true;
 }
 
+/* `row` is that of the word, if only its value is missing. */
+static bool refuse_option(const char *word, const struct option_row *row)
+{
+    struct guess guess = advice_begin(word);
+    for (size_t i = 0; i < COUNT_OF(rows); i++) guess_offer(&guess, rows[i].name, NULL);
+    if (row != NULL) guess.name = row->name; /* -p and -P are spelt alike */
+    refuse("Invalid option \"%s\" or option argument missing%s", word, "");
+    advice_print(&guess, word, "eir-benchmark --help");
+    return false;
+}
+
 bool benchmark_options_read(struct benchmark_options *options, int argc, char **argv)
 {
     *options = (struct benchmark_options){ .host = memory_copy_text("127.0.0.1"),
@@ -326,10 +338,7 @@ bool benchmark_options_read(struct benchmark_options *options, int argc, char **
         }
         const struct option_row *row = row_find(name);
         bool is_complete = row != NULL && (row->argument == NULL || index + 1 < argc);
-        if (!is_complete)
-            return refuse("Invalid option \"%s\" or option argument missing%s\n"
-                          "eir-benchmark --help lists the options.",
-                          name, "");
+        if (!is_complete) return refuse_option(name, row);
         const char *value = row->argument != NULL ? argv[++index] : NULL;
         if (!apply(options, row, value)) return false;
     }

@@ -68,7 +68,11 @@ static int run_command(struct cli_link *link)
 static int run(struct cli_link *link)
 {
     switch (link->options->mode) {
-    case CLI_MODE_HELP: cli_options_print_help(); return 0;
+    case CLI_MODE_HELP:
+        if (link->options->cluster.subcommand != NULL)
+            return cluster_print_help(link->options->cluster.subcommand);
+        cli_options_print_help();
+        return 0;
     case CLI_MODE_VERSION: printf("eir-cli %s\n", EIR_VERSION); return 0;
     case CLI_MODE_PIPE: return cli_pipe(link);
     case CLI_MODE_SCAN: return cli_scan(link);

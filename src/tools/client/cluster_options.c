@@ -120,6 +120,12 @@ static int take_weights(struct cluster_options *options, size_t argc, char **arg
 {
     options->weights = argv + 1;
     options->weight_count = words_before_option(argc - 1, argv + 1);
+    for (size_t i = 0; i < options->weight_count; ++i) {
+        if (strchr(options->weights[i], ',') == NULL) continue;
+        (void)refuse(argv[0], options->weights[i]);
+        fprintf(stderr, "Spaces stand between the weights, not commas.\n");
+        return -1;
+    }
     return options->weight_count > 0 ? (int)options->weight_count + 1 : 0;
 }
 
@@ -142,4 +148,14 @@ int cluster_options_take(struct cluster_options *options, size_t argc, char **ar
         }
     }
     return 0;
+}
+
+void cluster_options_offer(const struct cluster_options *options, struct guess *guess)
+{
+    struct bytes prefix = BYTES("--cluster-");
+    for (size_t i = 0; i < COUNT_OF(rows); ++i) {
+        const char *name = rows[i].name;
+        bool has_short = options->subcommand != NULL && bytes_starts_with(bytes_text(name), prefix);
+        guess_offer(guess, name, has_short ? name + prefix.size : NULL);
+    }
 }

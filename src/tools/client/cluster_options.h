@@ -2,6 +2,7 @@
 #ifndef EIR_TOOLS_CLIENT_CLUSTER_OPTIONS_H
 #define EIR_TOOLS_CLIENT_CLUSTER_OPTIONS_H
 
+#include "base/spelling.h"
 #include "base/units.h"
 
 struct cluster_options {
@@ -50,5 +51,7 @@ size_t cluster_options_take_words(struct cluster_options *options, size_t argc, 
 /* Parses the option argv[0] with its values, and returns how many arguments it consumed. Returns 0
  * for an unknown option or a missing value, and -1 after printing an error for an invalid value. */
 int cluster_options_take(struct cluster_options *options, size_t argc, char **argv);
+/* Offers all options; behind --cluster also for what was typed without that prefix. */
+void cluster_options_offer(const struct cluster_options *options, struct guess *guess);
 
 #endif

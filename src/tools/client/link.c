@@ -90,10 +90,12 @@ static void say_unreachable(struct cli_link *link, enum err err)
     snprintf(reason, sizeof(reason), "%s",
              err == ERR_NOT_FOUND ? unknown : cli_link_reason(link, err));
     reason[0] = (char)toupper((unsigned char)reason[0]);
+    /* Scripts match the words of valkey-cli; a person should not look for a Valkey. */
+    const char *server = terminal_is_attached(TERMINAL_ERROR) ? "the server" : "Valkey";
     if (is_path)
-        fprintf(stderr, "Could not connect to Valkey at %s: %s\n", link->socket_path, reason);
+        fprintf(stderr, "Could not connect to %s at %s: %s\n", server, link->socket_path, reason);
     else
-        fprintf(stderr, "Could not connect to Valkey at %s:%u: %s\n", link->host, link->port,
+        fprintf(stderr, "Could not connect to %s at %s:%u: %s\n", server, link->host, link->port,
                 reason);
 }
 

@@ -5,6 +5,7 @@
 #include "base/number.h"
 #include "os/terminal.h"
 #include "resp/request.h"
+#include "tools/common/advice.h"
 #include "tools/common/uri.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,6 +34,7 @@ static void replace_text(char **text, struct bytes with)
 static bool set_host(struct reading *at)
 {
     replace_text(&at->options->host, bytes_text(at->value));
+    at->options->names_server = true;
     return true;
 }
 
@@ -47,6 +49,7 @@ static bool read_port(struct bytes text, uint16_t *port)
 
 static bool set_port(struct reading *at)
 {
+    at->options->names_server = true;
     return read_port(bytes_text(at->value), &at->options->port);
 }
 
@@ -86,6 +89,7 @@ static bool set_uri(struct reading *at)
     struct cli_options *options = at->options;
     struct uri uri;
     const char *fault = uri_read(&uri, bytes_text(at->value));
+    options->names_server = true;
     options->tls.is_wanted |= uri.is_tls;
     options->shows_password |= uri.password != NULL;
     uri_take(&uri.user, &options->user);
@@ -265,6 +269,10 @@ static bool set_cluster(struct reading *at)
 {
     choose_mode(at, CLI_MODE_CLUSTER);
     at->options->cluster.subcommand = at->value;
+    if (strcmp(at->value, "--help") == 0 || strcmp(at->value, "-h") == 0) {
+        choose_mode(at, CLI_MODE_HELP);
+        at->options->cluster.subcommand = "help";
+    }
     return true;
 }
 
@@ -504,6 +512,22 @@ static const struct option_row *row_find(const char *name)
     return NULL;
 }
 
+static bool refuse_option(const struct cli_options *options, const char *word)
+{
+    bool is_cluster = options->cluster.subcommand != NULL;
+    struct guess guess = advice_begin(word);
+    for (size_t i = 0; i < COUNT_OF(rows); ++i)
+        if (rows[i].help != NULL || rows[i].name[1] != '-') guess_offer(&guess, rows[i].name, NULL);
+    cluster_options_offer(&options->cluster, &guess);
+    /* -d and -D are spelt alike. */
+    char name[32];
+    if (bytes_to_text(guess.typed, name, sizeof(name)) && row_find(name) != NULL)
+        guess.name = row_find(name)->name;
+    refuse("Unrecognized option or bad number of args for: '%s'", word);
+    advice_print(&guess, word, is_cluster ? "eir-cli --cluster help" : "eir-cli --help");
+    return false;
+}
+
 void cli_options_print_help(void)
 {
     printf("eir-cli %s\n\nUsage: eir-cli [OPTIONS] [command [argument ...]]\n", EIR_VERSION);
@@ -575,8 +599,7 @@ bool cli_options_read(struct cli_options *options, int argc, char **argv)
             options->mode = CLI_MODE_HELP;
             return true;
         }
-        if (!is_complete)
-            return refuse("Unrecognized option or bad number of args for: '%s'", at.name);
+        if (!is_complete) return refuse_option(options, at.name);
         if (taken > 0) index += taken - 1;
         if (row != NULL && row->argument != NULL) at.value = argv[++index];
         if (row != NULL && !row->apply(&at)) return false;

@@ -45,6 +45,7 @@ struct cli_options {
     enum cli_mode mode;
     char *host; /* owned, as all texts here that are not const */
     uint16_t port;
+    bool names_server; /* by -h, -p or -u */
     const char *socket_path;
     char *user;
     char *password;

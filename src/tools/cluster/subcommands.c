@@ -1,6 +1,7 @@
 /* The table of --cluster subcommands, with their argument counts and help, and their dispatch. */
 #include "tools/cluster/subcommands.h"
 
+#include "tools/cluster/addresses.h"
 #include "tools/cluster/run.h"
 
 #include "base/number.h"
@@ -89,10 +90,12 @@ static const struct subcommand_row rows[] = {
 };
 /* clang-format on */
 
-static void print_help(void)
+/* Of one subcommand, or of all. */
+static void print_help(const struct subcommand_row *only)
 {
-    printf("Subcommands of --cluster:\n");
+    printf(only == NULL ? "Subcommands of --cluster:\n" : "Usage: eir-cli [OPTIONS] --cluster\n");
     for (size_t i = 0; i < COUNT_OF(rows); ++i) {
+        if (only != NULL && only != &rows[i]) continue;
         printf("  %-14s %s\n", rows[i].name, rows[i].words);
         for (struct bytes rest = bytes_text(rows[i].options); rest.size > 0;) {
             size_t size = (size_t)bytes_index_of(rest, '\n') + 1;
@@ -101,6 +104,7 @@ static void print_help(void)
         }
     }
     printf("\nWhere a subcommand takes one address, it may be any node of the cluster.\n"
+           "-h and -p stand in for that address, and -p (6379) for a port that is left out.\n"
            "--cluster-yes answers yes to confirmation prompts. --json makes check, info, call,\n"
            "events, scale, drain, backup, verify, restore, recover and rebalance\n"
            "--cluster-simulate print one JSON document.\n");
@@ -132,15 +136,39 @@ static int check_and_run(const struct subcommand_row *row, struct cluster_run *r
     if (count < row->least || (count > row->most && !row->takes_port)) {
         console_fail(run->view.console,
                      "[ERR] Wrong number of arguments for specified --cluster sub command\n");
+        console_error("Usage: eir-cli --cluster %s %s\n", row->name, row->words);
+        return 1;
+    }
+    const char *first = run->options->words[0];
+    if (row->run != subcommand_verify && strchr(first, ',') != NULL) {
+        console_fail(run->view.console, "Invalid address format: %s\n", first);
+        console_error(row->run == subcommand_create
+                          ? "Spaces stand between the addresses, not commas.\n"
+                          : "The address of one node is enough.\n");
         return 1;
     }
     return read_node(run, row) ? row->run(run) : 1;
 }
 
+static struct address_rules address_rules_of(const struct subcommand_row *row)
+{
+    int (*run)(struct cluster_run *) = row->run;
+    if (run == subcommand_verify) return (struct address_rules){ .kind = ADDRESSES_NONE };
+    if (run == subcommand_create || run == subcommand_add_node)
+        return (struct address_rules){ .kind = ADDRESSES_ALL };
+    return (struct address_rules){
+        .kind = row->takes_port ? ADDRESSES_ONLY_ONE : ADDRESSES_FIRST,
+        .most = row->most,
+        .only_reads = run == subcommand_check || run == subcommand_info || run == subcommand_events,
+        .needs_port = run == subcommand_restore, /* a host looks like one more file */
+    };
+}
+
 static int run_row(const struct subcommand_row *row, const struct cli_options *options)
 {
     struct console console;
-    struct cluster_run run = { .options = &options->cluster };
+    struct cluster_options completed = addresses_complete(options, address_rules_of(row));
+    struct cluster_run run = { .options = &completed };
     bool is_json = options->format == CLI_FORMAT_JSON || options->format == CLI_FORMAT_QUOTED_JSON;
     console_init(&console, is_json, options->cluster.says_yes);
     view_init(&run.view, options, &console);
@@ -150,17 +178,40 @@ static int run_row(const struct subcommand_row *row, const struct cli_options *o
         console_print_result(&console, status == 0);
     view_fini(&run.view);
     console_fini(&console);
+    addresses_fini(&completed);
     return status;
+}
+
+/* NULL after an error was printed. */
+static const struct subcommand_row *row_find(const char *name)
+{
+    struct guess guess = { .typed = bytes_text(name) };
+    for (size_t i = 0; i < COUNT_OF(rows); ++i) {
+        if (strcmp(rows[i].name, name) == 0) return &rows[i];
+        guess_offer(&guess, rows[i].name, NULL);
+    }
+    console_error("Unknown --cluster subcommand\n");
+    if (guess.name != NULL)
+        console_error("Did you mean %s?\n", guess.name);
+    else
+        console_error("eir-cli --cluster help lists the subcommands.\n");
+    return NULL;
+}
+
+int cluster_print_help(const char *subcommand)
+{
+    const struct subcommand_row *row = row_find(subcommand);
+    if (row == NULL) return 1;
+    print_help(strcmp(subcommand, "help") == 0 ? NULL : row);
+    return 0;
 }
 
 int cluster_run_subcommand(const struct cli_options *options)
 {
-    for (size_t i = 0; i < COUNT_OF(rows); ++i) {
-        if (strcmp(rows[i].name, options->cluster.subcommand) != 0) continue;
-        if (rows[i].run != NULL) return run_row(&rows[i], options);
-        print_help();
-        return 1; /* as valkey-cli */
-    }
-    console_error("Unknown --cluster subcommand\n");
-    return 1;
+    const struct cluster_options *cluster = &options->cluster;
+    const struct subcommand_row *row = row_find(cluster->subcommand);
+    if (row == NULL) return 1;
+    if (row->run != NULL) return run_row(row, options);
+    (void)cluster_print_help(cluster->word_count > 0 ? cluster->words[0] : "help");
+    return 1; /* as valkey-cli */
 }

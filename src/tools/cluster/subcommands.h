@@ -6,5 +6,7 @@
 
 /* Runs the subcommand named in the options, and returns the exit status. */
 int cluster_run_subcommand(const struct cli_options *options);
+/* Prints the help of one subcommand, or for "help" of all. Returns the exit status. */
+int cluster_print_help(const char *subcommand);
 
 #endif

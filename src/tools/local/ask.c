@@ -147,6 +147,16 @@ char *ask_slots(struct local *local, const struct local_node *node)
     return slots;
 }
 
+bool ask_is_spare(struct local *local, const struct local_node *node, struct role_reply role)
+{
+    if (role.role != ROLE_PRIMARY || role.replica_count > 0 || local->state.is_forming)
+        return false;
+    char *slots = ask_slots(local, node);
+    bool is_spare = slots != NULL && slots[0] == '\0';
+    memory_free(slots);
+    return is_spare;
+}
+
 bool ask_answers(struct local *local, const struct local_node *node)
 {
     return ask_has(ask_node(local, node, "PING"), "PONG");

@@ -54,7 +54,7 @@ static bool write_keys(struct demo *demo)
     struct local *local = demo->local;
     size_t count = (size_t)local->options.keys;
     local_say(local, "\n");
-    struct step step = step_begin("Writing %zu keys", count);
+    struct step step = step_begin("Writing %zu key%s", count, plural(count));
     for (size_t i = 0; i < count; i++) {
         char request[80];
         (void)snprintf(request, sizeof(request), "SET key:%zu value:%zu", i, i);

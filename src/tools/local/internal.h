@@ -46,6 +46,11 @@ static inline bool local_is_running(const struct local_node *node)
 
 /* --- output.c --- */
 
+static inline const char *plural(size_t count)
+{
+    return count == 1 ? "" : "s";
+}
+
 /* One line that says what is waited for, and then how long it took. */
 struct step {
     char text[120];
@@ -119,6 +124,8 @@ bool ask_has(struct resp_value *reply, const char *text);
 struct role_reply ask_role(struct local *local, const struct local_node *node);
 /* The node's slots as CLUSTER NODES lists them, owned by the caller; NULL: no answer. */
 char *ask_slots(struct local *local, const struct local_node *node);
+/* Does a node with this role call itself a primary only because no shard uses it? */
+bool ask_is_spare(struct local *local, const struct local_node *node, struct role_reply role);
 bool ask_answers(struct local *local, const struct local_node *node);
 /* Does it see all slots served? */
 bool ask_is_ok(struct local *local, const struct local_node *node);
@@ -136,6 +143,8 @@ size_t nodes_count_running(const struct local *local);
 int nodes_find_taken_port(const struct local_state *state, size_t first, size_t count);
 /* The same, but it waits for ports that a node which has just ended may still have. */
 int nodes_await_ports(const struct local_state *state, size_t first, size_t count);
+/* Has the server check the options of the plan, if it can do that without starting. */
+bool nodes_check_options(struct local *local, const struct local_state *plan);
 /* Needs the lock. */
 bool nodes_start(struct local *local, struct local_node *node);
 /* The name is without "SIG". Succeeds also if the node has ended. */

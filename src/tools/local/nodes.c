@@ -13,6 +13,7 @@
 /* The kernel closes the listeners of an io_uring some time after its process has ended. */
 #define PORT_TIMEOUT_MS   2000
 #define FAILURE_LOG_LINES 15
+#define CHECK_TIMEOUT_MS  10000
 
 static bool find_by_role(struct local *local, struct bytes role, int64_t number,
                          struct node_range *range)
@@ -21,12 +22,13 @@ static bool find_by_role(struct local *local, struct bytes role, int64_t number,
     int64_t count = 0;
     for (size_t i = 0; i < local->state.node_count; i++) {
         struct local_node *node = &local->state.nodes[i];
-        if (ask_role(local, node).role != wanted || count++ != number) continue;
+        struct role_reply reply = ask_role(local, node);
+        if (reply.role != wanted || ask_is_spare(local, node, reply) || count++ != number) continue;
         *range = (struct node_range){ node, node + 1 };
         return true;
     }
-    return local_fail(local, "only %lld nodes are %.*s", (long long)count, (int)role.size,
-                      role.data);
+    return local_fail(local, "only %lld %s %.*s", (long long)count,
+                      count == 1 ? "node is" : "nodes are", (int)role.size, role.data);
 }
 
 bool nodes_find(struct local *local, const char *name, struct node_range *range)
@@ -106,10 +108,9 @@ static void add_user_option(struct words *argv, const char *option)
 }
 
 /* Of two values of an option, the server takes the later one. */
-static struct words list_arguments(const struct local *local, const struct local_node *node,
-                                   const char *directory)
+static struct words list_arguments(const struct local *local, const struct local_state *state,
+                                   const struct local_node *node, const char *directory)
 {
-    const struct local_state *state = &local->state;
     struct words argv = { 0 };
     words_add(&argv, state->server, (char *)NULL);
     add_number(&argv, "--port", node->port);
@@ -141,6 +142,45 @@ static struct words list_arguments(const struct local *local, const struct local
     return argv;
 }
 
+/* Another server would take that option for a mistake. */
+static bool can_check(const char *server)
+{
+    struct words argv = { 0 };
+    struct buffer help = { 0 };
+    words_add(&argv, server, "--help", (char *)NULL);
+    enum err err = program_run(argv.items, NULL, CHECK_TIMEOUT_MS, &help);
+    buffer_append_byte(&help, '\0');
+    bool knows_it = !err && strstr(help.data, "--check-config") != NULL;
+    buffer_fini(&help);
+    words_fini(&argv);
+    return knows_it;
+}
+
+bool nodes_check_options(struct local *local, const struct local_state *plan)
+{
+    /* New certificates are made later, so only those of the stopped cluster can be named. */
+    struct local_state checked = *plan;
+    checked.has_tls = plan->has_tls && local->state.has_tls;
+    if (plan->options.count == 0 || !can_check(plan->server)) return true;
+    /* Relative paths mean the directory of a node, as they will at its start. */
+    char *directory = store_node_path(local, 0);
+    const char *place = directory_is_real(directory) ? directory : local->directory;
+    struct local_node first = { .port = (uint16_t)plan->port };
+    struct words argv = list_arguments(local, &checked, &first, place);
+    struct buffer said = { 0 };
+    words_add(&argv, "--check-config", (char *)NULL);
+    enum err err = program_run(argv.items, place, CHECK_TIMEOUT_MS, &said);
+    struct bytes why =
+        err == ERR_INVALID ? bytes_trim(buffer_bytes(&said)) : bytes_text(err_text(err));
+    if (err)
+        local_fail(local, "the server refuses its options, so the stopped cluster stays:\n%.*s",
+                   (int)why.size, why.data);
+    buffer_fini(&said);
+    words_fini(&argv);
+    memory_free(directory);
+    return !err;
+}
+
 static bool launch(struct local *local, struct local_node *node, const char *directory)
 {
     if (!directory_is_real(directory))
@@ -148,7 +188,7 @@ static bool launch(struct local *local, struct local_node *node, const char *dir
     /* Whoever has the port would answer in the node's place. */
     int taken = nodes_await_ports(&local->state, (size_t)node->index, 1);
     if (taken != 0) return local_fail(local, "port %d is in use", taken);
-    struct words argv = list_arguments(local, node, directory);
+    struct words argv = list_arguments(local, &local->state, node, directory);
     enum err err =
         program_start(argv.items, directory, "log", local->options.is_foreground, &node->process);
     words_fini(&argv);

@@ -3,6 +3,7 @@
 
 #include "base/memory.h"
 #include "base/number.h"
+#include "base/spelling.h"
 #include "tools/local/state.h"
 
 struct verb_row {
@@ -143,6 +144,15 @@ static char *set_value(struct local_options *options, const struct option_row *r
     return NULL;
 }
 
+static char *refuse_name(const char *kind, const struct guess *guess)
+{
+    int size = (int)guess->typed.size;
+    if (guess->name == NULL)
+        return word_format("no %s is called '%.*s'", kind, size, guess->typed.data);
+    return word_format("no %s is called '%.*s' (did you mean %s?)", kind, size, guess->typed.data,
+                       guess->name);
+}
+
 /* Reads "--name", "--name value" or "--name=value" at argv[*at], and notes its row in `given`. */
 static char *take_option(struct local_options *options, size_t argc, char **argv, size_t *at,
                          bool *given)
@@ -160,15 +170,20 @@ static char *take_option(struct local_options *options, size_t argc, char **argv
         if (value == NULL && *at + 1 == argc) return word_format("%s needs a value", row->name);
         return set_value(options, row, value != NULL ? value : argv[++*at]);
     }
-    return word_format("no option is called '%.*s'", (int)name.size, name.data);
+    struct guess guess = { .typed = name };
+    for (size_t i = 0; i < COUNT_OF(rows); i++) guess_offer(&guess, rows[i].name, NULL);
+    return refuse_name("option", &guess);
 }
 
 static char *take_word(struct local_options *options, const char *word)
 {
     if (options->verb == VERB_COUNT) {
-        for (enum local_verb verb = VERB_UP; verb < VERB_COUNT; verb++)
+        struct guess guess = { .typed = bytes_text(word) };
+        for (enum local_verb verb = VERB_UP; verb < VERB_COUNT; verb++) {
             if (strcmp(verbs[verb].name, word) == 0) options->verb = verb;
-        return options->verb == VERB_COUNT ? word_format("no verb is called '%s'", word) : NULL;
+            guess_offer(&guess, verbs[verb].name, NULL);
+        }
+        return options->verb == VERB_COUNT ? refuse_name("verb", &guess) : NULL;
     }
     if (options->argument != NULL || verbs[options->verb].argument[0] == '\0')
         return word_format("unexpected argument '%s'", word);

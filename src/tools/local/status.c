@@ -35,7 +35,7 @@ static void describe(struct local *local, const struct local_node *node, struct 
     const char *link = role.link;
     if (role.role == ROLE_PRIMARY) {
         link = ask_has(ask_node(local, node, "CLUSTER INFO"), "cluster_state:ok") ? "ok" : "fail";
-        words_add(cells, "primary", (char *)NULL);
+        words_add(cells, ask_is_spare(local, node, role) ? "spare" : "primary", (char *)NULL);
     } else {
         words_adopt(cells, word_format("replica of %lld", (long long)role.primary_port));
     }

@@ -95,6 +95,6 @@ bool local_supervise(struct local *local)
     size_t count = nodes_count_running(local);
     bool has_ended = nodes_end(local, local_nodes_from(local, 0), GRACE_MS);
     process_bury_strangers();
-    if (has_ended) local_say(local, "%zu nodes stopped.\n", count);
+    if (has_ended) local_say(local, "%zu node%s stopped.\n", count, plural(count));
     return has_ended && !has_failed;
 }

@@ -95,7 +95,8 @@ static bool create(struct local *local)
     if (!store_lock(local) || !store_load(local)) return false;
     struct local_state plan;
     bool is_good = make_plan(local, count, &plan) &&
-                   (local->state.node_count == 0 || store_remove(local)) &&
+                   (local->state.node_count == 0 ||
+                    (nodes_check_options(local, &plan) && store_remove(local))) &&
                    store_check_unused(local, 0, count, plan.has_tls);
     if (!is_good) {
         local_state_fini(&plan);
@@ -116,10 +117,11 @@ static bool start_all(struct local *local, const struct step *step, struct node_
 static bool bring_up(struct local *local)
 {
     struct local_state *state = &local->state;
-    struct step step =
-        step_begin("Starting %zu nodes (%lld shards, %lld replicas each) on ports %lld-%d",
-                   state->node_count, (long long)state->shards, (long long)state->replicas,
-                   (long long)state->port, state->nodes[state->node_count - 1].port);
+    struct step step = step_begin(
+        "Starting %zu node%s (%lld shard%s, %lld replica%s each) on ports %lld-%d",
+        state->node_count, plural(state->node_count), (long long)state->shards,
+        plural((size_t)state->shards), (long long)state->replicas, plural((size_t)state->replicas),
+        (long long)state->port, state->nodes[state->node_count - 1].port);
     if (!start_all(local, &step, local_nodes_from(local, 0))) return false;
     step_end(local, &step, "all answer");
     if (!form_cluster(local)) return false;
@@ -206,8 +208,8 @@ bool local_add(struct local *local)
     int taken = nodes_await_ports(state, first, (size_t)count);
     if (taken != 0) return local_fail(local, "port %d is in use", taken);
     int port = (int)state->port + (int)first;
-    struct step step =
-        step_begin("Adding %d nodes on ports %d-%d", (int)count, port, port + (int)count - 1);
+    struct step step = step_begin("Adding %d node%s on ports %d-%d", (int)count,
+                                  plural((size_t)count), port, port + (int)count - 1);
     if (!store_check_unused(local, first, (size_t)count, false) ||
         !store_add_nodes(local, (size_t)count))
         return false;

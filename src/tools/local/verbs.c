@@ -80,7 +80,7 @@ static bool start_nodes(struct local *local, struct node_range range)
     for (const struct local_node *node = range.first; node != range.end; node++)
         if (node->is_paused || program_state(node->process) != PROGRAM_RUNNING)
             started[count++] = node->index;
-    struct step step = step_begin("Starting %zu nodes", count);
+    struct step step = step_begin("Starting %zu node%s", count, plural(count));
     bool is_good = true;
     for (size_t i = 0; i < count && is_good; i++) {
         struct local_node *node = &local->state.nodes[started[i]];
@@ -141,6 +141,7 @@ bool local_down(struct local *local)
     /* The data are removed, so nothing has to be handed over or saved. */
     if (!nodes_end(local, local_nodes_from(local, 0), 0) || !store_remove(local)) return false;
     store_remove_directory(local);
-    local_say(local, "%zu nodes stopped, their data removed.\n", count);
+    local_say(local, "%zu node%s stopped, %s data removed.\n", count, plural(count),
+              count == 1 ? "its" : "their");
     return true;
 }

@@ -122,6 +122,25 @@ class Verbs(Local):
         self.assertEqual(set(self.column("role")), {"down"})
         self.assertIn("has not formed", self.local("status", "--check", fails=True))
 
+    def test_a_stopped_cluster_outlives_a_misspelt_option(self):
+        self.assertIn("1 node (1 shard, 0 replicas each)", self.local("up", *ONE))
+        self.local("stop", "all")
+        kept = self.write(self.folder, "node-0", "dump.rdb")
+        server = self.write(self.place, "eir-server", text="""#!/bin/sh
+case "$*" in
+--help) echo --check-config ;;
+*--no-such*--check-config) echo "there is no no-such" >&2; exit 1 ;;
+*--check-config) ;;
+*) exec %s "$@" ;;
+esac
+""" % os.path.abspath(eirtest.eir_server()))
+        os.chmod(server, 0o755)
+        up = ("up", *ONE, "--server", server, "--option")
+        self.assertIn("there is no no-such", self.local(*up, "no-such=1", fails=True))
+        self.assertTrue(os.path.exists(kept))
+        self.local(*up, "maxmemory=100mb")
+        self.assertFalse(os.path.exists(kept))
+
     def test_mistakes_are_named_and_leave_nothing(self):
         for words, said in ((["sideways"], "no verb"), (["kill"], "needs a NODE"),
                             (["up", "--shards", "0"], "must be from 1"),

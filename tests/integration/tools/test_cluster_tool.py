@@ -51,6 +51,8 @@ class ClusterTool(eirtest.TestCase):
         self.assertIn("all have joined", self.tool("add", "1"))
         self.assertEqual([(row["port"], row["slots"]) for row in self.rows()[3:]],
                          [(self.port + 3, "-")])
+        self.assertEqual(self.roles()[3], "spare")
+        self.assertIn("only 3 nodes are primary", self.tool("kill", "primary:3", fails=True))
 
         self.assertIn("4 nodes stopped", self.tool("down"))
         self.assertFalse(os.path.exists(self.folder))

@@ -1,0 +1,25 @@
+/* The addresses among the arguments of a subcommand, with -h and -p as their defaults. */
+#ifndef EIR_TOOLS_CLUSTER_ADDRESSES_H
+#define EIR_TOOLS_CLUSTER_ADDRESSES_H
+
+#include "tools/client/options.h"
+
+struct address_rules {
+    enum {
+        ADDRESSES_NONE,
+        ADDRESSES_ALL,      /* every argument is one */
+        ADDRESSES_ONLY_ONE, /* as "host:port" or "host port" */
+        ADDRESSES_FIRST,    /* other arguments follow it */
+    } kind;
+    size_t most;     /* arguments */
+    bool only_reads; /* so it may go to 127.0.0.1:6379 although nothing has named that server */
+    bool needs_port; /* a host alone is no address */
+};
+
+/* The options of --cluster with arguments of their own, in which the addresses are complete. What
+ * is no address stays as it is, for the subcommand to refuse. */
+struct cluster_options addresses_complete(const struct cli_options *options,
+                                          struct address_rules rules);
+void addresses_fini(struct cluster_options *completed);
+
+#endif

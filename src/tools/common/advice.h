@@ -1,0 +1,12 @@
+/* What eir-cli and eir-benchmark add to Valkey's error about an option, on standard error. */
+#ifndef EIR_TOOLS_COMMON_ADVICE_H
+#define EIR_TOOLS_COMMON_ADVICE_H
+
+#include "base/spelling.h"
+
+/* A guess for the word, without any "=value", that knows the long names of -h, -p and the like. */
+struct guess advice_begin(const char *word);
+/* Prints one line about a word that was refused, once all options have been offered. */
+void advice_print(const struct guess *guess, const char *word, const char *help_command);
+
+#endif

@@ -1,0 +1,92 @@
+"""What the tools answer to typing errors, and the defaults of --cluster."""
+import os
+import tempfile
+
+import cli
+import eirtest
+
+
+def run(*words, program=None):
+    done = cli.run(program or eirtest.eir_cli(), *words)
+    return done.status, done.out.decode(), done.err.decode().splitlines()
+
+
+class Mistakes(eirtest.TestCase):
+    def test_an_option_keeps_the_line_of_valkey_and_gets_advice(self):
+        for words, advice in (
+                (["--bigkey"], "Did you mean --bigkeys?"),
+                (["-tls"], "Did you mean --tls?"),
+                (["--no_auth_warning"], "Did you mean --no-auth-warning?"),
+                (["--port"], "Did you mean -p?"),
+                (["--password=word"], "Did you mean -a?"),
+                (["--user=me"], "A space stands between an option and its value."),
+                (["-p7000"], "A space stands between an option and its value."),
+                (["-D"], "-D needs a value."),
+                (["--cluster", "create", "--replicas"], "Did you mean --cluster-replicas?"),
+                (["--cluster", "backup", "--cluster-kep"], "Did you mean --cluster-keep?"),
+                (["--cluster", "backup", "--cluster-keep"], "--cluster-keep needs a value."),
+                (["--cluster", "check", "--zebra"], "eir-cli --cluster help lists the options."),
+                (["-"], "eir-cli --help lists the options."),
+                (["--" + "x" * 500], "eir-cli --help lists the options.")):
+            first = "Unrecognized option or bad number of args for: '%s'" % words[-1]
+            self.assertEqual(run(*words), (1, "", [first, advice]))
+        self.assertEqual(run("--thread", program=eirtest.eir_benchmark())[2],
+                         ['Invalid option "--thread" or option argument missing',
+                          "Did you mean --threads?"])
+
+    def test_the_nearest_subcommand_and_verb(self):
+        self.assertEqual(run("--cluster", "chek"),
+                         (1, "", ["Unknown --cluster subcommand", "Did you mean check?"]))
+        self.assertIn("lists the subcommands", run("--cluster", "zebra")[2][1])
+        self.assertIn("did you mean status?", run("--cluster", "local", "stauts")[2][0])
+        self.assertIn("did you mean --shards?", run("--cluster", "local", "up", "--shard", 1)[2][0])
+
+    def test_help_for_one_subcommand(self):
+        for words in (["backup", "--help"], ["backup", "a:1", "b", "--help"], ["backup", "-h"]):
+            status, out, _ = run("--cluster", *words)
+            self.assertEqual(status, 0)
+            self.assertIn("--cluster-keep", out)
+            self.assertNotIn("--cluster-slots", out)
+        self.assertEqual(run("--cluster", "help", "backup")[1], out)
+        self.assertEqual(run("--cluster", "--help")[:2], (0, run("--cluster", "help")[1]))
+
+    def test_lists_with_commas(self):
+        node = "127.0.0.1:%d" % self.new_server().port
+        for words, advice in ((["create", node + "," + node], "Spaces stand between"),
+                              (["check", node + "," + node], "one node is enough"),
+                              (["rebalance", node, "--cluster-weight", "a=1,b=2"], "Spaces stand")):
+            status, _, err = run("--cluster", *words)
+            self.assertEqual(status, 1)
+            self.assertIn(advice, err[1])
+
+    def test_host_and_port_are_defaults(self):
+        node = self.start_server(cluster_enabled="yes")
+        node.call("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        eirtest.wait_until(lambda: b"cluster_state:ok" in node.call("CLUSTER", "INFO"))
+        for words, said in ((["check"], "All 16384 slots covered"),
+                            (["check", "127.0.0.1"], "All 16384 slots covered"),
+                            (["check", "127.0.0.1", node.port], "All 16384 slots covered"),
+                            (["call", "ECHO", "hello"], ": hello")):
+            status, out, err = run("-p", node.port, "--cluster", *words)
+            self.assertEqual(status, 0, err)
+            self.assertIn(said, out)
+        with tempfile.TemporaryDirectory() as folder:
+            for words in ([folder + "/a"], ["127.0.0.1", folder + "/b"]):
+                self.assertEqual(run("-p", node.port, "--cluster", "backup", *words)[0], 0)
+                self.assertTrue(os.listdir(words[-1]))
+        self.assertIn("valid address", run("-p", node.port, "--cluster", "check", node.port)[2][0])
+        self.assertEqual(run("-p", node.port, "--cluster", "del-node")[2],
+                         ["[ERR] Wrong number of arguments for specified --cluster sub command",
+                          "Usage: eir-cli --cluster del-node host:port node_id"])
+
+    def test_only_scripts_read_of_valkey(self):
+        port = self.new_server().port
+        self.assertIn("Could not connect to Valkey at", run("-p", port, "PING")[2][0])
+        with tempfile.TemporaryDirectory() as home:
+            prompt = cli.Prompt("-p", port, "PING", home=home)
+            prompt.expect("Could not connect to the server at 127.0.0.1:%d" % port)
+            self.assertEqual(prompt.wait(), 1)
+
+
+if __name__ == "__main__":
+    eirtest.main()
