@@ -39,6 +39,7 @@ endif
 subdir('deps')
 subdir('src')
 subdir('packaging/manual')
+subdir('packaging/completion')
 if get_option('tests')
   subdir('tests')
 endif
