@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 OPTION = re.compile(r"^ {1,3}(-[\w-]+)(?:, (--[\w-]+))?(?: ([A-Z]+) | +<([^>]+)>)?", re.M)
 FILES = re.compile(r"file|dir|path|program|socket", re.I)
 
-# Both scripts find the subcommand, then look at the word before the cursor, then at the word itself.
+# Both scripts find the subcommand, then look at the previous word and at the current one.
 BASH = """\
 # Completion of {name} for bash. Generated from its options.
 {function}() {{
@@ -117,7 +117,8 @@ def cases_of(grammar: Grammar, files: str) -> list[tuple[str, str]]:
     cases += values("*", grammar.options)
     for name, options in grammar.subcommands.items():
         # The subcommand local reads all that follows it by itself.
-        cases.append((name + ":*:-*", offer([*options, *(grammar.options if name != "local" else ())])))
+        general = grammar.options if name != "local" else {}
+        cases.append((name + ":*:-*", offer([*options, *general])))
     return [*cases, ("*:*:-*", offer(list(grammar.options))), ("*", files)]
 
 

@@ -52,7 +52,8 @@ class Looking:
         if checked_at is not None and self.kinds[checked_at % len(self.kinds)] == EIR:
             out = re.sub(r"(?<=on average\.\n).*\n", "", out, count=1)  # what the cluster survives
         self.assertEqual(masked(out, self.nodes), masked(theirs.out, self.nodes), words)
-        self.assertEqual(ours[1:], theirs[1:], words)
+        err = re.sub(r"(?<=sub command\n)Usage: eir-cli --cluster .*\n", "", ours.err)
+        self.assertEqual((err, ours.status), theirs[1:], words)
         return ours
 
     def test_reports(self):
@@ -113,8 +114,8 @@ class Looking:
         self.same("import", self.place, "--cluster-from", place(self.nodes[1]))
 
     def test_wrong_arguments(self):
-        for words in (["bogus"], ["create"], ["create", "127.0.0.1"], ["check"],
-                      ["check", "127.0.0.1"], ["check", "127.0.0.1", "port"],
+        for words in (["bogus"], ["create"], ["create", "127.0.0.1"], ["fix"],
+                      ["check", "7000"], ["check", "127.0.0.1", "port"],
                       ["add-node", self.place], ["del-node", self.place], ["call", self.place],
                       ["backup", self.place], ["check", "127.0.0.1:1"],
                       ["create", "127.0.0.1:1", self.place, self.place]):

@@ -310,8 +310,8 @@ static bool refuse_option(const char *word, const struct option_row *row)
     for (size_t i = 0; i < COUNT_OF(rows); i++) guess_offer(&guess, rows[i].name, NULL);
     if (row != NULL) guess.name = row->name; /* -p and -P are spelt alike */
     refuse("Invalid option \"%s\" or option argument missing%s", word, "");
-    advice_print(&guess, word, "eir-benchmark --help");
-    return false;
+    advice_print(&guess, word);
+    return refuse("%s%s", "eir-benchmark --help lists the options.", "");
 }
 
 bool benchmark_options_read(struct benchmark_options *options, int argc, char **argv)

@@ -514,7 +514,6 @@ static const struct option_row *row_find(const char *name)
 
 static bool refuse_option(const struct cli_options *options, const char *word)
 {
-    bool is_cluster = options->cluster.subcommand != NULL;
     struct guess guess = advice_begin(word);
     for (size_t i = 0; i < COUNT_OF(rows); ++i)
         if (rows[i].help != NULL || rows[i].name[1] != '-') guess_offer(&guess, rows[i].name, NULL);
@@ -524,7 +523,7 @@ static bool refuse_option(const struct cli_options *options, const char *word)
     if (bytes_to_text(guess.typed, name, sizeof(name)) && row_find(name) != NULL)
         guess.name = row_find(name)->name;
     refuse("Unrecognized option or bad number of args for: '%s'", word);
-    advice_print(&guess, word, is_cluster ? "eir-cli --cluster help" : "eir-cli --help");
+    advice_print(&guess, word);
     return false;
 }
 

@@ -26,8 +26,7 @@ static char *address_of(const char *host, uint16_t port)
 static bool lacks_address(const struct cli_options *options, struct address_rules rules)
 {
     const struct cluster_options *given = &options->cluster;
-    if (rules.kind == ADDRESSES_NONE || rules.kind == ADDRESSES_ALL) return false;
-    if (options->socket_path != NULL) return false;
+    if (rules.kind == ADDRESSES_NONE || options->socket_path != NULL) return false;
     if (given->word_count == 0) return options->names_server || rules.only_reads;
     return rules.kind == ADDRESSES_FIRST && options->names_server &&
            given->word_count < rules.most && strchr(given->words[0], ':') == NULL;
@@ -47,7 +46,7 @@ struct cluster_options addresses_complete(const struct cli_options *options,
                          : rules.kind == ADDRESSES_ONLY_ONE && given->word_count == 1;
     for (size_t i = 0; i < given->word_count; i++) {
         const char *word = given->words[i];
-        bool is_address = rules.kind == ADDRESSES_ALL || (completed.word_count == 0 && has_first);
+        bool is_address = completed.word_count == 0 && has_first;
         completed.words[completed.word_count++] =
             is_address && is_host(word) ? address_of(word, options->port) : memory_copy_text(word);
     }

@@ -6,8 +6,7 @@
 
 struct address_rules {
     enum {
-        ADDRESSES_NONE,
-        ADDRESSES_ALL,      /* every argument is one */
+        ADDRESSES_NONE,     /* or those of new nodes, which have no defaults */
         ADDRESSES_ONLY_ONE, /* as "host:port" or "host port" */
         ADDRESSES_FIRST,    /* other arguments follow it */
     } kind;

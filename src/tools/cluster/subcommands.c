@@ -153,9 +153,8 @@ static int check_and_run(const struct subcommand_row *row, struct cluster_run *r
 static struct address_rules address_rules_of(const struct subcommand_row *row)
 {
     int (*run)(struct cluster_run *) = row->run;
-    if (run == subcommand_verify) return (struct address_rules){ .kind = ADDRESSES_NONE };
-    if (run == subcommand_create || run == subcommand_add_node)
-        return (struct address_rules){ .kind = ADDRESSES_ALL };
+    if (run == subcommand_verify || run == subcommand_create || run == subcommand_add_node)
+        return (struct address_rules){ .kind = ADDRESSES_NONE };
     return (struct address_rules){
         .kind = row->takes_port ? ADDRESSES_ONLY_ONE : ADDRESSES_FIRST,
         .most = row->most,
@@ -191,10 +190,7 @@ static const struct subcommand_row *row_find(const char *name)
         guess_offer(&guess, rows[i].name, NULL);
     }
     console_error("Unknown --cluster subcommand\n");
-    if (guess.name != NULL)
-        console_error("Did you mean %s?\n", guess.name);
-    else
-        console_error("eir-cli --cluster help lists the subcommands.\n");
+    if (guess.name != NULL) console_error("Did you mean %s?\n", guess.name);
     return NULL;
 }
 

@@ -16,7 +16,7 @@ struct guess advice_begin(const char *word)
     return guess;
 }
 
-void advice_print(const struct guess *guess, const char *word, const char *help_command)
+void advice_print(const struct guess *guess, const char *word)
 {
     bool is_known = guess->name != NULL && bytes_equal(guess->typed, bytes_text(guess->name));
     bool is_joined = word[1] != '-' && word[1] != '\0' && word[2] >= '0' && word[2] <= '9';
@@ -26,6 +26,4 @@ void advice_print(const struct guess *guess, const char *word, const char *help_
         fprintf(stderr, "%s needs a value.\n", guess->name);
     else if (guess->name != NULL)
         fprintf(stderr, "Did you mean %s?\n", guess->name);
-    else
-        fprintf(stderr, "%s lists the options.\n", help_command);
 }

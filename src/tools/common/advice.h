@@ -6,7 +6,7 @@
 
 /* A guess for the word, without any "=value", that knows the long names of -h, -p and the like. */
 struct guess advice_begin(const char *word);
-/* Prints one line about a word that was refused, once all options have been offered. */
-void advice_print(const struct guess *guess, const char *word, const char *help_command);
+/* Once all options have been offered: a line about the refused word, if there is any advice. */
+void advice_print(const struct guess *guess, const char *word);
 
 #endif

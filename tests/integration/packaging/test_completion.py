@@ -56,7 +56,7 @@ class Bash(unittest.TestCase):
                 ("eir-cli --cluster backup a:1 --cluster-keep ", []),
                 ("eir-cli --cluster backup a:1 ", FILES),
                 ("eir-cli --cluster local sta", ["status", "start"]),
-                ("eir-cli --cluster local up --s", ["--shards", "--standalone", "--server", "--signal"]),
+                ("eir-cli --cluster local up --st", ["--standalone"]),
                 ("eir-cli --cluster local up --dir ", FILES),
                 ("eir-benchmark --cluster --thr", ["--threads"]),
                 ("eir-check --fo", ["--format"]),

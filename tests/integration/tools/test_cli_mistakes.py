@@ -25,19 +25,18 @@ class Mistakes(eirtest.TestCase):
                 (["--cluster", "create", "--replicas"], "Did you mean --cluster-replicas?"),
                 (["--cluster", "backup", "--cluster-kep"], "Did you mean --cluster-keep?"),
                 (["--cluster", "backup", "--cluster-keep"], "--cluster-keep needs a value."),
-                (["--cluster", "check", "--zebra"], "eir-cli --cluster help lists the options."),
-                (["-"], "eir-cli --help lists the options."),
-                (["--" + "x" * 500], "eir-cli --help lists the options.")):
+                (["--cluster", "check", "--zebra"], None),
+                (["-"], None),
+                (["--" + "x" * 500], None)):
             first = "Unrecognized option or bad number of args for: '%s'" % words[-1]
-            self.assertEqual(run(*words), (1, "", [first, advice]))
-        self.assertEqual(run("--thread", program=eirtest.eir_benchmark())[2],
+            self.assertEqual(run(*words), (1, "", [first, advice] if advice else [first]))
+        self.assertEqual(run("--thread", program=eirtest.eir_benchmark())[2][:2],
                          ['Invalid option "--thread" or option argument missing',
                           "Did you mean --threads?"])
 
     def test_the_nearest_subcommand_and_verb(self):
         self.assertEqual(run("--cluster", "chek"),
                          (1, "", ["Unknown --cluster subcommand", "Did you mean check?"]))
-        self.assertIn("lists the subcommands", run("--cluster", "zebra")[2][1])
         self.assertIn("did you mean status?", run("--cluster", "local", "stauts")[2][0])
         self.assertIn("did you mean --shards?", run("--cluster", "local", "up", "--shard", 1)[2][0])
 
