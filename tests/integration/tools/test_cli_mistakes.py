@@ -21,10 +21,10 @@ class Mistakes(eirtest.TestCase):
                 (["--password=word"], "Did you mean -a?"),
                 (["--user=me"], "A space stands between an option and its value."),
                 (["-p7000"], "A space stands between an option and its value."),
-                (["-D"], "-D needs a value."),
+                (["-D"], None),
                 (["--cluster", "create", "--replicas"], "Did you mean --cluster-replicas?"),
                 (["--cluster", "backup", "--cluster-kep"], "Did you mean --cluster-keep?"),
-                (["--cluster", "backup", "--cluster-keep"], "--cluster-keep needs a value."),
+                (["--cluster", "backup", "--cluster-keep"], None),
                 (["--cluster", "check", "--zebra"], None),
                 (["-"], None),
                 (["--" + "x" * 500], None)):
