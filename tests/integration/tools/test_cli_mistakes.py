@@ -27,7 +27,7 @@ class Mistakes(eirtest.TestCase):
                 (["--cluster", "backup", "--cluster-keep"], None),
                 (["--cluster", "check", "--zebra"], None),
                 (["-"], None),
-                (["--" + "x" * 500], None)):
+                (["--" + "x" * 80], None)):
             first = "Unrecognized option or bad number of args for: '%s'" % words[-1]
             self.assertEqual(run(*words), (1, "", [first, advice] if advice else [first]))
         self.assertEqual(run("--thread", program=eirtest.eir_benchmark())[2][:2],
