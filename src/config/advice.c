@@ -2,56 +2,11 @@
  *
  * The advice follows the report in Valkey's words, which scripts may match. It never repeats a
  * value, since that of a misspelt option may be a password. */
+#include "base/spelling.h"
 #include "config/internal.h"
 #include <ctype.h>
 
-#define NAME_SIZE_MAX 64
-#define GUESSES_MAX   3
-
-/* A name in lower case and without punctuation: max_memory and maxMemory are spelt alike. */
-struct spelling {
-    char letters[NAME_SIZE_MAX + 1];
-    size_t size;
-};
-
-static struct spelling spelling_of(struct bytes name)
-{
-    struct spelling spelling = { .size = 0 };
-    for (size_t i = 0; i < name.size && spelling.size < NAME_SIZE_MAX; i++)
-        if (isalnum((unsigned char)name.data[i]))
-            spelling.letters[spelling.size++] = (char)tolower((unsigned char)name.data[i]);
-    return spelling;
-}
-
-/* Letters to add, drop, change or swap with their neighbour (optimal string alignment). */
-static size_t edit_distance(const struct spelling *a, const struct spelling *b)
-{
-    uint8_t costs[NAME_SIZE_MAX + 1][NAME_SIZE_MAX + 1] = { 0 };
-    for (size_t i = 0; i <= a->size; i++) costs[i][0] = (uint8_t)i;
-    for (size_t j = 0; j <= b->size; j++) costs[0][j] = (uint8_t)j;
-    for (size_t i = 1; i <= a->size; i++)
-        for (size_t j = 1; j <= b->size; j++) {
-            const char *x = &a->letters[i - 1], *y = &b->letters[j - 1];
-            int cost = MIN(costs[i - 1][j], costs[i][j - 1]) + 1;
-            cost = MIN(cost, costs[i - 1][j - 1] + (*x != *y));
-            if (i > 1 && j > 1 && x[0] == y[-1] && x[-1] == y[0])
-                cost = MIN(cost, costs[i - 2][j - 2] + 1);
-            costs[i][j] = (uint8_t)cost;
-        }
-    return costs[a->size][b->size];
-}
-
-enum { RANK_PART = 3, RANK_NONE };
-
-/* Lower is nearer: up to two typing errors, and then a name of which only a part was typed. */
-static size_t rank_of(const struct spelling *typed, const char *name)
-{
-    if (name == NULL) return RANK_NONE;
-    struct spelling known = spelling_of(bytes_text(name));
-    size_t distance = edit_distance(typed, &known);
-    if (distance < RANK_PART && distance * 4 <= MAX(typed->size, known.size)) return distance;
-    return typed->size >= 4 && strstr(known.letters, typed->letters) ? RANK_PART : RANK_NONE;
-}
+#define GUESSES_MAX 3
 
 struct guesses {
     const char *names[GUESSES_MAX];
@@ -61,7 +16,7 @@ struct guesses {
 
 static void guesses_add(struct guesses *guesses, const char *name, size_t rank)
 {
-    if (rank == RANK_NONE || rank > guesses->rank) return;
+    if (rank == SPELLING_UNLIKE || rank > guesses->rank) return;
     if (rank < guesses->rank) *guesses = (struct guesses){ .rank = rank };
     if (guesses->count < GUESSES_MAX) guesses->names[guesses->count++] = name;
 }
@@ -76,15 +31,15 @@ static struct guesses guesses_for(struct bytes name)
         { "d", "daemonize" },   { "cluster", "cluster-enabled" },
     };
     static const char *const directives[] = { "include", "rename-command", "user" };
-    struct spelling typed = spelling_of(name);
-    struct guesses guesses = { .rank = RANK_NONE };
+    struct guesses guesses = { .rank = SPELLING_UNLIKE };
     for (size_t i = 0; i < COUNT_OF(synonyms); i++)
-        if (strcmp(typed.letters, synonyms[i][0]) == 0) guesses_add(&guesses, synonyms[i][1], 0);
+        if (spelling_rank(name, synonyms[i][0]) == 0) guesses_add(&guesses, synonyms[i][1], 0);
     for (size_t i = 0; i < COUNT_OF(directives); i++)
-        guesses_add(&guesses, directives[i], rank_of(&typed, directives[i]));
+        guesses_add(&guesses, directives[i], spelling_rank(name, directives[i]));
     for (size_t i = 0; i < config_row_count(); i++) {
         const struct config_row *row = config_row_at(i);
-        size_t by_name = rank_of(&typed, row->name), by_alias = rank_of(&typed, row->alias);
+        size_t by_name = spelling_rank(name, row->name);
+        size_t by_alias = spelling_rank(name, row->alias);
         guesses_add(&guesses, row->name, MIN(by_name, by_alias));
     }
     return guesses;
