@@ -20,6 +20,7 @@ cluster_plan_dep = declare_dependency(link_with: cluster_plan_lib, include_direc
 backup_format_lib = static_library('eir_backup_format',
   files(
     'backup/manifest.c',
+    'backup/skipped.c',
     'backup/stream.c',
   ),
   include_directories: src_inc, dependencies: [cluster_plan_dep, base_dep])

@@ -44,6 +44,7 @@ struct dry_run {
     uint64_t session_id;         /* 0: there is none */
     struct restore_parts *parts; /* owned; NULL after FITS */
     uint64_t used_bytes;         /* by the node, at MEASURE */
+    size_t held_bytes;           /* that it takes itself, besides unfinished values */
     bool has_fit;
 };
 
@@ -72,9 +73,18 @@ static const struct restore_mark *mark_of(const struct node *node)
     return &engine_permit(node->engine)->restore_mark;
 }
 
+/* A dry run keeps no key, so no live one is evicted for what a step of it has taken. */
+static void hold_growth(struct dry_run *dry_run, size_t before_bytes)
+{
+    size_t after_bytes = memory_lasting() + dry_run->held_bytes;
+    memory_waits_now(MEMORY_QUERIES, &dry_run->held_bytes,
+                     dry_run->parts != NULL ? after_bytes - MIN(after_bytes, before_bytes) : 0);
+}
+
 static void end_dry_run(struct restore *restore)
 {
     restore_parts_destroy(restore->dry_run.parts);
+    memory_waits_now(MEMORY_QUERIES, &restore->dry_run.held_bytes, 0);
     restore->dry_run = (struct dry_run){ 0 };
 }
 
@@ -220,6 +230,7 @@ static bool run_measure(struct call *call, struct restore *restore)
     restore->dry_run.session_id = call->session->id;
     restore->dry_run.used_bytes = memory_lasting();
     restore->dry_run.parts = restore_parts_create(node_of(call), true);
+    hold_growth(&restore->dry_run, restore->dry_run.used_bytes);
     reply_ok(call);
     return true;
 }
@@ -425,7 +436,10 @@ static void run_step(struct call *call, const struct subcommand *row)
         reply_error(call, "ERR This connection has no restore in progress");
         return;
     }
-    if (row->run(call, restore_of(node))) return;
+    size_t before_bytes = memory_lasting();
+    bool goes_on = row->run(call, restore_of(node));
+    if (caller == FOR_DRY_RUN) hold_growth(&restore_of(node)->dry_run, before_bytes);
+    if (goes_on) return;
     if (caller == FOR_RESTORER) end_session(node);
     if (caller == FOR_DRY_RUN) end_dry_run(restore_of(node));
 }

@@ -56,6 +56,12 @@ static enum err fail(struct archive_reader *reader)
 {
     if (reader->from_err) return reader->from_err;
     const char *said = archive_error_string(reader->archive);
+    /* The library has no option for a larger window, which would take up to 2 GB. */
+    if (said != NULL && strstr(said, "requires too much memory") != NULL) {
+        reader->content.why = "it is compressed by zstd with a window above 128 MB. Unpack it "
+                              "first, with zstd -dc --long=31";
+        return ERR_UNSUPPORTED;
+    }
     snprintf(reader->why, sizeof(reader->why),
              "the archive or its compression is damaged or cut short (%s)",
              said != NULL ? said : "no details");
@@ -111,11 +117,10 @@ static enum err open_library(struct archive_reader *reader)
     return status == ARCHIVE_OK ? ERR_NONE : fail(reader);
 }
 
-/* A plain RDB file needs no copy, and from a pipe each piece can be passed on as it arrives. */
-static bool passes_through(struct bytes head)
+bool archive_head_is_snapshot(struct bytes head)
 {
-    return head.size == 0 || bytes_starts_with(head, BYTES("REDIS00")) ||
-           bytes_starts_with(head, BYTES("VALKEY0")) || bytes_starts_with(head, BYTES("VCS\1"));
+    return bytes_starts_with(head, BYTES("REDIS00")) || bytes_starts_with(head, BYTES("VALKEY0")) ||
+           bytes_starts_with(head, BYTES("VCS\1"));
 }
 
 enum err archive_reader_next(struct archive_reader *reader, struct archive_member *member)
@@ -128,7 +133,8 @@ enum err archive_reader_next(struct archive_reader *reader, struct archive_membe
         enum err err = read_from(reader, &head);
         if (err) return err;
         reader->head = head;
-        if (passes_through(head)) return ERR_NONE;
+        /* A plain RDB file needs no copy, and from a pipe each piece is passed on at once. */
+        if (head.size == 0 || archive_head_is_snapshot(head)) return ERR_NONE;
         err = open_library(reader);
         if (err) return err;
     }
@@ -146,6 +152,7 @@ enum err archive_reader_next(struct archive_reader *reader, struct archive_membe
         reader->content.why = "the name of a file in the archive cannot be read";
         return ERR_MALFORMED;
     }
+    member->is_directory = archive_entry_filetype(entry) == AE_IFDIR;
     member->is_regular =
         archive_entry_filetype(entry) == AE_IFREG && archive_entry_hardlink(entry) == NULL;
     return ERR_NONE;

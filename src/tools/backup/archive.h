@@ -20,8 +20,11 @@ const char *byte_source_why(const struct byte_source *source, enum err err);
 
 struct archive_member {
     const char *path; /* borrowed until the next member; NULL if the input is no archive */
-    bool is_regular;
+    bool is_regular, is_directory;
 };
+
+/* Are these the first bytes of an RDB file? */
+bool archive_head_is_snapshot(struct bytes head);
 
 struct archive_reader;
 

@@ -2,6 +2,7 @@
  *
  *   parts.c      reads the parts
  *   reader.c     opens the input, and lists it
+ *   skipped.c    accounts for the files that are no part
  *   locate.c     finds the backup in the listing, and its parts
  *   messages.c   keeps the failure and the warnings */
 #ifndef EIR_TOOLS_BACKUP_INTERNAL_H
@@ -21,6 +22,8 @@ bool backup_reader_parse_member(struct backup_reader *reader, const char *name,
 
 /* Sets index, manifest, parts and root from the sorted listing. */
 bool backup_locate(struct backup_reader *reader);
+/* After that: names the other files, and fails if one of them may hold keys of the backup. */
+bool backup_check_skipped(struct backup_reader *reader);
 /* Adds a part that may hold any slot. */
 bool backup_locate_add_file(struct backup_reader *reader, const struct listed_file *file);
 /* Parses a manifest as it may be after an editor or a copy in text mode. */

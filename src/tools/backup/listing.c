@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "os/directory.h"
 #include "os/disk.h"
+#include "persist/other_formats.h"
 #include "tools/backup/input.h"
 #include "tools/backup/stream.h"
 #include <stdlib.h>
@@ -48,12 +49,18 @@ struct bytes member_path_name(struct bytes path)
     return bytes_from(path, member_path_directory(path).size);
 }
 
+static bool is_staged(struct bytes path)
+{
+    struct bytes name;
+    while (path.size > 0 && bytes_next_part(&path, '/', &name))
+        if (bytes_starts_with(name, BYTES(BACKUP_STAGING_NAME))) return true;
+    return false;
+}
+
 bool member_path_is_ignored(struct bytes path)
 {
-    struct bytes name = BYTES_EMPTY;
-    while (path.size > 0 && bytes_next_part(&path, '/', &name))
-        if (bytes_equal(name, BYTES(BACKUP_STAGING_NAME))) return true;
-    return name.size == 0 || name.data[0] == '.';
+    struct bytes name = member_path_name(path);
+    return is_staged(path) || name.size == 0 || name.data[0] == '.';
 }
 
 bool member_path_is_index(struct bytes path)
@@ -81,6 +88,7 @@ void listing_fini(struct listing *listing)
 {
     for (size_t i = 0; i < listing->count; i++) file_fini(&listing->files[i]);
     memory_free(listing->files);
+    buffer_fini(&listing->unlisted);
     *listing = (struct listing){ 0 };
 }
 
@@ -99,13 +107,38 @@ struct listed_file *listing_add(struct listing *listing, struct bytes path)
     return file;
 }
 
+static void note_unlisted(struct listing *listing, struct bytes path)
+{
+    listing->size += path.size;
+    listing->is_full |= listing->size > LISTING_SIZE_MAX;
+    if (listing->is_full) return;
+    buffer_append(&listing->unlisted, path);
+    buffer_append_byte(&listing->unlisted, '\0');
+}
+
 static struct listed_file *add_unless_ignored(struct listing *listing, struct bytes path)
 {
     struct backup_chunk chunk;
+    struct bytes name = member_path_name(path);
+    if (name.size > 1 && name.data[0] == '.' && name.data[1] != '_' && !is_staged(path))
+        note_unlisted(listing, path);
     if (member_path_is_ignored(path) ||
         backup_chunk_parse_name(member_path_name(member_path_plain(path)), &chunk))
         return NULL;
     return listing_add(listing, path);
+}
+
+static bool begins_like_keys(struct byte_source *content)
+{
+    struct archive_reader *reader = archive_reader_create(content, false);
+    struct byte_source *plain = archive_reader_content(reader);
+    struct archive_member member;
+    struct bytes head = BYTES_EMPTY;
+    bool is_like = archive_reader_next(reader, &member) || plain->read(plain, &head) ||
+                   archive_head_is_snapshot(head);
+    enum other_format format = is_like ? OTHER_FORMAT_UNKNOWN : other_format_detect(head);
+    archive_reader_destroy(reader);
+    return is_like || (format >= OTHER_FORMAT_TAR && format <= OTHER_FORMAT_ZIP);
 }
 
 void listing_add_member(struct listing *listing, const struct archive_member *member,
@@ -115,7 +148,12 @@ void listing_add_member(struct listing *listing, const struct archive_member *me
     if (file == NULL) return;
     file->ordinal = ordinal;
     file->is_regular = member->is_regular;
-    if (!member_path_is_index(file->plain)) return;
+    file->is_entered = member->is_directory;
+    if (member->is_directory || !member_path_is_index(file->plain)) {
+        file->may_have_keys =
+            !file->is_regular || member_path_is_snapshot(file->plain) || begins_like_keys(content);
+        return;
+    }
     file->text_err = file->is_regular ? listing_read_content(content, &file->text) : ERR_INVALID;
     listing->size += file->text.size;
 }
@@ -135,10 +173,13 @@ void listing_sort(struct listing *listing)
     qsort(listing->files, listing->count, sizeof(*listing->files), compare_files);
     size_t kept = 1;
     for (size_t i = 1; i < listing->count; i++) {
-        if (bytes_equal(listing->files[i].plain, listing->files[kept - 1].plain))
-            file_fini(&listing->files[i]);
-        else
-            listing->files[kept++] = listing->files[i];
+        struct listed_file *file = &listing->files[i], *last = &listing->files[kept - 1];
+        if (!bytes_equal(file->plain, last->plain)) {
+            listing->files[kept++] = *file;
+            continue;
+        }
+        if (strcmp(file->path, last->path) != 0) note_unlisted(listing, bytes_text(file->path));
+        file_fini(file);
     }
     listing->count = kept;
 }
@@ -191,24 +232,26 @@ static size_t depth_of(const char *path)
     return depth;
 }
 
-enum err listing_read_directory(struct listing *listing, struct disk *disk, const char *directory)
+enum err listing_read_directory(struct listing *listing, struct disk *disk, const char *directory,
+                                bool is_flat)
 {
     struct walk walk = { .listing = listing, .below = "" };
     enum err err = disk_list(disk, directory, see_entry, &walk);
     if (err) return err;
     listing->directory = directory;
-    for (size_t i = 0; i < listing->count; i++) {
-        struct bytes plain = listing->files[i].plain;
-        if (member_path_is_index(plain) || member_path_is_snapshot(plain)) return ERR_NONE;
-    }
+    bool has_index = false;
+    for (size_t i = 0; i < listing->count; i++)
+        has_index |= member_path_is_index(listing->files[i].plain);
     /* The listing is the queue of this walk. Only root can read a volume's lost+found. */
-    for (size_t i = 0; !err && i < listing->count && !listing->is_full; i++) {
-        walk.below = listing->files[i].path;
-        if (depth_of(walk.below) == DEPTH_MAX ||
-            member_path_ends_with(bytes_text(walk.below), "lost+found"))
-            continue;
-        char *path = full_path(listing, walk.below);
-        if (directory_is_real(path)) err = disk_list(disk, path, see_entry, &walk);
+    for (size_t i = 0; !is_flat && !err && i < listing->count && !listing->is_full; i++) {
+        struct listed_file *file = &listing->files[i];
+        walk.below = file->path;
+        file->is_entered = member_path_ends_with(file->plain, "lost+found");
+        if (file->is_entered || depth_of(file->path) == DEPTH_MAX) continue;
+        if (has_index && !backup_name_is_date(bytes_text(file->path))) continue;
+        char *path = full_path(listing, file->path);
+        file->is_entered = directory_is_real(path);
+        if (file->is_entered) err = disk_list(disk, path, see_entry, &walk);
         memory_free(path);
     }
     return err;
@@ -220,6 +263,19 @@ enum err listing_open(const struct listing *listing, const char *path, struct fi
     enum err err = os_disk_open_regular(full, file);
     memory_free(full);
     return err;
+}
+
+bool listing_may_have_keys(const struct listing *listing, const struct listed_file *file)
+{
+    if (listing->directory == NULL) return file->may_have_keys;
+    struct file *opened;
+    if (listing_open(listing, file->path, &opened)) return true;
+    struct input input;
+    uint64_t done = 0;
+    input_init(&input, opened, &done);
+    bool may_have = begins_like_keys(&input.source);
+    input_fini(&input);
+    return may_have;
 }
 
 /* ---- texts ---- */

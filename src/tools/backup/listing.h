@@ -20,6 +20,8 @@ struct listed_file {
     bool is_regular;    /* likewise in an archive */
     struct buffer text; /* likewise: the content of an index */
     enum err text_err;
+    bool may_have_keys; /* in an archive: by its content */
+    bool is_entered;    /* it is a directory, and its entries are listed too */
 };
 
 /* All zero is an empty listing. */
@@ -27,14 +29,17 @@ struct listing {
     const char *directory;     /* borrowed; NULL for an archive */
     struct listed_file *files; /* owned */
     size_t count;
+    /* The paths of hidden files, and of second forms of a file. Each ends with a zero byte. */
+    struct buffer unlisted;
     size_t size; /* of all paths and texts */
     bool is_full;
 };
 
 void listing_fini(struct listing *listing);
-/* The entries of a directory; if none is an index or an RDB file, also those further down. */
+/* The entries of a directory, and those further down. Beside an index only dated directories are
+ * entered, and with `is_flat` none. */
 NODISCARD enum err listing_read_directory(struct listing *listing, struct disk *disk,
-                                          const char *directory);
+                                          const char *directory, bool is_flat);
 /* Returns NULL if the listing is full. */
 struct listed_file *listing_add(struct listing *listing, struct bytes path);
 /* Adds a member of an archive, unless it is ignored, and reads it if it is an index. */
@@ -48,6 +53,8 @@ const struct listed_file *listing_find(const struct listing *listing, struct byt
 /* Opens a file of a directory, and never through a link: ERR_INVALID. */
 NODISCARD enum err listing_open(const struct listing *listing, const char *path,
                                 struct file **file);
+/* Does it begin as a snapshot or an archive does, or can that not be seen? */
+bool listing_may_have_keys(const struct listing *listing, const struct listed_file *file);
 /* Appends the decompressed content of an index. */
 NODISCARD enum err listing_read_text(const struct listing *listing, const struct listed_file *file,
                                      struct buffer *into);

@@ -3,15 +3,16 @@
  * Its root is the deepest directory that has all indexes and RDB files in or below it. The first
  * of these that the root has decides:
  *
+ *   dated directories    the newest, as --cluster-keep names them, or the root's own if it is newer
  *   backup.manifest      its parts, as files or as the chunks of a stream
  *   nodes.json           the snapshot of each primary
  *   RDB files            all of them, and none further down
- *   dated directories    the newest, as --cluster-keep names them
  *   other directories    all RDB files in them, as one for each shard */
 #include "tools/backup/internal.h"
 
 #include "base/memory.h"
 #include "base/text.h"
+#include "os/clock.h"
 #include "tools/backup/nodes_json.h"
 #include "tools/backup/stream.h"
 #include <stdio.h>
@@ -220,37 +221,51 @@ static bool take_nodes(struct backup_reader *reader, const struct listed_file *f
 
 /* ---- directories of backups ---- */
 
-static bool is_dated_manifest(const struct backup_reader *reader, const struct listed_file *file)
+/* The dated directory of `home` that it is, or is in; otherwise empty. */
+static struct bytes date_of(struct bytes home, const struct listed_file *file)
 {
-    static const char pattern[] = "00000000T000000.000Z/" BACKUP_MANIFEST_NAME;
-    struct bytes path = below_root(reader, file);
-    if (path.size != sizeof(pattern) - 1) return false;
-    for (size_t i = 0; i < path.size; i++)
-        if (pattern[i] == '0' ? path.data[i] < '0' || path.data[i] > '9'
-                              : path.data[i] != pattern[i])
-            return false;
-    return true;
+    if (!bytes_starts_with(file->plain, home)) return BYTES_EMPTY;
+    struct bytes rest = bytes_from(file->plain, home.size), name = BYTES_EMPTY;
+    return rest.size > 0 && bytes_next_part(&rest, '/', &name) && backup_name_is_date(name)
+               ? name
+               : BYTES_EMPTY;
 }
 
-/* After all nodes have lost their disks, the newest backup is that of a new, empty cluster. */
-static bool is_newest_plausible(struct backup_reader *reader, const struct listed_file *newest)
+static bool is_dated_manifest(struct bytes home, const struct listed_file *file)
+{
+    return date_of(home, file).size > 0 &&
+           bytes_equal(bytes_from(file->plain, home.size + BACKUP_DATE_SIZE),
+                       BYTES("/" BACKUP_MANIFEST_NAME));
+}
+
+/* The backups of a directory of --cluster-keep. */
+struct series {
+    struct bytes home;                /* the directory: empty, or ending in '/' */
+    const struct listed_file *plain;  /* the manifest of a backup in it that is not dated */
+    const struct listed_file *newest; /* a manifest; NULL: this is no such directory */
+};
+
+/* After FLUSHALL, or when all nodes have lost their disks, the newest backup is empty. */
+static bool has_kept_keys(struct backup_reader *reader, const struct series *series)
 {
     struct backup_manifest last = { 0 };
-    bool is_good = load_manifest(reader, newest, &last);
-    LISTING_EACH(reader, file)
-    {
+    if (!load_manifest(reader, series->newest, &last)) return false;
+    bool is_good = true;
+    for (size_t i = reader->listing.count; is_good && i-- > 0;) {
+        const struct listed_file *file = &reader->listing.files[i];
         struct backup_manifest older = { 0 };
-        if (!is_good || !is_dated_manifest(reader, file) || !load_manifest(reader, file, &older))
+        if ((file != series->plain && !is_dated_manifest(series->home, file)) ||
+            !load_manifest(reader, file, &older))
             continue;
-        uint64_t count = backup_manifest_key_count(&older);
-        if (count > 0 && backup_manifest_key_count(&last) <= count / 2 &&
-            !backup_is_of_same_cluster(&older, &last))
+        uint64_t count = backup_manifest_key_count(&older), left = backup_manifest_key_count(&last);
+        if (count > 0 && left <= count / 2)
             is_good = backup_reader_fail(
                 reader, ERR_INVALID, "",
-                "the newest backup, %.*s, is of another cluster than %.*s, and has at most half "
-                "its keys. Name the sub-directory that you want",
-                (int)member_path_directory(newest->plain).size, newest->path,
-                (int)member_path_directory(file->plain).size, file->path);
+                "the newest backup, %s,%s has at most half the keys of %s: %llu against %llu. "
+                "Name the manifest or the sub-directory that you want",
+                series->newest->path,
+                backup_is_of_same_cluster(&older, &last) ? "" : " is of another cluster, and",
+                file->path, (unsigned long long)left, (unsigned long long)count);
         backup_manifest_fini(&older);
     }
     backup_manifest_fini(&last);
@@ -258,23 +273,79 @@ static bool is_newest_plausible(struct backup_reader *reader, const struct liste
     return is_good;
 }
 
-static bool take_subdirectories(struct backup_reader *reader)
+/* What has no manifest must be known to be older than `date`. */
+static bool is_none_newer(struct backup_reader *reader, const struct series *series,
+                          struct bytes date)
 {
-    const struct listed_file *newest = NULL, *index = NULL;
     LISTING_EACH(reader, file)
     {
-        if (is_dated_manifest(reader, file)) newest = file;
+        struct bytes other = date_of(series->home, file);
+        bool is_undated =
+            series->plain == NULL &&
+            bytes_equal(member_path_directory(file->plain), series->home) &&
+            (member_path_is_index(file->plain) || member_path_is_snapshot(file->plain));
+        if (!is_undated && (other.size == 0 || bytes_compare(other, date) <= 0)) continue;
+        if (is_undated) other = member_path_name(bytes_text(file->path));
+        return backup_reader_fail(reader, ERR_INVALID, "",
+                                  "%.*s has no manifest that can be read, and may be newer than "
+                                  "%s. Name the backup that you want",
+                                  (int)other.size, other.data, series->newest->path);
+    }
+    return true;
+}
+
+static bool take_newest(struct backup_reader *reader, struct series *series)
+{
+    const struct listed_file *dated = series->newest;
+    struct bytes date = date_of(series->home, dated);
+    char plain_date[CLOCK_COMPACT_SIZE];
+    if (series->plain != NULL) {
+        struct backup_manifest plain = { 0 };
+        if (!load_manifest(reader, series->plain, &plain)) return false;
+        clock_print_compact(plain.created_ms, plain_date);
+        backup_manifest_fini(&plain);
+        if (dated == series->plain || bytes_compare(bytes_text(plain_date), date) > 0) {
+            series->newest = series->plain;
+            date = bytes_text(plain_date);
+        }
+    }
+    if (!is_none_newer(reader, series, date) || !has_kept_keys(reader, series)) return false;
+    if (series->plain != NULL && dated != series->plain)
+        backup_reader_warn(reader, "There are both dated backups and a plain one; the newest is %s",
+                           series->newest->path);
+    buffer_clear(&reader->root);
+    buffer_append(&reader->root, member_path_directory(series->newest->plain));
+    return take_manifest(reader, series->newest);
+}
+
+/* The root is itself a dated directory if the others are empty. */
+static struct series find_series(const struct backup_reader *reader)
+{
+    struct series series = { .home = root_of(reader) };
+    struct bytes root = bytes_of(series.home.data, series.home.size - (series.home.size > 0));
+    if (backup_name_is_date(member_path_name(root))) series.home = member_path_directory(root);
+    series.plain = listing_find(&reader->listing, series.home, BACKUP_MANIFEST_NAME);
+    LISTING_EACH(reader, file)
+    {
+        if (is_dated_manifest(series.home, file))
+            series.newest = file;
+        else if (series.newest == NULL && file->is_entered && date_of(series.home, file).size > 0)
+            series.newest = series.plain;
+    }
+    return series;
+}
+
+static bool take_subdirectories(struct backup_reader *reader)
+{
+    const struct listed_file *index = NULL;
+    LISTING_EACH(reader, file)
+    {
         if (member_path_is_index(file->plain)) index = file;
     }
-    if (newest == NULL && index == NULL) return take_files(reader, true);
-    if (newest == NULL)
-        return backup_reader_fail(reader, ERR_INVALID, "",
-                                  "it holds several backups. Name one sub-directory, such as %.*s",
-                                  (int)member_path_directory(index->plain).size, index->path);
-    if (!is_newest_plausible(reader, newest)) return false;
-    buffer_clear(&reader->root);
-    buffer_append(&reader->root, member_path_directory(newest->plain));
-    return take_manifest(reader, newest);
+    if (index == NULL) return take_files(reader, true);
+    return backup_reader_fail(reader, ERR_INVALID, "",
+                              "it holds several backups. Name one sub-directory, such as %.*s",
+                              (int)member_path_directory(index->plain).size, index->path);
 }
 
 /* ---- the whole ---- */
@@ -297,6 +368,8 @@ static void find_root(struct backup_reader *reader)
 bool backup_locate(struct backup_reader *reader)
 {
     find_root(reader);
+    struct series series = find_series(reader);
+    if (series.newest != NULL) return take_newest(reader, &series);
     const struct listed_file *file = find(reader, BACKUP_MANIFEST_NAME);
     if (file != NULL) return take_manifest(reader, file);
     if (find(reader, BACKUP_HEADER_NAME) != NULL)

@@ -111,6 +111,17 @@ bool backup_name_is_of_shard(const char *name)
     return strstr(name, "-node-") != NULL; /* after "valkey" or "redis" */
 }
 
+bool backup_name_is_date(struct bytes name)
+{
+    static const char pattern[BACKUP_DATE_SIZE + 1] = "00000000T000000.000Z";
+    if (name.size != BACKUP_DATE_SIZE) return false;
+    for (size_t i = 0; i < name.size; i++)
+        if (pattern[i] == '0' ? name.data[i] < '0' || name.data[i] > '9'
+                              : name.data[i] != pattern[i])
+            return false;
+    return true;
+}
+
 uint64_t backup_part_key_count(const struct backup_part *part)
 {
     uint64_t count = 0;
@@ -126,15 +137,47 @@ uint64_t backup_manifest_key_count(const struct backup_manifest *manifest)
     return count;
 }
 
-bool backup_is_of_same_cluster(const struct backup_manifest *a, const struct backup_manifest *b)
+/* At least two, which are most of one list and half of the other: a cluster may have doubled. */
+static bool share_most_nodes(const struct backup_manifest *a, const struct backup_manifest *b)
 {
-    if (a->cluster_id[0] != '\0' && b->cluster_id[0] != '\0')
-        return strcmp(a->cluster_id, b->cluster_id) == 0;
+    size_t shared = 0;
+    size_t a_count = a->node_ids.size / MEMBER_ID_SIZE, b_count = b->node_ids.size / MEMBER_ID_SIZE;
     for (size_t i = 0; i < a->node_ids.size; i += MEMBER_ID_SIZE)
         for (size_t j = 0; j < b->node_ids.size; j += MEMBER_ID_SIZE)
-            if (memcmp(a->node_ids.data + i, b->node_ids.data + j, MEMBER_ID_SIZE) == 0)
-                return true;
+            shared += memcmp(a->node_ids.data + i, b->node_ids.data + j, MEMBER_ID_SIZE) == 0;
+    return shared >= 2 && 2 * shared > MIN(a_count, b_count) && 2 * shared >= MAX(a_count, b_count);
+}
+
+static bool has_kept_a_slot(const struct backup_part *part, const struct backup_manifest *newer)
+{
+    for (size_t i = 0; i < newer->part_count; i++) {
+        if (strcmp(newer->parts[i].node_id, part->node_id) != 0) continue;
+        for (size_t j = 0; j < sizeof(part->slots.bits); j++)
+            if (part->slots.bits[j] & newer->parts[i].slots.bits[j]) return true;
+    }
     return false;
+}
+
+/* This holds however many nodes have been added, and whatever became of the replicas. */
+static bool keeps_most_primaries(const struct backup_manifest *older,
+                                 const struct backup_manifest *newer)
+{
+    size_t kept = 0, all = 0;
+    for (size_t i = 0; i < older->part_count; i++) {
+        all += older->parts[i].slots.count;
+        if (has_kept_a_slot(&older->parts[i], newer)) kept += older->parts[i].slots.count;
+    }
+    return 2 * kept > all;
+}
+
+bool backup_is_of_same_cluster(const struct backup_manifest *older,
+                               const struct backup_manifest *newer)
+{
+    if (older->cluster_id[0] != '\0' && newer->cluster_id[0] != '\0')
+        return strcmp(older->cluster_id, newer->cluster_id) == 0;
+    bool has_same_nodes = older->node_ids.size > 0 && bytes_equal(buffer_bytes(&older->node_ids),
+                                                                  buffer_bytes(&newer->node_ids));
+    return has_same_nodes || share_most_nodes(older, newer) || keeps_most_primaries(older, newer);
 }
 
 /* ---- writing ---- */

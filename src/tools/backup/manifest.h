@@ -30,6 +30,7 @@
 #define BACKUP_NODES_NAME    "nodes.json"
 #define BACKUP_USERS_NAME    "users.acl"
 #define BACKUP_STAGING_NAME  ".partial" /* the sub-directory in which the next backup is written */
+#define BACKUP_DATE_SIZE     20 /* of the name of a dated sub-directory: 20260101T030000.000Z */
 
 #define BACKUP_MANIFEST_SIZE_MAX (8 * MIB)
 #define BACKUP_PARTS_MAX         4096                /* a part takes 4.5 KB of memory */
@@ -108,9 +109,13 @@ uint64_t backup_checksum(uint64_t checksum, struct bytes bytes);
 bool backup_name_is_valid(struct bytes name);
 /* Is it named as a backup of a cluster names the snapshot of a primary? */
 bool backup_name_is_of_shard(const char *name);
+/* Is it named as --cluster-keep names a sub-directory? */
+bool backup_name_is_date(struct bytes name);
 uint64_t backup_part_key_count(const struct backup_part *part);
 uint64_t backup_manifest_key_count(const struct backup_manifest *manifest);
-/* By the clusters' ids if both have one, and otherwise by a node that both list. */
-bool backup_is_of_same_cluster(const struct backup_manifest *a, const struct backup_manifest *b);
+/* By the clusters' ids if both have one. Otherwise they share most nodes, or the primaries of most
+ * slots have stayed: a single node may have been moved from one cluster to another. */
+bool backup_is_of_same_cluster(const struct backup_manifest *older,
+                               const struct backup_manifest *newer);
 
 #endif

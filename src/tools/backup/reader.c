@@ -27,7 +27,7 @@ static bool locate(struct backup_reader *reader)
         return backup_reader_fail(reader, ERR_TOO_LARGE, "",
                                   "it has too many files. Name the directory of one backup");
     listing_sort(&reader->listing);
-    return backup_locate(reader);
+    return backup_locate(reader) && backup_check_skipped(reader);
 }
 
 /* ---- one file, or standard input ---- */
@@ -137,7 +137,7 @@ static void warn_of_interrupted_move(struct backup_reader *reader)
                        reader->directory, BACKUP_STAGING_NAME);
 }
 
-/* An index stands for its directory. */
+/* An index stands for its directory, without the backups further down. */
 static char *directory_of(const char *path)
 {
     if (!member_path_is_index(bytes_text(path))) return memory_copy_text(path);
@@ -152,7 +152,8 @@ bool backup_reader_open(struct backup_reader *reader, struct disk *disk, const c
     if (count > 1) return open_named_files(reader, paths, count);
     if (strcmp(paths[0], "-") == 0) return backup_reader_open_file(reader, NULL);
     reader->directory = directory_of(paths[0]);
-    enum err err = listing_read_directory(&reader->listing, disk, reader->directory);
+    enum err err = listing_read_directory(&reader->listing, disk, reader->directory,
+                                          member_path_is_index(bytes_text(paths[0])));
     if (reader->listing.directory != NULL) {
         warn_of_interrupted_move(reader);
         if (!err) return locate(reader);

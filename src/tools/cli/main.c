@@ -122,6 +122,8 @@ int main(int argc, char **argv)
             status = 1;
         }
         cli_link_fini(&link);
+    } else {
+        cluster_report_refusal(&options, argc, argv);
     }
     cli_options_fini(&options);
     return status;

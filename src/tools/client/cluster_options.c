@@ -3,7 +3,6 @@
 #include "tools/client/cluster_options.h"
 
 #include "base/number.h"
-#include <stdio.h>
 
 enum option_kind {
     OPTION_FLAG,
@@ -92,17 +91,11 @@ size_t cluster_options_take_words(struct cluster_options *options, size_t argc, 
     return options->word_count;
 }
 
-static int refuse(const char *name, const char *value)
-{
-    fprintf(stderr, "Invalid value for %s: '%s'\n", name, value);
-    return -1;
-}
-
 static int take_integer(const struct option_row *row, const char *text, void *field)
 {
     int64_t number;
     if (!number_parse(bytes_text(text), &number) || number < row->least || number > row->most)
-        return refuse(row->name, text);
+        return -1;
     *(int64_t *)field = number;
     return 2;
 }
@@ -110,8 +103,7 @@ static int take_integer(const struct option_row *row, const char *text, void *fi
 static int take_number(const struct option_row *row, const char *text, void *field)
 {
     double number;
-    if (!number_parse_double(bytes_text(text), &number) || number < 0 || number > 1e9)
-        return refuse(row->name, text);
+    if (!number_parse_double(bytes_text(text), &number) || number < 0 || number > 1e9) return -1;
     *(double *)field = number;
     return 2;
 }

@@ -48,7 +48,7 @@ bool cluster_options_is_local(const struct cluster_options *options);
 /* Takes the subcommand's arguments, if it has none yet. Returns how many of `argv` it consumed. */
 size_t cluster_options_take_words(struct cluster_options *options, size_t argc, char **argv);
 /* Parses the option argv[0] with its values, and returns how many arguments it consumed. Returns 0
- * for an unknown option or a missing value, and -1 after printing an error for an invalid value. */
+ * for an unknown option or a missing value, and -1 for an invalid value. */
 int cluster_options_take(struct cluster_options *options, size_t argc, char **argv);
 
 #endif

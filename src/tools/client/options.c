@@ -6,6 +6,7 @@
 #include "os/terminal.h"
 #include "resp/request.h"
 #include "tools/common/uri.h"
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -15,10 +16,14 @@ struct reading {
     const char *value; /* its argument, if its row says that it takes one */
 };
 
-static bool refuse(const char *format, const char *text)
+__attribute__((format(printf, 2, 3))) static bool refuse(struct cli_options *options,
+                                                         const char *format, ...)
 {
-    fprintf(stderr, format, text);
-    fputc('\n', stderr);
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(options->refusal, sizeof(options->refusal), format, arguments);
+    va_end(arguments);
+    fprintf(stderr, "%s\n", options->refusal);
     return false;
 }
 
@@ -36,18 +41,13 @@ static bool set_host(struct reading *at)
     return true;
 }
 
-static bool read_port(struct bytes text, uint16_t *port)
-{
-    int64_t number;
-    if (!number_parse(text, &number) || number < 0 || number > 65535)
-        return refuse("%s", "Invalid server port.");
-    *port = (uint16_t)number;
-    return true;
-}
-
 static bool set_port(struct reading *at)
 {
-    return read_port(bytes_text(at->value), &at->options->port);
+    int64_t number;
+    if (!number_parse(bytes_text(at->value), &number) || number < 0 || number > 65535)
+        return refuse(at->options, "Invalid server port.");
+    at->options->port = (uint16_t)number;
+    return true;
 }
 
 static bool set_socket(struct reading *at)
@@ -94,7 +94,7 @@ static bool set_uri(struct reading *at)
     if (uri.port >= 0) options->port = (uint16_t)uri.port;
     if (uri.database >= 0) options->database = (int)uri.database;
     uri_fini(&uri);
-    return fault == NULL || refuse("%s", fault);
+    return fault == NULL || refuse(at->options, "%s", fault);
 }
 
 /* As shell scripts write numbers: "07" and "+7" are 7. What is no number must not count as 0. */
@@ -105,8 +105,7 @@ static bool read_integer(struct reading *at, int64_t low, int64_t high, int64_t 
     if (end != at->value && bytes_trim(bytes_text(end)).size == 0 && *number >= low &&
         *number <= high)
         return true;
-    fprintf(stderr, "Invalid number for %s: '%s'\n", at->name, at->value);
-    return false;
+    return refuse(at->options, "Invalid number for %s: '%s'", at->name, at->value);
 }
 
 static bool set_database(struct reading *at)
@@ -121,7 +120,7 @@ static bool set_protocol(struct reading *at)
 {
     int protocol = at->name[1] - '0';
     if (at->options->protocol != 0 && at->options->protocol != protocol)
-        return refuse("%s", "Options -2 and -3 are mutually exclusive.");
+        return refuse(at->options, "Options -2 and -3 are mutually exclusive.");
     at->options->protocol = protocol;
     return true;
 }
@@ -146,7 +145,7 @@ static bool set_timeout(struct reading *at)
 {
     time_us timeout;
     if (!read_seconds(at->value, &timeout))
-        return refuse("%s", "Invalid connection timeout for -t.");
+        return refuse(at->options, "Invalid connection timeout for -t.");
     at->options->timeout_ms = timeout / 1000;
     return true;
 }
@@ -159,7 +158,7 @@ static bool set_repeat(struct reading *at)
 static bool set_interval(struct reading *at)
 {
     return read_seconds(at->value, &at->options->interval_us) ||
-           refuse("%s", "Invalid interval for -i.");
+           refuse(at->options, "Invalid interval for -i.");
 }
 
 static bool set_format(struct reading *at)
@@ -278,7 +277,7 @@ static bool set_script(struct reading *at)
 static bool set_pipe_timeout(struct reading *at)
 {
     time_us timeout;
-    if (!read_seconds(at->value, &timeout)) return refuse("%s", "Invalid --pipe-timeout.");
+    if (!read_seconds(at->value, &timeout)) return refuse(at->options, "Invalid --pipe-timeout.");
     at->options->pipe_timeout_ms = timeout == 0 ? TIME_NEVER : timeout / 1000;
     return true;
 }
@@ -296,14 +295,13 @@ static bool set_quoted_pattern(struct reading *at)
     buffer_clear(&at->options->pattern);
     at->options->has_pattern = true;
     return cli_options_unquote(at->value, &at->options->pattern) ||
-           refuse("%s", "Invalid quoted string specified for --quoted-pattern.");
+           refuse(at->options, "Invalid quoted string specified for --quoted-pattern.");
 }
 
 static bool read_count(struct reading *at, int64_t low, int64_t *count)
 {
     if (number_parse(bytes_text(at->value), count) && *count >= low) return true;
-    fprintf(stderr, "Invalid number for %s: '%s'\n", at->name, at->value);
-    return false;
+    return refuse(at->options, "Invalid number for %s: '%s'", at->name, at->value);
 }
 
 static bool set_count(struct reading *at)
@@ -343,7 +341,7 @@ static bool set_intrinsic_latency(struct reading *at)
 {
     choose_mode(at, CLI_MODE_INTRINSIC_LATENCY);
     return read_seconds(at->value, &at->options->intrinsic_us) ||
-           refuse("%s", "Invalid time for --intrinsic-latency.");
+           refuse(at->options, "Invalid time for --intrinsic-latency.");
 }
 
 static bool set_rdb(struct reading *at)
@@ -529,19 +527,19 @@ static void read_environment(struct cli_options *options)
 }
 
 /* What each option alone cannot know. */
-static bool check_together(const struct cli_options *options)
+static bool check_together(struct cli_options *options)
 {
     bool has_tag = false;
     for (size_t i = 0; options->tag != NULL && i < options->argc; ++i)
         has_tag = has_tag || strcmp(options->argv[i], options->tag) == 0;
     if (options->debugs_script && options->script_path == NULL)
-        return refuse("%s", "Options --ldb and --ldb-sync-mode require --eval.");
+        return refuse(options, "Options --ldb and --ldb-sync-mode require --eval.");
     if (options->debugs_script && cli_options_wants_json(options))
-        return refuse("%s", "Option --ldb does not support JSON output.");
+        return refuse(options, "Option --ldb does not support JSON output.");
     if (options->tag != NULL && options->reads_last_argument)
-        return refuse("%s", "Options -x and -X are mutually exclusive.");
+        return refuse(options, "Options -x and -X are mutually exclusive.");
     if (options->tag != NULL && !has_tag && options->argc > 0)
-        return refuse("%s", "Using -X option but stdin tag not match.");
+        return refuse(options, "Using -X option but stdin tag not match.");
     return true;
 }
 
@@ -568,7 +566,8 @@ bool cli_options_read(struct cli_options *options, int argc, char **argv)
         int taken = 0; /* words of an option of --cluster */
         if (row == NULL)
             taken = cluster_options_take(&options->cluster, (size_t)(argc - index), argv + index);
-        if (taken < 0) return false;
+        if (taken < 0)
+            return refuse(options, "Invalid value for %s: '%s'", at.name, argv[index + 1]);
         bool is_complete =
             taken > 0 || (row != NULL && (row->argument == NULL || index + 1 < argc));
         if (strcmp(at.name, "-h") == 0 && !is_complete) {
@@ -576,7 +575,7 @@ bool cli_options_read(struct cli_options *options, int argc, char **argv)
             return true;
         }
         if (!is_complete)
-            return refuse("Unrecognized option or bad number of args for: '%s'", at.name);
+            return refuse(options, "Unrecognized option or bad number of args for: '%s'", at.name);
         if (taken > 0) index += taken - 1;
         if (row != NULL && row->argument != NULL) at.value = argv[++index];
         if (row != NULL && !row->apply(&at)) return false;
@@ -593,7 +592,7 @@ bool cli_options_read(struct cli_options *options, int argc, char **argv)
         options->format = is_terminal ? CLI_FORMAT_TERMINAL : CLI_FORMAT_RAW;
     if (cli_options_wants_json(options) && options->protocol == 0) options->protocol = 3;
     char why[256];
-    return channel_tls_prepare(&options->tls, why, sizeof(why)) || refuse("%s", why);
+    return channel_tls_prepare(&options->tls, why, sizeof(why)) || refuse(options, "%s", why);
 }
 
 void cli_options_fini(struct cli_options *options)

@@ -83,7 +83,8 @@ struct cli_options {
     const char *line; /* --test_hint: what somebody has typed */
     struct cluster_options cluster;
     size_t argc;
-    char **argv; /* borrowed: the words that are left */
+    char **argv;       /* borrowed: the words that are left */
+    char refusal[512]; /* why cli_options_read has failed */
 };
 
 /* False when the arguments are wrong: the reason was printed to standard error. */

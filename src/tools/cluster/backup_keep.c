@@ -5,6 +5,7 @@
 
 #include "base/memory.h"
 #include "os/directory.h"
+#include "tools/backup/listing.h"
 #include <stdlib.h>
 
 struct older {
@@ -18,25 +19,18 @@ struct search {
     struct buffer found; /* of struct older */
 };
 
-static bool is_date(const char *name)
-{
-    static const char pattern[BACKUP_DATE_SIZE + 1] = "00000000T000000.000Z";
-    for (size_t i = 0; i < sizeof(pattern); i++)
-        if (pattern[i] == '0' ? name[i] < '0' || name[i] > '9' : name[i] != pattern[i])
-            return false;
-    return true;
-}
-
 static void consider(void *context, const char *name)
 {
     struct search *search = context;
     const struct backup_manifest *newest = search->writer->manifest;
     /* A backup that was copied or renamed has two dates. It is older only by both. */
-    if (!is_date(name) || strcmp(name, strrchr(search->writer->path, '/') + 1) >= 0) return;
+    if (!backup_name_is_date(bytes_text(name)) ||
+        strcmp(name, strrchr(search->writer->path, '/') + 1) >= 0)
+        return;
     char *path = backup_path(search->writer->root, name);
     struct backup_manifest manifest = { 0 };
     if (directory_is_real(path) && backup_manifest_load(search->writer->disk, path, &manifest) &&
-        manifest.created_ms < newest->created_ms && backup_is_of_same_cluster(&manifest, newest)) {
+        manifest.created_ms < newest->created_ms) {
         struct older older = { .created_ms = manifest.created_ms,
                                .key_count = backup_manifest_key_count(&manifest) };
         memcpy(older.name, name, sizeof(older.name));
@@ -53,6 +47,54 @@ static int newest_first(const void *a, const void *b)
     return (left < right) - (left > right);
 }
 
+/* Moves those of this cluster to the front, and returns their number. Nodes that are replaced one
+ * by one leave the oldest backup none in common with the newest, so each is also compared with the
+ * next of this cluster, unless the ids decide. */
+static size_t select_own(const struct backup_writer *writer, struct older *all, size_t count)
+{
+    const struct backup_manifest *newest = writer->manifest;
+    struct backup_manifest next = { 0 };
+    size_t own_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        struct backup_manifest manifest;
+        char *path = backup_path(writer->root, all[i].name);
+        bool is_loaded = backup_manifest_load(writer->disk, path, &manifest);
+        bool have_ids = manifest.cluster_id[0] != '\0' && newest->cluster_id[0] != '\0';
+        memory_free(path);
+        if (is_loaded && (backup_is_of_same_cluster(&manifest, newest) ||
+                          (!have_ids && backup_is_of_same_cluster(&manifest, &next)))) {
+            all[own_count++] = all[i];
+            backup_manifest_fini(&next);
+            next = manifest;
+        } else {
+            backup_manifest_fini(&manifest);
+        }
+    }
+    backup_manifest_fini(&next);
+    return own_count;
+}
+
+struct conversion_search {
+    const char *directory;
+    const struct backup_manifest *manifest;
+    char found[BACKUP_NAME_MAX]; /* empty: none */
+};
+
+/* Looks for a part that was compressed or encrypted. The file is not ours to remove, and is of
+ * little use without the others. */
+static void find_converted(void *context, const char *name)
+{
+    struct conversion_search *search = context;
+    for (size_t i = 0; i < search->manifest->part_count; i++) {
+        struct bytes part = bytes_text(search->manifest->parts[i].name);
+        if (!bytes_starts_with(bytes_text(name), part) || name[part.size] != '.') continue;
+        char *path = backup_path(search->directory, part.data);
+        if (!directory_has_entry(path) || bytes_equal(member_path_plain(bytes_text(name)), part))
+            bytes_to_text(bytes_text(name), search->found, sizeof(search->found));
+        memory_free(path);
+    }
+}
+
 static enum err remove_file(struct disk *disk, const char *directory, const char *name)
 {
     char *path = backup_path(directory, name);
@@ -62,18 +104,35 @@ static enum err remove_file(struct disk *disk, const char *directory, const char
 }
 
 /* The manifest goes last, so that the next run finishes an interrupted removal. */
-static bool remove_backup(const struct backup_writer *writer, const char *name)
+static enum err remove_files(struct disk *disk, const char *directory,
+                             const struct backup_manifest *manifest)
+{
+    enum err err = ERR_NONE;
+    for (size_t i = 0; !err && i < manifest->part_count; i++)
+        if (!backup_part_is_replaced(directory, &manifest->parts[i]))
+            err = remove_file(disk, directory, manifest->parts[i].name);
+    return err ? err : remove_file(disk, directory, BACKUP_MANIFEST_NAME);
+}
+
+static bool remove_backup(const struct backup_writer *writer, const char *name,
+                          size_t *removed_count)
 {
     char *path = backup_path(writer->root, name);
     struct backup_manifest manifest;
+    struct conversion_search search = { .directory = path, .manifest = &manifest };
     enum err err = backup_manifest_load(writer->disk, path, &manifest) ? ERR_NONE : ERR_MALFORMED;
-    for (size_t i = 0; !err && i < manifest.part_count; i++)
-        if (!backup_part_is_replaced(path, &manifest.parts[i]))
-            err = remove_file(writer->disk, path, manifest.parts[i].name);
-    if (!err) err = remove_file(writer->disk, path, BACKUP_MANIFEST_NAME);
+    if (!err) err = disk_list(writer->disk, path, find_converted, &search);
+    bool stays = search.found[0] != '\0';
+    if (!err && !stays) err = remove_files(writer->disk, path, &manifest);
+    *removed_count += !err && !stays;
     if (err)
         console_print(writer->console, CONSOLE_BAD, "[ERR] Cannot remove %s: %s\n", path,
                       err_text(err));
+    else if (stays)
+        console_print(writer->console, CONSOLE_WARNING,
+                      "*** Left the older backup %s whole, because this tool did not write %s. "
+                      "Remove it yourself.\n",
+                      path, search.found);
     else if (directory_remove(path))
         console_print(writer->console, CONSOLE_WARNING,
                       "*** Removed the backup in %s, and left its other files.\n", path);
@@ -112,11 +171,10 @@ bool backup_keep(const struct backup_writer *writer, size_t count, uint64_t key_
     struct older *all = (void *)search.found.data;
     size_t older_count = search.found.size / sizeof(*all);
     if (older_count > 0) qsort(all, older_count, sizeof(*all), newest_first);
+    older_count = select_own(writer, all, older_count);
     bool is_good = !err && has_kept_keys(writer, all, older_count, key_count);
-    for (size_t i = older_count; is_good && i >= count; i--) {
-        is_good = remove_backup(writer, all[i - 1].name);
-        *removed_count += is_good;
-    }
+    for (size_t i = older_count; is_good && i >= count; i--)
+        is_good = remove_backup(writer, all[i - 1].name, removed_count);
     buffer_fini(&search.found);
     return is_good;
 }

@@ -4,9 +4,10 @@
 #include "tools/cluster/backup_replace.h"
 
 #include "base/memory.h"
+#include "base/text.h"
 #include "os/directory.h"
 #include "os/disk.h"
-#include <stdio.h>
+#include "tools/backup/nodes_json.h"
 
 #define SLICE_SIZE (64 * KIB)
 
@@ -71,25 +72,33 @@ bool backup_part_is_replaced(const char *directory, const struct backup_part *pa
            !has_checksum(directory, part->name, part->checksum);
 }
 
-/* Is nodes.json that of a backup with one of these nodes? It is only searched, since it may
- * describe a broken cluster, which its parser refuses. */
-static bool names_a_node(struct disk *disk, const char *directory,
-                         const struct backup_manifest *manifest)
+/* The text is only searched, since it may describe a broken cluster, which its parser refuses. */
+static void find_node_ids(const char *text, struct buffer *ids)
+{
+    for (const char *at = text; (at = strstr(at, "\"name\"")) != NULL;) {
+        at += strlen("\"name\"");
+        at += strspn(at, " \t\r\n:\"");
+        if (strcspn(at, "\"") == MEMBER_ID_SIZE) buffer_append(ids, bytes_of(at, MEMBER_ID_SIZE));
+    }
+}
+
+/* Is nodes.json that of a backup of this cluster? */
+static bool describes_cluster(struct disk *disk, const char *directory,
+                              const struct backup_manifest *manifest)
 {
     struct buffer text = { 0 };
+    struct backup_manifest earlier = { 0 };
     char *path = backup_path(directory, BACKUP_NODES_NAME);
     enum err err = disk_read_whole(disk, path, BACKUP_MANIFEST_SIZE_MAX, &text);
+    bool has_slots = !err && !nodes_json_parse(text_skip_bom(buffer_bytes(&text)), &earlier);
     buffer_append_byte(&text, '\0');
-    bool is_of_backup = !err && strstr(text.data, "\"slots_count\"") != NULL, is_found = false;
-    for (size_t i = 0; is_of_backup && !is_found && i < manifest->node_ids.size;
-         i += MEMBER_ID_SIZE) {
-        char id[MEMBER_ID_SIZE + 3];
-        snprintf(id, sizeof(id), "\"%.*s\"", MEMBER_ID_SIZE, manifest->node_ids.data + i);
-        is_found = strstr(text.data, id) != NULL;
-    }
+    if (has_slots || (!err && strstr(text.data, "\"slots_count\"") != NULL))
+        find_node_ids(text.data, &earlier.node_ids);
+    bool is_same = backup_is_of_same_cluster(&earlier, manifest);
+    backup_manifest_fini(&earlier);
     memory_free(path);
     buffer_fini(&text);
-    return is_found;
+    return is_same;
 }
 
 /* `earlier` is NULL without a valid manifest: valkey-cli writes none, nor does an incomplete
@@ -102,7 +111,7 @@ static const char *find_obstacle(struct disk *disk, const char *directory,
         return "a backup of another cluster";
     if (earlier != NULL && earlier->created_ms > manifest->created_ms)
         return "a backup that is dated later than this host's clock";
-    if (earlier == NULL && !names_a_node(disk, directory, manifest)) {
+    if (earlier == NULL && !describes_cluster(disk, directory, manifest)) {
         if (exists(directory, BACKUP_MANIFEST_NAME))
             return "a " BACKUP_MANIFEST_NAME " that cannot be read, perhaps of another cluster";
         if (exists(directory, BACKUP_NODES_NAME))

@@ -12,11 +12,13 @@
 #include "os/directory.h"
 #include "os/disk.h"
 #include "os/terminal.h"
+#include "tools/backup/listing.h"
 #include "tools/backup/stream.h"
 #include <errno.h>
 #include <stdio.h>
 
-#define DATED_STAGING_NAME ".partial-dated"
+#define DATED_STAGING_NAME BACKUP_STAGING_NAME "-dated"
+#define DATED_STAGINGS_MAX 100
 #define SPARE_NAME         ".link"
 /* Starting the write-back early keeps the final sync short. */
 #define WRITE_OUT_BYTES (8 * MIB)
@@ -38,7 +40,7 @@ static bool check(struct backup_writer *writer, enum err err, const char *path)
 
 /* ---- the staging directory ---- */
 
-/* A file that stays shows in the next step, which cannot create it or remove its directory. */
+/* A file that stays shows in the next step, which cannot create it. */
 static void remove_file(struct disk *disk, const char *directory, const char *name)
 {
     char *path = backup_path(directory, name);
@@ -47,18 +49,50 @@ static void remove_file(struct disk *disk, const char *directory, const char *na
     memory_free(path);
 }
 
+static bool is_name_of_part(const char *name)
+{
+    return strcmp(name, BACKUP_NODES_NAME) == 0 || strcmp(name, BACKUP_USERS_NAME) == 0 ||
+           (bytes_starts_with(bytes_text(name), BYTES("valkey-node-")) &&
+            member_path_is_snapshot(bytes_text(name)));
+}
+
 static void remove_staged(void *context, const char *name)
 {
     struct backup_writer *writer = context;
-    remove_file(writer->disk, writer->staging, name);
+    if (is_name_of_part(name) || strcmp(name, SPARE_NAME) == 0 ||
+        strcmp(name, BACKUP_MANIFEST_NAME ".tmp") == 0)
+        remove_file(writer->disk, writer->staging, name);
 }
 
+/* The directory stays if it has files of others. */
 static enum err clear_staging(struct backup_writer *writer)
 {
     if (!directory_is_real(writer->staging)) return ERR_NONE;
-    remove_staged(writer, BACKUP_MANIFEST_NAME); /* first: it says that the others are there */
-    enum err err = disk_list(writer->disk, writer->staging, remove_staged, writer);
-    return err ? err : directory_remove(writer->staging);
+    /* First: it says that the others are there. */
+    char *manifest = backup_path(writer->staging, BACKUP_MANIFEST_NAME);
+    enum err err = disk_remove(writer->disk, manifest);
+    memory_free(manifest);
+    if (err && err != ERR_NOT_FOUND) return err;
+    err = disk_list(writer->disk, writer->staging, remove_staged, writer);
+    enum err ignored = directory_remove(writer->staging);
+    (void)ignored;
+    return err;
+}
+
+/* A dated backup is renamed as a whole, so it needs a directory without files of others. */
+static enum err create_staging(struct backup_writer *writer)
+{
+    enum err err = clear_staging(writer);
+    for (int i = 1; !err && writer->is_dated && directory_has_entry(writer->staging); i++) {
+        if (i == DATED_STAGINGS_MAX) return ERR_EXISTS;
+        char name[sizeof(DATED_STAGING_NAME) + 16];
+        snprintf(name, sizeof(name), DATED_STAGING_NAME "-%d", i);
+        memory_free(writer->staging);
+        writer->staging = backup_path(writer->root, name);
+        err = clear_staging(writer);
+    }
+    if (!err) err = directory_create_private(writer->staging);
+    return !err && !directory_is_real(writer->staging) ? ERR_EXISTS : err;
 }
 
 static bool publish_file(struct backup_writer *writer, const char *name)
@@ -225,9 +259,7 @@ bool backup_writer_begin(struct backup_writer *writer, struct backup_manifest *m
     } else if (!may_replace(writer, manifest, backup_checksum(0, users))) {
         return false;
     }
-    enum err err = clear_staging(writer);
-    if (!err) err = directory_create_private(writer->staging);
-    if (!err && !directory_is_real(writer->staging)) err = ERR_EXISTS;
+    enum err err = create_staging(writer);
     return check(writer, err, writer->staging);
 }
 

@@ -6,8 +6,6 @@
 
 #include "tools/cluster/backup_replace.h"
 
-#define BACKUP_DATE_SIZE 20 /* of the name of a dated sub-directory: 20260101T030000.000Z */
-
 struct backup_writer {
     struct console *console; /* borrowed */
     const char *root;        /* borrowed; NULL: a stream */

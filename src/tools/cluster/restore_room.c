@@ -59,6 +59,41 @@ static bool seems_to_fit(struct targets *targets, const struct target *target,
 
 /* ---- the dry run ---- */
 
+/* The load fills the backlog, which counts against maxmemory. The node leaves it out of its
+ * verdict, since it may have been emptier when the backup was taken. So this only warns, unless no
+ * key would be left. `all` and `least` are those of FITS. */
+static bool fits_beside_backlog(struct targets *targets, const struct target *target, uint64_t all,
+                                uint64_t least)
+{
+    const struct target_state *state = &target->state;
+    uint64_t keys = all - MIN(all, state->memory_at_start), limit = state->memory_max;
+    uint64_t backlog = MIN(state->backlog_max, state->backlog_held + keys);
+    if (keys == 0 || all + backlog <= limit) return true;
+    char size[NUMBER_TEXT_MAX], excess[NUMBER_TEXT_MAX], backlog_size[NUMBER_TEXT_MAX];
+    number_print_human(keys, size);
+    number_print_human(backlog, backlog_size);
+    bool stays_above = least + backlog >= limit;
+    bool keeps_none = stays_above && least <= state->memory_at_start;
+    number_print_human((stays_above ? least : all) + backlog - limit, excess);
+    const char *address = target->server->address;
+    if (keeps_none) {
+        bool says_yes = targets->run->options->says_yes;
+        console_print(targets->console, says_yes ? CONSOLE_WARNING : CONSOLE_BAD,
+                      "%s Node %s would evict every key: maxmemory leaves no room beside a "
+                      "replication backlog of %s.%s\n",
+                      says_yes ? "***" : "[ERR]", address, backlog_size,
+                      says_yes ? "" : " Raise it, lower repl-backlog-size, or add --cluster-yes.");
+        return says_yes;
+    }
+    console_print(targets->console, CONSOLE_WARNING,
+                  stays_above ? "*** Node %s will be above maxmemory by about %s, and refuse "
+                                "writes: the keys take %s, and the replication backlog %s.\n"
+                              : "*** Node %s will evict about %s of keys, and more for its "
+                                "buffers: the keys take %s, and the replication backlog %s.\n",
+                  address, excess, size, backlog_size);
+    return true;
+}
+
 static bool fits(struct targets *targets, struct target *target)
 {
     struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("FITS") };
@@ -69,8 +104,8 @@ static bool fits(struct targets *targets, struct target *target)
     uint64_t all = is_valid ? (uint64_t)reply->items[1].integer : 0;
     uint64_t least = is_valid ? (uint64_t)reply->items[2].integer : 0;
     resp_value_destroy(reply);
-    return has_fit ||
-           refuse(targets, target, all,
+    if (has_fit) return fits_beside_backlog(targets, target, all, least);
+    return refuse(targets, target, all,
                   least < all ? "let maxmemory-policy evict all keys: too few have an expiry"
                               : "let maxmemory-policy evict keys");
 }
@@ -104,7 +139,13 @@ bool restore_room_check(struct targets *targets, struct source *source)
             !seems_to_fit(targets, target, source))
             return false;
     }
-    return !needs_dry_run || source->is_pipe || measure(targets, source);
+    if (!needs_dry_run || source->is_pipe || measure(targets, source)) return true;
+    bool is_displaced = false;
+    TARGETS_EACH(targets, target) is_displaced |= target->is_displaced;
+    if (is_displaced)
+        console_print(targets->console, CONSOLE_BAD,
+                      "[ERR] Another restore has taken over. This one has changed nothing.\n");
+    return false;
 }
 
 /* ---- eviction ---- */

@@ -164,3 +164,21 @@ int cluster_run_subcommand(const struct cli_options *options)
     console_error("Unknown --cluster subcommand\n");
     return 1;
 }
+
+/* The options have been read only up to the bad one, so the arguments themselves are searched. */
+void cluster_report_refusal(const struct cli_options *options, int argc, char **argv)
+{
+    bool is_json = false, is_cluster = false, is_backup = false, has_dash = false;
+    for (int i = 1; i < argc; i++) {
+        is_json |= strcmp(argv[i], "--json") == 0 || strcmp(argv[i], "--quoted-json") == 0;
+        is_cluster |= strcmp(argv[i], "--cluster") == 0;
+        is_backup |= strcmp(argv[i - 1], "--cluster") == 0 && strcmp(argv[i], "backup") == 0;
+        has_dash |= strcmp(argv[i], "-") == 0;
+    }
+    struct console console;
+    console_init(&console, is_json && is_cluster, false);
+    console.leaves_stdout = is_backup && has_dash;
+    console_note_failure(&console, "%s", options->refusal);
+    console_print_result(&console, false);
+    console_fini(&console);
+}

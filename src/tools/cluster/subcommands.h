@@ -6,5 +6,7 @@
 
 /* Runs the subcommand named in the options, and returns the exit status. */
 int cluster_run_subcommand(const struct cli_options *options);
+/* After cli_options_read has failed: prints the JSON document, if the arguments ask for one. */
+void cluster_report_refusal(const struct cli_options *options, int argc, char **argv);
 
 #endif

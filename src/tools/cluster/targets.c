@@ -60,6 +60,12 @@ bool target_read_state(struct server *server, struct target_state *state)
         .evicted_count = info_number(info, "evicted_keys"),
         .replica_count = info_number(info, "connected_slaves"),
     };
+    /* A backlog that only the AOF reads takes no room from keys. */
+    if (info_number(info, "repl_backlog_active") == 1 &&
+        (state->replica_count > 0 || info_number(info, "aof_enabled") == 0)) {
+        state->backlog_held = info_number(info, "repl_backlog_histlen");
+        state->backlog_max = info_number(info, "repl_backlog_size");
+    }
     bytes_to_text(info_field(info, "eir_restore_waits_for"), state->waits_for,
                   sizeof(state->waits_for));
     resp_value_destroy(reply);
@@ -202,6 +208,8 @@ static struct resp_value *take_reply(struct targets *targets, struct target *tar
     }
     target->awaited_count--;
     if (reply->type != RESP_ERROR) return reply;
+    target->is_displaced |=
+        bytes_equal(reply->text, BYTES("ERR This connection has no restore in progress"));
     server_print_error(target->server, reply);
     resp_value_destroy(reply);
     return NULL;

@@ -15,8 +15,9 @@ struct target_state {
     char waits_for[16];
     uint64_t replica_count, evicted_count;
     uint64_t memory_max, memory_at_start, memory_counted; /* the last one against the first */
-    bool can_evict;  /* its policy allows that for a key that it may have */
-    bool is_freeing; /* deleted keys, in the background */
+    uint64_t backlog_held, backlog_max; /* 0 if the backlog does not count against maxmemory */
+    bool can_evict;                     /* its policy allows that for a key that it may have */
+    bool is_freeing;                    /* deleted keys, in the background */
 };
 
 struct target {
@@ -25,6 +26,7 @@ struct target {
     struct target_state state;
     bool has_new_steps;   /* it is newer than release 0.3: MEASURE, FITS, FLUSH and EVICT */
     bool needs_flush;     /* it had keys when this run closed it */
+    bool is_displaced;    /* it has ended this run's restore or dry run */
     size_t awaited_count; /* replies to targets_send */
     uint64_t unconfirmed; /* bytes sent since its replicas were last waited for */
 };

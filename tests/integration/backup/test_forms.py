@@ -106,6 +106,7 @@ class Archives(TestCase):
                 ("mkdir f; cp -r b f/one; cp -r b f/two", "several backups"),
                 ("cp b/backup.manifest f", "the manifest of a backup"),
                 ("printf 'PK\\3\\4 and so on' > f", "zip archive"),
+                ("zstd -q --long=31 < s.tar > f", "zstd -dc --long=31"),
                 ("mkfifo f", "For a pipe, use -")):
             with self.subTest(line):
                 self.assert_refused(why, self.make(line))
@@ -131,6 +132,31 @@ class Archives(TestCase):
         backups.take(source.nodes[0], self.path("empty"))
         self.make("mkdir f; cp -r b f/20250101T000000.000Z; mv empty f/20250102T000000.000Z")
         self.assert_refused("is of another cluster", self.path("f"))
+
+    def test_no_older_backup_is_taken_silently_and_no_newest_that_has_lost_keys(self):
+        source = self.start_cluster(shards=1, replicas=0)
+        node, daily = source.nodes[0], self.path("daily")
+        backups.fill(source, 40)
+        backups.take(node, daily)
+        backups.fill(source, 50)
+        older = os.path.basename(backups.take(node, daily, "--cluster-keep", 9)["path"])
+        for path in daily, self.make("tar cf f daily"):
+            self.assertRegex(eir("verify", path), "(?s)the newest is .*%s.*Keys: 50," % older)
+        self.assertIn("Keys: 40,", eir("verify", daily + "/backup.manifest"))
+        backups.fill(source, 60)
+        backups.take(node, daily)
+        self.assertRegex(eir("verify", daily), "(?s)the newest is backup.manifest.*Keys: 60,")
+        self.assert_refused(older, self.make("cp -r daily f; rm f/backup.manifest"))
+
+        self.make("cd daily; rm *.rdb nodes.json backup.manifest")
+        node.call("FLUSHALL")
+        self.assertEqual(backups.attempt(node, daily, "--cluster-keep", 9).returncode, 1)
+        newest = max(os.listdir(daily))
+        for harm, why in (("true", "at most half"), ("rm f/%s/backup.manifest", "no manifest"),
+                          ("rm f/%s/*", "no manifest")):
+            folder = self.make("cp -r daily f; " + harm.replace("%s", newest))
+            for word in why, older, newest:
+                self.assert_refused(word, folder)
 
 
 class Texts(TestCase):
@@ -199,6 +225,25 @@ class Files(TestCase):
                  self.put("b.rdb", snapshot(string(b"{t}b"), select(1), string(b"{t}a")))]
         report = json.loads(eir("restore", place(self.target), *files, options=["--json"]))
         self.assertEqual((report["keys"], report["expired_keys"]), (3, 1))
+
+    def test_what_may_be_a_snapshot_is_never_skipped_and_other_files_are_named(self):
+        for name in "s0", "s1":
+            self.put("all/%s.rdb" % name, snapshot(string(name.encode())))
+        for harm, name in (("printf '\\3757zXZ' > s1.rdb; mv s1.rdb s1.rdb.xz", "s1.rdb.xz"),
+                           ("echo secret > s1.rdb; mv s1.rdb s1.rdb.gpg", "s1.rdb.gpg"),
+                           ("mv s1.rdb shard", "shard"), ("mv s1.rdb s1; gzip s1", "s1.gz"),
+                           ("mv s1.rdb .s1.rdb", ".s1.rdb"),
+                           ("gzip < s1.rdb > s0.rdb.gz; rm s1.rdb", "s0.rdb.gz"),
+                           ("mkdir s1; mv s1.rdb s1/dump.rdb", "s1/dump.rdb"),
+                           ("mkdir s0; mv s0.rdb s0; mv s1.rdb ../x; ln -s ../x link", "link"),
+                           ("tar cf more.tar s1.rdb; rm s1.rdb", "more.tar")):
+            for pack in "", "; cd ..; mv f d; tar cf f -C d .; rm -r d":
+                with self.subTest(harm + pack):
+                    self.assert_refused(name + ": it may",
+                                        self.make("cp -r all f; cd f; " + harm + pack))
+        said = eir("verify", self.make("cp -r all f; echo a > f/notes; echo b > f/s0.rdb.sha256"))
+        self.assertRegex(said, "(?s)Skipped notes.*Skipped s0.rdb.sha256.*Keys: 2,")
+        self.assertIn("Skipped s1.rdb", eir("verify", self.make("cp -r b f; cp all/* f")))
 
     def test_the_same_key_in_two_files_is_reported_before_anything_changes(self):
         self.put("f/a.rdb", snapshot(string(b"a"), select(2), string(b"both")))

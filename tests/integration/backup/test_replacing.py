@@ -1,4 +1,5 @@
 """A backup harms no backup of another cluster, no newer one, and no file that it did not write."""
+import gzip
 import os
 import pathlib
 import re
@@ -21,11 +22,15 @@ def crc64(content):
     return crc
 
 
-def date_in_2096(path):
+def edit_manifest(path, pattern, replacement):
     manifest = pathlib.Path(path, MANIFEST)
-    text = re.sub(rb"created-ms \d+", b"created-ms 4000000000000", manifest.read_bytes())
+    text = re.sub(pattern, replacement, manifest.read_bytes())
     text = text[:text.rindex(b"end ")]
     manifest.write_bytes(text + b"end %016x\n" % crc64(text))
+
+
+def date_in_2096(path):
+    edit_manifest(path, rb"created-ms \d+", b"created-ms 4000000000000")
 
 
 class Replacing(eirtest.TestCase):
@@ -91,6 +96,64 @@ class Replacing(eirtest.TestCase):
         self.assertEqual(report["removed"], 1)
         shutil.rmtree(report["path"])
         self.assertEqual(read_directory(self.path), kept)
+
+    def test_pruning_leaves_a_backup_whole_that_was_compressed(self):
+        first = take(self.node, self.path, "--cluster-keep", 1)["path"]
+        (part,) = pathlib.Path(first).glob("*.rdb")
+        part.with_suffix(".rdb.gz").write_bytes(gzip.compress(part.read_bytes()))
+        part.unlink()
+        before = read_directory(first)
+        done = attempt(self.node, self.path, "--cluster-keep", 1)
+        self.assertEqual((done.returncode, read_directory(first)), (0, before))
+        self.assertIn(part.name + ".gz", done.stdout.decode())
+
+    def test_files_of_others_in_the_staging_directory_stay(self):
+        for staging, words in (".partial", []), (".partial-dated", ["--cluster-keep", 1]):
+            folder = pathlib.Path(self.path, staging[1:], staging)
+            (folder / "sub").mkdir(parents=True)
+            for name in "notes.txt", "sub/nodes.json", "valkey-node-killed.rdb":
+                (folder / name).write_bytes(b"x")
+            for _ in range(2):
+                take(self.node, str(folder.parent), *words)
+                self.assertEqual(read_directory(folder),
+                                 {"notes.txt": b"x", "sub/nodes.json": b"x"})
+
+
+class WithoutAnId(eirtest.TestCase):
+    """The earlier backups are of this cluster, with other ids in the place of some nodes."""
+
+    def setUp(self):
+        super().setUp()
+        self.path = self.enterContext(tempfile.TemporaryDirectory())
+        self.node = self.start_cluster(shards=3, replicas=0, form="commands").nodes[0]
+
+    def take_with_other_nodes(self, count, path):
+        take(self.node, path)
+        nodes = pathlib.Path(path, "nodes.json")
+        for (name,) in sorted(backups.lines(read_directory(path)[MANIFEST], "node"))[:count]:
+            edit_manifest(path, b" " + name.encode(), b" " + name[::-1].encode())
+            nodes.write_text(nodes.read_text("ascii").replace(name, name[::-1]), "ascii")
+
+    def test_one_shared_node_does_not_make_two_clusters_the_same(self):
+        older = os.path.join(self.path, "20000101T000000.000Z")
+        self.take_with_other_nodes(2, older)
+        self.assertEqual(take(self.node, self.path, "--cluster-keep", 1)["removed"], 0)
+        self.assertIn(b"a backup of another cluster", attempt(self.node, older).stdout)
+        os.remove(os.path.join(older, MANIFEST))
+        self.assertIn(b"of no backup of this cluster", attempt(self.node, older).stdout)
+
+    def test_a_cluster_whose_nodes_are_replaced_one_by_one_prunes_its_own(self):
+        for day in 1, 2, 3:
+            self.take_with_other_nodes(4 - day, "%s/2000010%dT000000.000Z" % (self.path, day))
+        self.assertEqual(take(self.node, self.path, "--cluster-keep", 1)["removed"], 3)
+        self.take_with_other_nodes(1, self.path)
+        take(self.node, self.path)
+
+    def test_a_single_node_that_has_got_replicas_replaces_its_own(self):
+        node = self.start_cluster(shards=1, replicas=2, form="commands").primaries()[0]
+        take(node, self.path)
+        edit_manifest(self.path, rb"node (?!%s)\w+\n" % node.call("CLUSTER", "MYID"), b"")
+        take(node, self.path)
 
 
 class Unit(eirtest.TestCase):

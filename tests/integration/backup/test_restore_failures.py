@@ -107,6 +107,22 @@ class WaysOut(FailureCase):
         self.assertEqual(node.call("DBSIZE"), KEYS)
 
 
+class BadOptions(eirtest.TestCase):
+    def test_each_gives_a_json_document(self):
+        for words, why in ((["--cluster-keep", 0], "Invalid value for --cluster-keep"),
+                           (["--bogus"], "--bogus"), (["--cluster-flush"], "--cluster-flush"),
+                           (["-n", "x"], "Invalid number"),
+                           (["--tls", "--cacert", "missing.pem"], "missing.pem")):
+            for before, after in (["--json"], []), ([], ["--json"]):
+                if after and words == ["--cluster-flush"]:
+                    continue
+                done = run(eirtest.eir_cli(), "verify", "x", *words, *after, options=before)
+                report = json.loads(done.out)
+                self.assertEqual((done.status, report["ok"]), (1, False))
+                self.assertIn(why, report["error"])
+                self.assertIn(why, done.err)
+
+
 class StalledUpload(eirtest.TestCase):
     def stall(self, node, *words):
         """A backup that has begun its first snapshot, of which the pipe takes no more."""

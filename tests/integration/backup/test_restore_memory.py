@@ -181,6 +181,51 @@ class Full(MemoryCase):
     def test_a_full_cluster_that_evicts_nothing_gets_all_its_keys(self):
         self.assertEqual(self.check_full_cluster("noeviction")["evicted_keys"], 0)
 
+    def test_the_backlog_is_counted_before_the_flush(self):
+        source = self.start_server()
+        source.call("DEBUG", "POPULATE", 4000, "key", 1000)
+        path = snapshot_of(source, self.folder)
+        node = self.start_cluster(shards=1, replicas=1, repl_backlog_size="3mb",
+                                  repl_diskless_sync_delay=0).primaries()[0]
+        words = ("restore", place(node), path, "--cluster-flush",
+                 node.client().cluster_info()["eir_cluster_id"])
+        base = number(node, "used_memory_startup")
+        node.call("SET", "live", "key")
+        node.call("CONFIG", "SET", "maxmemory", base + 5 * MB // 2,
+                  "maxmemory-policy", "allkeys-lru")
+        self.assertIn("would evict every key", eir(*words, status=1))
+        self.assertEqual(node.call("GET", "live"), b"key")
+        for policy, room, warning in (("allkeys-lru", 6, "will evict about"),
+                                      ("noeviction", 6, "will be above maxmemory"),
+                                      ("noeviction", 12, None)):
+            node.call("CONFIG", "SET", "maxmemory", base + room * MB, "maxmemory-policy", policy)
+            self.assertIn(warning or "take\n>>>", eir(*words).partition(" Closing")[0])
+
+    def test_a_refused_restore_evicts_no_key_of_a_full_cache(self):
+        source = self.start_server(rdbcompression="no")
+        source.call("SETRANGE", "large", 6 * MB, "x")
+        source.call("DEBUG", "POPULATE", 20000, "key", 200)
+        path = snapshot_of(source, self.folder)
+        node = self.start_cluster(shards=1, replicas=0, maxmemory_policy="volatile-lru").nodes[0]
+        name = node.client().cluster_info()["eir_cluster_id"]
+        node.client().pipeline([("SET", index, "x" * 1000, "PXAT", FAR_MS)
+                                for index in range(3000)])
+        node.call("CONFIG", "SET", "maxmemory", used(node) + 100000)  # for the connections
+        self.assertIn("would need", restore(node, path, "--cluster-flush", name)["error"])
+        self.assertEqual(node.call("DBSIZE"), 3000)
+
+    def test_a_displaced_dry_run_says_so(self):
+        node = self.start_server(maxmemory="1gb")
+        node.call("DEBUG", "POPULATE", 200000)
+        path = snapshot_of(node, self.folder)
+        words = [eirtest.eir_cli(), "--cluster", "restore", place(node), path, "--cluster-flush",
+                 place(node)]
+        with subprocess.Popen(words, stdout=subprocess.PIPE) as tool, node.client() as other:
+            while tool.poll() is None:
+                other.call("LOADBACKUP", "MEASURE")
+            self.assertIn(b"Another restore has taken over", tool.stdout.read())
+        self.assertEqual((tool.returncode, node.call("DBSIZE")), (1, 200000))
+
     def test_small_keys_in_all_slots_come_back_after_a_loss(self):
         node = self.start_cluster(shards=1, replicas=0).nodes[0]
         node.call("CONFIG", "SET", "maxmemory", used(node) + 4 * MB)
