@@ -3,7 +3,6 @@
 #include "tools/client/cluster_options.h"
 
 #include "base/number.h"
-#include <stdio.h>
 
 enum option_kind {
     OPTION_FLAG,
@@ -94,17 +93,11 @@ size_t cluster_options_take_words(struct cluster_options *options, size_t argc, 
     return options->word_count;
 }
 
-static int refuse(const char *name, const char *value)
-{
-    fprintf(stderr, "Invalid value for %s: '%s'\n", name, value);
-    return -1;
-}
-
 static int take_integer(const struct option_row *row, const char *text, void *field)
 {
     int64_t number;
     if (!number_parse(bytes_text(text), &number) || number < row->least || number > row->most)
-        return refuse(row->name, text);
+        return -1;
     *(int64_t *)field = number;
     return 2;
 }
@@ -112,8 +105,7 @@ static int take_integer(const struct option_row *row, const char *text, void *fi
 static int take_number(const struct option_row *row, const char *text, void *field)
 {
     double number;
-    if (!number_parse_double(bytes_text(text), &number) || number < 0 || number > 1e9)
-        return refuse(row->name, text);
+    if (!number_parse_double(bytes_text(text), &number) || number < 0 || number > 1e9) return -1;
     *(double *)field = number;
     return 2;
 }
@@ -122,12 +114,7 @@ static int take_weights(struct cluster_options *options, size_t argc, char **arg
 {
     options->weights = argv + 1;
     options->weight_count = words_before_option(argc - 1, argv + 1);
-    for (size_t i = 0; i < options->weight_count; ++i) {
-        if (strchr(options->weights[i], ',') == NULL) continue;
-        (void)refuse(argv[0], options->weights[i]);
-        fprintf(stderr, "Spaces stand between the weights, not commas.\n");
-        return -1;
-    }
+    if (options->weight_count > 0 && strchr(options->weights[0], ',') != NULL) return -1;
     return options->weight_count > 0 ? (int)options->weight_count + 1 : 0;
 }
 

@@ -8,5 +8,7 @@
 int cluster_run_subcommand(const struct cli_options *options);
 /* Prints the help of one subcommand, or for "help" of all. Returns the exit status. */
 int cluster_print_help(const char *subcommand);
+/* After cli_options_read has failed: prints the JSON document, if the arguments ask for one. */
+void cluster_report_refusal(const struct cli_options *options, int argc, char **argv);
 
 #endif
