@@ -1,13 +1,29 @@
 # docs/kubernetes.md explains these values by task.
 
+# For `condition: eir.enabled` in a chart that depends on this one. The chart itself ignores it.
+enabled: true
+
+# The objects are named RELEASE-NAME, where NAME is nameOverride, the dependency's alias, or eir; or else
+# fullnameOverride. Neither can change after the installation.
+nameOverride: ""
+fullnameOverride: ""
+# For all objects and pods, but not for claims.
+commonLabels: {}
+
 image:
+  # global.imageRegistry takes its place. That leaves a repository alone that begins with a host.
+  registry: ""
   # Required. No registry has the image yet: build packaging/container/Containerfile, and push it to yours.
   repository: ""
   tag: ""
+  # Such as sha256:0123..., beside the tag or instead of it.
+  digest: ""
   pullPolicy: IfNotPresent
+  # global.imagePullSecrets are added.
   pullSecrets: []
 
-# There are shards * (1 + replicas) data pods. If that is two, a witness is added.
+# There are shards * (1 + replicas) data pods. If that is two, a witness is added. A single pod, for
+# development, cannot be scaled.
 shards: 3
 replicas: 1
 
@@ -15,6 +31,8 @@ replicas: 1
 mode: cluster
 
 auth:
+  # false: no password and no Secret, for development. Only for a single pod, and fixed at the installation.
+  enabled: true
   # Required: a Secret with the keys `password` and `cluster-secret`. Each has one value on a line, or two
   # during a rotation.
   secret: ""
@@ -28,13 +46,16 @@ tls:
   # Whether clients need a certificate of that CA too.
   authClients: false
 
-# None of these can change after the installation.
+# An upgrade alone can change none of these. docs/kubernetes.md tells how volumes grow.
 persistence:
   # true: a store, with a volume and an AOF for each pod. false: a cache, which evicts keys and accepts their loss.
   enabled: true
   size: 8Gi
   # Empty: the default class.
   storageClass: ""
+  # Of the claims.
+  labels: {}
+  annotations: {}
 
 resources:
   requests:
@@ -55,6 +76,33 @@ config: {}
 failureDomain: node
 # Whether a pod stays pending rather than make the spread over nodes and zones uneven.
 strictSpread: false
+# These replace the chart's own constraints. One without a labelSelector gets that of the release's nodes.
+topologySpreadConstraints: []
+
+# How long a rollout waits after a pod is ready. CoreDNS may give out its former address for 30 seconds.
+minReadySeconds: 30
+
+# What the hook before an upgrade refuses.
+checks:
+  # Values of `config` that the new image does not accept.
+  config: true
+  # A rollout that would delete a shard's last copy.
+  lastCopy: true
+
+# The Service for clients. It also takes clusterIP, nodePort, externalTrafficPolicy, loadBalancerClass,
+# loadBalancerIP and loadBalancerSourceRanges.
+service:
+  type: ClusterIP
+  port: 6379
+  labels: {}
+  annotations: {}
+
+serviceAccount:
+  create: false
+  # Empty: the StatefulSet's name if the account is created, and otherwise the namespace's default.
+  name: ""
+  annotations: {}
+  automountServiceAccountToken: false
 
 scaling:
   # How long the hook waits while the cluster takes no step, before it fails the release.
@@ -82,6 +130,11 @@ serviceMonitor:
   interval: 15s
   labels: {}
 
+# The project's alert rules, for the targets of this release's ServiceMonitor.
+prometheusRule:
+  enabled: false
+  labels: {}
+
 witness:
   size: 1Gi
   resources:
@@ -90,7 +143,14 @@ witness:
     limits:
       memory: 128Mi
 
-# Of the pods for scaling, backup and restore.
+# The hooks and the backups.
+jobs:
+  labels: {}
+  annotations: {}
+  podLabels: {}
+  podAnnotations: {}
+  # A Job that has run for so long fails. It must suffice for a scale-in, a backup and a restore.
+  activeDeadlineSeconds: 21600
 jobResources:
   requests:
     cpu: 50m
@@ -107,7 +167,8 @@ podSecurityContext:
   seccompProfile:
     type: RuntimeDefault
 
-# A node hands its slots to a replica and saves its data before it exits.
+# A node hands its slots to a replica and saves its data before it exits. If it has its shard's last copy,
+# it first waits for a replica, for up to half of this time.
 terminationGracePeriodSeconds: 300
 clusterDomain: cluster.local
 podAnnotations: {}
@@ -116,3 +177,9 @@ priorityClassName: ""
 nodeSelector: {}
 tolerations: []
 affinity: {}
+
+# For the nodes' pods, as Kubernetes defines them.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
+initContainers: []

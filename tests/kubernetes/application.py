@@ -1,6 +1,7 @@
 """The scenario's application: it writes keys without a pause, and later looks for each of them."""
 import collections
 import dataclasses
+import socket
 import ssl
 import threading
 import time
@@ -17,7 +18,7 @@ TRANSIENT = ("CLUSTERDOWN", "TRYAGAIN", "LOADING", "MASTERDOWN", "READONLY", "MO
 class Login:
     """How to reach a release. A rotation changes the password while the writer runs."""
     service: str
-    password: str
+    password: Optional[str]
     tls: Optional[ssl.SSLContext]
 
     def connect(self, host: str = "", timeout: float = 10) -> Client:
@@ -62,6 +63,25 @@ class Writer(threading.Thread):
             self.longest_pause, last = max(self.longest_pause, now - last), now
             self.acknowledged += 1
         connections.close()
+
+
+class Caller(threading.Thread):
+    """Opens one connection after another through the Service, and counts those that fail."""
+
+    def __init__(self, login: Login) -> None:
+        super().__init__(daemon=True)
+        self.address = socket.gethostbyname(login.service), PORT
+        self.connections = 0
+        self.errors: collections.Counter[str] = collections.Counter()
+        self.stopping = threading.Event()
+
+    def run(self) -> None:
+        while not self.stopping.wait(0.01):
+            try:
+                socket.create_connection(self.address, timeout=5).close()
+                self.connections += 1
+            except OSError as error:
+                self.errors[str(error)] += 1
 
 
 def lost_keys(login: Login, numbers: range) -> list[int]:

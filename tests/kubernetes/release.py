@@ -6,6 +6,8 @@ import sys
 import time
 from typing import Any, Callable, Optional
 
+import yaml
+
 from application import Login
 from resp_client import Client, ReplyError
 
@@ -13,6 +15,8 @@ CHART = os.path.normpath(os.path.join(os.path.dirname(__file__), "..", "..", "pa
 IMAGE = {"image.repository": "localhost/eir", "image.tag": "test", "image.pullPolicy": "Never"}
 # Ten pods must fit on a small node.
 SIZE = {"resources.requests.cpu": "10m", "resources.limits.memory": "256Mi", "maxmemoryPercent": 25}
+# Shorter than the default, to keep the scenario short.
+PACE = {"minReadySeconds": 5}
 PATIENCE_SECONDS = 300
 
 
@@ -85,20 +89,51 @@ class Release:
     def __init__(self, namespace: Namespace, name: str, login: Login,
                  values: dict[str, object]) -> None:
         self.namespace, self.name, self.login = namespace, name, login
-        self.values: dict[str, Any] = {"shards": 3, "replicas": 1, **IMAGE, **SIZE, **values}
+        self.values: dict[str, Any] = {"shards": 3, "replicas": 1, **IMAGE, **SIZE, **PACE,
+                                       **values}
         self.selector = f"--selector=app.kubernetes.io/instance={name},eir/role"
 
     def helm(self, verb: str, *words: str) -> str:
         progress(" ".join(["helm", verb, self.name, *words]))
         return self.namespace.run("helm", verb, self.name, *words)
 
-    def deploy(self, verb: str, changes: dict[str, object]) -> None:
+    def deploy(self, verb: str, changes: dict[str, object], wait: bool = True,
+               chart: str = CHART) -> None:
         """Installs or upgrades. The values count as changed only if that succeeds."""
         progress(" ".join(["helm", verb, self.name, *(f"{k}={v}" for k, v in changes.items())]))
         values = {**self.values, **changes}
-        self.namespace.run("helm", verb, self.name, CHART, "--wait",
+        self.namespace.run("helm", verb, self.name, chart, *(["--wait"] if wait else []),
                            *(f"--set={name}={value}" for name, value in values.items()))
         self.values = values
+
+    def run_hooks(self, objects: list[Any], events: set[str]) -> None:
+        hooks = [(int(notes["helm.sh/hook-weight"]), item["metadata"]["name"], item)
+                 for item in objects if (notes := item["metadata"].get("annotations") or {})
+                 and events & set(notes.get("helm.sh/hook", "").split(","))]
+        for _, name, job in sorted(hooks):
+            self.namespace.kubectl("delete", "job", name, "--ignore-not-found")
+            self.namespace.run("kubectl", "create", "--filename=-", text=json.dumps(job))
+            wait_for(lambda: "" if self.namespace.items("jobs")[name]["status"].get("conditions")
+                     else name + " runs")
+            require(self.namespace.items("jobs")[name]["status"].get("succeeded"),
+                    self.namespace.kubectl("logs", "job/" + name))
+
+    def sync(self) -> None:
+        """As Argo CD does it: from `helm template`, with all hooks but those of a rollback."""
+        progress("sync " + self.name)
+        values = [f"--set={name}={value}" for name, value in self.values.items()]
+        text = self.namespace.run("helm", "template", self.name, CHART, *values)
+        objects = [item for item in yaml.safe_load_all(text) if item]
+        self.run_hooks(objects, {"pre-install", "pre-upgrade"})
+        for item in objects:
+            if "helm.sh/hook" not in (item["metadata"].get("annotations") or {}):
+                self.namespace.run("kubectl", "apply", "--filename=-", text=json.dumps(item))
+        self.await_rollout()
+        self.run_hooks(objects, {"post-install", "post-upgrade"})
+
+    def await_rollout(self) -> None:
+        self.namespace.kubectl("rollout", "status", "statefulset", f"--timeout={PATIENCE_SECONDS}s",
+                               f"--selector=app.kubernetes.io/instance={self.name}")
 
     def revision(self) -> str:
         status = self.namespace.run("helm", "status", self.name, "--output=json")
@@ -120,8 +155,7 @@ class Release:
         before = self.pod_ids()
         selector = f"--selector=app.kubernetes.io/instance={self.name}"
         self.namespace.kubectl("rollout", "restart", "statefulset", selector)
-        self.namespace.kubectl("rollout", "status", "statefulset", selector,
-                               f"--timeout={PATIENCE_SECONDS}s")
+        self.await_rollout()
         require(not before & self.pod_ids(), "some pods were not replaced")
 
     def node(self, pod: str) -> Client:

@@ -15,20 +15,22 @@ import os
 import pathlib
 import secrets
 import ssl
+import subprocess
 import sys
 import tempfile
 import time
-from typing import Callable, Optional
+from typing import Any, Callable, Optional
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "lib"))
 sys.dont_write_bytecode = True
 
-from application import Connections, Login, Writer, lost_keys  # noqa: E402
+from application import Caller, Connections, Login, Writer, lost_keys  # noqa: E402
 from certificates import Authority, context_of  # noqa: E402
-from release import Failure, Namespace, Release, progress, require, wait_for  # noqa: E402
+from release import CHART, Failure, Namespace, Release, progress, require, wait_for  # noqa: E402
 from resp_client import ReplyError  # noqa: E402
 
+RELEASED = "9845c74f4110750c35ecf70d8be849683499f02e"  # has chart 0.1
 KINDS: dict[str, dict[str, object]] = {
     "store": {"tls.secret": "tls", "tls.authClients": "true", "auth.usersSecret": "users",
               "scaling.timeoutSeconds": 15},
@@ -106,6 +108,11 @@ class Site:
             return str(failure)
         raise Failure("the upgrade has succeeded")
 
+    def remove(self, release: Release) -> None:
+        self.namespace.kubectl("delete", "statefulsets,services,configmaps,jobs,pdb,netpol,pvc",
+                               f"--selector=app.kubernetes.io/instance={release.name}")
+        release.helm("uninstall", "--ignore-not-found")
+
     def volumes(self) -> set[str]:
         return {claim["spec"]["volumeName"] for claim in self.namespace.items("pvc").values()}
 
@@ -128,8 +135,84 @@ def install(site: Site) -> None:
 
 
 def restart(site: Site) -> None:
-    """kubectl rollout restart"""
+    """kubectl rollout restart, which refuses no connection through the Service"""
+    caller = Caller(site.release.login)
+    caller.start()
     site.release.restart()
+    caller.stopping.set()
+    caller.join()
+    require(caller.connections and not caller.errors, f"connections failed: {dict(caller.errors)}")
+
+
+def mistyped_option(site: Site) -> None:
+    """it is refused; unchecked, it reaches one pod; a rollback needs no running pod"""
+    release, kubectl = site.release, site.namespace.kubectl
+    before, revision, values = release.pod_ids(), release.revision(), release.values
+    site.refused_upgrade({"config.timeot": 5})
+    require("timeot" in kubectl("logs", "job/eir-check"), "the hook does not name the option")
+    require(release.pod_ids() == before, "a pod was replaced")
+
+    def containers() -> list[Any]:
+        return [pod["status"].get("containerStatuses", [{}])[0] for pod in release.pods().values()]
+
+    def is_replica(pod: str) -> bool:
+        with release.node(pod) as client:
+            return bool(client.info("replication")["role"] == "slave")
+    release.deploy("upgrade", {"config.timeot": 5, "checks.config": "false"}, wait=False)
+    wait_for(lambda: "" if any(item.get("restartCount") for item in containers()) else "none fails")
+    replica = next(filter(is_replica, release.wanted_pods()))  # so not a last copy, which waits
+    kubectl("delete", "pod", replica)
+    wait_for(lambda: "" if sum(not item.get("ready") for item in containers()) == 1
+             and replica in release.pods() else replica + " is not back", 90)
+    kubectl("delete", "pods", release.selector)
+    release.helm("rollback", revision)
+    kubectl("delete", "pods", release.selector)
+    wait_for(lambda: "a pod has failed" if any(item.get("restartCount") for item in containers())
+             else "")
+    release.values = values
+
+
+def pending_pod(site: Site) -> None:
+    """an upgrade while eir-0 is pending is refused; unchecked, the last copy waits for it"""
+    kubectl = site.namespace.kubectl
+    kubectl("cordon", "node")
+    try:
+        kubectl("delete", "pod", "eir-0")
+        change: dict[str, object] = {"tolerations[0].operator": "Exists"}
+        site.await_writes()
+        site.refused_upgrade(change)
+        log = kubectl("logs", "job/eir-check")
+        require("has the last copy" in log, log)
+        last = log.split(" has the last copy")[0].split()[-1]
+        site.release.deploy("upgrade", {**change, "checks.lastCopy": "false"}, wait=False)
+        wait_for(lambda: "" if "deletionTimestamp" in site.release.pods()[last]["metadata"]
+                 else "the rollout has not reached " + last)
+        time.sleep(10)  # longer than any other pod runs after its deletion
+        site.await_writes()
+    finally:
+        kubectl("uncordon", "node")
+    site.release.await_rollout()
+    site.release.values["checks.lastCopy"] = "true"
+
+
+def former_chart(site: Site) -> None:
+    """a release of chart 0.1 is upgraded with --reuse-values, and keeps its keys"""
+    former = site.new_release("eir-copy", {"shards": 1})
+    del former.values["minReadySeconds"]
+    with tempfile.TemporaryDirectory() as folder:
+        archive = subprocess.check_output(["git", "-C", os.path.join(HERE, "..", ".."), "archive",
+                                           RELEASED + ":packaging/helm"])
+        subprocess.run(["tar", "-x", "-C", folder], input=archive, check=True)
+        former.deploy("install", {}, chart=folder)
+    former.settle()
+    with Connections(former.login) as client:
+        for number in range(1000):
+            client.call("SET", f"key:{number}", number)
+    former.helm("upgrade", CHART, "--reuse-values", "--set=minReadySeconds=5", "--wait")
+    former.await_rollout()
+    former.settle()
+    require(not lost_keys(former.login, range(1000)), "keys are lost")
+    site.remove(former)
 
 
 def delete_pods(site: Site) -> None:
@@ -187,21 +270,22 @@ def failed_upgrade(site: Site) -> None:
     """Kubernetes refuses a scale-in after the hook has emptied the pods; a rollback refills them"""
     site.upgrade(shards=3)
     revision = site.release.revision()
-    reason = site.refused_upgrade({"shards": 2, "persistence.size": "9Gi"})
-    require("Forbidden" in reason, reason)
+    reason = site.refused_upgrade({"shards": 2, "podLabels.team": "no label"})
+    require("Invalid value" in reason, reason)
     site.release.helm("rollback", revision, "--wait")
 
 
 def fixed_values(site: Site) -> None:
-    """an upgrade that would turn a store into a cache is refused before it changes anything"""
+    """another kind, size of volumes or name is refused before anything changes"""
     revision = site.release.revision()
-    error = site.refused_upgrade({"persistence.enabled": "false"})
-    require("cannot be changed" in error, error)
+    for change in ("persistence.enabled=false", "persistence.size=9Gi", "fullnameOverride=other"):
+        error = site.refused_upgrade(dict([change.split("=")]))
+        require("cannot be changed" in error, error)
     require(site.release.revision() == revision, "there is a new revision")
 
 
-def backup(site: Site) -> None:
-    """the CronJob takes a backup, and a new release with two shards restores it"""
+def take_backup(site: Site) -> range:
+    """Returns the keys that it must have."""
     site.namespace.apply("PersistentVolumeClaim", "backups", spec={
         "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}})
     saved = range(site.writer.acknowledged)
@@ -209,12 +293,35 @@ def backup(site: Site) -> None:
     wait_for(lambda: "" if "lastSuccessfulTime" in site.namespace.items("cronjobs")["eir-backup"]
              .get("status", {}) else "the CronJob has not succeeded yet", 150)
     site.release.deploy("upgrade", {"backup.schedule": ""})
+    return saved
+
+
+def backup(site: Site) -> None:
+    """the CronJob takes a backup, and a new release with two shards restores it"""
+    saved = take_backup(site)
     copy = site.new_release("eir-copy", {"shards": 2, "backup.claim": "backups"})
     copy.deploy("install", {"restore.from": "eir"})
     copy.settle()
     lost = lost_keys(copy.login, saved)
     require(not lost, f"the restored cluster lacks {len(lost)} of {len(saved)} keys")
-    copy.helm("uninstall", "--wait")
+    site.remove(copy)
+
+
+def sync(site: Site) -> None:
+    """an installation in Argo CD's order restores a backup, and a second sync changes nothing"""
+    saved = take_backup(site)
+    copy = site.new_release("eir-copy", {"shards": 1, "backup.claim": "backups",
+                                         "restore.from": "eir", "serviceAccount.create": "true"})
+    copy.sync()
+    copy.settle()
+    require(not lost_keys(copy.login, saved), "the restored cluster lacks keys")
+    before = copy.pod_ids()
+    with Connections(copy.login) as client:
+        client.call("DEL", "key:0")
+    copy.sync()
+    require(lost_keys(copy.login, saved) == [0], "the second sync has changed the keys")
+    require(copy.pod_ids() == before, "the second sync has replaced a pod")
+    site.remove(copy)
 
 
 def rotate_password(site: Site) -> None:
@@ -267,6 +374,20 @@ def reinstall(site: Site) -> None:
     site.release.deploy("install", {})
 
 
+def single_pod(site: Site) -> None:
+    """one pod without a password is installed and upgraded"""
+    single = site.new_release("eir-copy", {"replicas": 0, "auth.enabled": "false",
+                                           "auth.secret": ""})
+    single.login.password = None
+    single.deploy("install", {})
+    with Connections(single.login) as client:
+        client.call("SET", "key:0", 0)
+    single.deploy("upgrade", {"config.timeout": 100})
+    single.await_rollout()
+    wait_for(lambda: "the key is lost" if lost_keys(single.login, range(1)) else "", 30)
+    site.remove(single)
+
+
 def witness(site: Site) -> None:
     """a second replica takes the place of the witness, and gives it back"""
     site.upgrade(replicas=2)
@@ -276,9 +397,10 @@ def witness(site: Site) -> None:
 Step = Callable[[Site], None]
 PLAN: dict[str, list[Step]] = {
     "store": [install, restart, delete_pods, scale, rollback, no_fit, failed_upgrade,
-              fixed_values, backup, rotate_password, rotate_secret, rotate_certificate, reinstall],
-    "cache": [restart, scale, delete_pods],
-    "standalone": [restart, delete_pods, witness],
+              fixed_values, mistyped_option, former_chart, backup, sync, rotate_password,
+              rotate_secret, rotate_certificate, reinstall],
+    "cache": [restart, pending_pod, scale, delete_pods],
+    "standalone": [restart, delete_pods, witness, single_pod],
 }
 STEPS = {f"{kind}/{step.__name__.replace('_', '-')}": (kind, step)
          for kind, steps in PLAN.items() for step in steps}

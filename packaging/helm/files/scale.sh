@@ -2,49 +2,7 @@
 # The hook before an upgrade or a rollback: gives the cluster the shape SHARDS and REPLICAS, and succeeds only
 # if the members that are not among PODS hold nothing. It compares with the running cluster, not with the
 # previous values: the hook of a rollback was rendered before those existed.
-
-field() {
-    printf '%s\n' "$state" | sed -n "s/^$1://p"
-}
-
-# Sets `host` and `state`. A node that is cut off has an old view, so one that serves is preferred.
-find_member() {
-    host=
-    for pod in $PODS; do
-        answer=$(info "$pod.$DOMAIN")
-        case $answer in
-            *eir_consensus:on*) host=$pod.$DOMAIN state=$answer ;;
-            *cluster_state:*) echo "$pod is no member of a cluster" && continue ;;
-            *) echo "$pod: $answer" && continue ;;
-        esac
-        [ "$(field cluster_state)" != ok ] || return 0
-    done
-    [ -n "$host" ]
-}
-
-# Prints "ID POD USE" for each member that is not among PODS. USE is `data` if its shard has slots, `failed`
-# or `empty`. A member whose name is unknown counts as departing.
-departing() {
-    nodes=$(cli -e -h "$host" CLUSTER NODES) || return 1
-    printf '%s\n' "$nodes" | awk -v pods=" $PODS " '
-        NF < 8 || $3 ~ /handshake/ { next }
-        NF > 8 { has_slots[$1] = 1 }
-        {
-            split($2, address, ",")
-            pod = address[2]
-            sub(/\..*/, "", pod)
-            if (pod == "") pod = "unknown"
-            if (index(pods, " " pod " ")) next
-            name[$1] = pod; primary[$1] = $4; is_down[$1] = $3 ~ /fail/ || $8 != "connected"
-        }
-        END {
-            for (id in name) {
-                use = is_down[id] ? "failed" : "empty"
-                if ((id in has_slots) || (primary[id] in has_slots)) use = "data"
-                print id, name[id], use
-            }
-        }'
-}
+# shellcheck disable=SC2154 # cli.sh sets host
 
 # The pods stay as they are, so the shape should too.
 refuse() {
@@ -85,10 +43,17 @@ remove_empty() {
     done
 }
 
-# A NetworkPolicy may take a moment to admit a new pod.
-find_member || { sleep 5 && find_member; } ||
-    fail "No member of the cluster answers. If this release changes neither shards nor replicas," \
-        "repeat it with --no-hooks."
+# Argo CD runs this hook before its first sync too, and a rollback may be what lets the pods start again.
+if ! find_cluster; then
+    echo "No cluster runs, so there is nothing to scale"
+    exit 0
+fi
+case $(field cluster_known_nodes):$PODS in
+    1:*' '*) fail "A single pod cannot grow. Restore a backup into a new release." ;;
+    1:*) echo "The release stays a single pod" && exit 0 ;;
+    *' '*) ;;
+    *) fail "A cluster cannot shrink to a single pod. Restore a backup into a new release." ;;
+esac
 old_shards=$(field eir_shards_wanted)
 old_replicas=$(field eir_replicas_wanted)
 readmit

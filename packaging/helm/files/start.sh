@@ -4,7 +4,7 @@ set -eu
 umask 0077
 
 for key in password cluster-secret; do
-    if ! grep -q . "/secrets/auth/$key"; then
+    if [ "${HAS_PASSWORD:-yes}" = yes ] && ! grep -q . "/secrets/auth/$key"; then
         echo "The key $key of the Secret is empty" >&2
         exit 1
     fi
@@ -14,9 +14,13 @@ done
 # at each other by the cluster secret.
 {
     printf 'user default on'
-    grep . /secrets/auth/password | while IFS= read -r password; do
-        printf ' #%s' "$(printf %s "$password" | sha256sum | cut -d ' ' -f 1)"
-    done
+    if [ "${HAS_PASSWORD:-yes}" = yes ]; then
+        grep . /secrets/auth/password | while IFS= read -r password; do
+            printf ' #%s' "$(printf %s "$password" | sha256sum | cut -d ' ' -f 1)"
+        done
+    else
+        printf ' nopass'
+    fi
     echo ' ~* &* +@all'
     if [ -d /secrets/users ]; then cat /secrets/users/users.acl; fi
 } > /run/eir/users.acl
@@ -30,7 +34,9 @@ if grep -qs '^vars .* eir-membership removed' /data/node/nodes.conf; then
 fi
 mkdir -p /data/node
 
-exec eir-server /etc/eir/eir.conf \
+# Pods of chart 0.1 run this script too, until the rollout reaches them. They have no CONFIG.
+[ -n "${CONFIG:-}" ] || CONFIG=/etc/eir/eir.conf
+exec eir-server "$CONFIG" \
     --cluster-member-name "$POD_NAME" \
     --cluster-announce-hostname "$POD_NAME.$DOMAIN" \
     --cluster-announce-ip "$POD_IP" \

@@ -7,8 +7,12 @@ aclfile /run/eir/users.acl
 cluster-enabled yes
 cluster-name {{ printf "%s.%s" (include "eir.name" .) .Release.Namespace | trunc 64 }}
 cluster-seeds {{ include "eir.domain" . }}:6379
+{{- if include "eir.hasAuth" . }}
 cluster-secret-file /secrets/auth/cluster-secret
 cluster-secret-required yes
+{{- else }}
+protected-mode no
+{{- end }}
 include /etc/eir/shape.conf
 {{- if eq .Values.mode "standalone" }}
 cluster-client-mode standalone
@@ -29,6 +33,25 @@ cluster-preferred-endpoint-type hostname
 port 6379
 {{- end }}
 
+{{ include "eir.options" . }}
+{{- end }}
+
+{{/* What the hook checks: eir.conf without the files that only a node's pod has. */}}
+{{- define "eir.checkedConfig" -}}
+dir /data/node
+http-port 9121
+cluster-enabled yes
+cluster-seeds {{ include "eir.domain" . }}:6379
+cluster-shards {{ int .Values.shards }}
+cluster-replicas-per-shard {{ int .Values.replicas }}
+{{- if eq .Values.mode "standalone" }}
+cluster-client-mode standalone
+primary-port 6380
+{{- end }}
+{{ include "eir.options" . }}
+{{- end }}
+
+{{- define "eir.options" -}}
 save ""
 {{- if .Values.persistence.enabled }}
 appendonly yes
@@ -52,7 +75,7 @@ cluster-accept-loss yes
 {{- end }}
 {{- end }}
 
-{{/* Not empty for an option that the server keeps out of its log. checks.yaml refuses the other such options. */}}
+{{/* Not empty for an option that the server keeps out of its log. refusals.yaml refuses the other such options. */}}
 {{- define "eir.isSecretOption" -}}
 {{ if has . (list "sentinel-password" "tls-key-file-pass" "tls-client-key-file-pass" "primaryuser" "masteruser") }}yes{{ end }}
 {{- end }}

@@ -1,6 +1,28 @@
+{{/*
+A value that chart 0.1 lacked may be absent, because `helm upgrade --reuse-values` ignores new defaults. So the
+templates read such values in parentheses, and repeat their defaults.
+*/}}
+
+{{/* Tells the clusters of one release apart. As a dependency with an alias, the chart has that name. */}}
+{{- define "eir.appName" -}}
+{{- $name := .Chart.Name | lower | replace "_" "-" }}
+{{- if and (ne $name "eir") (not .Values.nameOverride) }}
+{{- /* Chart 0.1 ignored its alias, and a cluster keeps its name. */}}
+{{- range (include "eir.runningSets" . | fromJson).items }}
+{{- $labels := .metadata.labels }}
+{{- if regexMatch (printf "^%s-[0-9]+[.]" $.Chart.Name) (get $labels "helm.sh/chart") }}
+{{- $name = get $labels "app.kubernetes.io/name" }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- .Values.nameOverride | default $name }}
+{{- end }}
+
 {{/* At most 40 characters: with "-witness" and a revision's hash it must fit a label of 63. */}}
 {{- define "eir.name" -}}
-{{- $name := ternary .Release.Name (printf "%s-eir" .Release.Name) (contains "eir" .Release.Name) -}}
+{{- $app := include "eir.appName" . -}}
+{{- $isNamed := and (eq $app "eir") (contains "eir" .Release.Name) -}}
+{{- $name := .Values.fullnameOverride | default (ternary .Release.Name (printf "%s-%s" .Release.Name $app) $isNamed) -}}
 {{- if gt (len $name) 40 }}{{ fail (printf "the name %s has more than 40 characters" $name) }}{{ end -}}
 {{- if not (regexMatch "^[a-z][-a-z0-9]*$" $name) }}{{ fail (printf "%s is no name for a Service" $name) }}{{ end -}}
 {{- $name -}}
@@ -9,6 +31,24 @@
 {{/* What no upgrade may change. */}}
 {{- define "eir.fixed" -}}
 mode={{ .Values.mode }} persistence={{ .Values.persistence.enabled }} tls={{ not (empty .Values.tls.secret) }}
+{{- if eq (include "eir.dataPods" .) "1" }} pods=1{{ end }}
+{{- if not (include "eir.hasAuth" .) }} auth=false{{ end }}
+{{- end }}
+
+{{/* Takes a value that is true by default. Not empty unless it is false. */}}
+{{- define "eir.isOn" -}}
+{{ if ne (toString .) "false" }}yes{{ end }}
+{{- end }}
+
+{{- define "eir.hasAuth" -}}
+{{ include "eir.isOn" .Values.auth.enabled }}
+{{- end }}
+
+{{/* The bytes of a quantity. Kubernetes returns 1.5Gi as 1536Mi. */}}
+{{- define "eir.bytes" -}}
+{{- $units := dict "" 1 "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15
+  "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "Pi" 1125899906842624 }}
+{{- mulf (regexFind "^[0-9.]+" .) (get $units (regexFind "[a-zA-Z]*$" .)) | int64 }}
 {{- end }}
 
 {{/* The headless Service, and the domain of the pods' names. */}}
@@ -33,7 +73,7 @@ mode={{ .Values.mode }} persistence={{ .Values.persistence.enabled }} tls={{ not
 {{- end }}
 
 {{- define "eir.releaseSelector" -}}
-app.kubernetes.io/name: eir
+app.kubernetes.io/name: {{ include "eir.appName" . | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
@@ -43,21 +83,49 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 app.kubernetes.io/component: node
 {{- end }}
 
+{{/* Takes the root and further maps of labels. The chart's own labels win, then the maps in their order. */}}
+{{- define "eir.labelsWith" -}}
+{{- $root := first . }}
+{{- $labels := include "eir.releaseSelector" $root | fromYaml }}
+{{- $_ := set $labels "app.kubernetes.io/managed-by" $root.Release.Service }}
+{{- $_ = set $labels "helm.sh/chart" (printf "%s-%s" $root.Chart.Name $root.Chart.Version | replace "+" "_") }}
+{{- include "eir.merge" (concat (list $labels) (rest .) (list $root.Values.commonLabels)) }}
+{{- end }}
+
 {{- define "eir.labels" -}}
-{{ include "eir.releaseSelector" . }}
-app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
+{{ include "eir.labelsWith" (list .) }}
+{{- end }}
+
+{{/* Takes maps, of which any may be absent. The first that has a key wins. */}}
+{{- define "eir.merge" -}}
+{{- $all := dict }}
+{{- range reverse . }}{{ range $key, $value := . }}{{ $_ := set $all $key $value }}{{ end }}{{ end }}
+{{- toYaml $all }}
+{{- end }}
+
+{{/* Empty for the namespace's default. */}}
+{{- define "eir.serviceAccount" -}}
+{{- with .Values.serviceAccount }}{{ .name | default (ternary (include "eir.name" $) "" (not (not .create))) }}{{ end }}
+{{- end }}
+
+{{- define "eir.image" -}}
+{{- $image := .Values.image }}
+{{- $registry := (.Values.global).imageRegistry | default $image.registry }}
+{{- /* A repository that begins with a host is complete. Chart 0.1 had no other way to name a registry. */}}
+{{- $isComplete := and (not $image.registry) (regexMatch "^(localhost|[^/]*[.:][^/]*)/" $image.repository) }}
+{{- if and $registry (not $isComplete) }}{{ $registry }}/{{ end }}{{ $image.repository }}
+{{- with $image.tag }}:{{ . }}{{ end }}{{ with $image.digest }}@{{ . }}{{ end }}
 {{- end }}
 
 {{/* What all pods have in their spec. */}}
 {{- define "eir.pod" -}}
-automountServiceAccountToken: false
+automountServiceAccountToken: {{ (.Values.serviceAccount).automountServiceAccountToken | default false }}
 enableServiceLinks: false
 securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
-{{- with .Values.image.pullSecrets }}
+{{- with concat .Values.image.pullSecrets ((.Values.global).imagePullSecrets | default list) }}
 imagePullSecrets:
   {{- range . }}
-  - name: {{ quote . }}
+  - name: {{ if kindIs "map" . }}{{ quote .name }}{{ else }}{{ quote . }}{{ end }}
   {{- end }}
 {{- end }}
 {{- range $key := list "priorityClassName" "nodeSelector" "tolerations" }}
@@ -69,7 +137,7 @@ imagePullSecrets:
 
 {{/* What all containers have. */}}
 {{- define "eir.container" -}}
-image: {{ printf "%s:%s" .Values.image.repository .Values.image.tag | quote }}
+image: {{ include "eir.image" . | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext:
@@ -81,7 +149,9 @@ securityContext:
 
 {{/* Whole directories, because Kubernetes does not update a file that is mounted by subPath. */}}
 {{- define "eir.secretMounts" -}}
+{{- if include "eir.hasAuth" . }}
 - {name: auth, mountPath: /secrets/auth, readOnly: true}
+{{- end }}
 {{- if .Values.tls.secret }}
 - {name: tls, mountPath: /secrets/tls, readOnly: true}
 {{- end }}
@@ -99,56 +169,21 @@ securityContext:
       {{- end }}
 {{- end }}
 
-{{- define "eir.tlsVolume" -}}
-{{- with .Values.tls.secret }}
-{{- include "eir.secretVolume" (list "tls" . "tls.crt" "tls.key" "ca.crt") }}
+{{/* Takes the root and the keys of auth.secret. */}}
+{{- define "eir.secretVolumes" -}}
+{{- $root := first . }}
+{{- if include "eir.hasAuth" $root }}
+{{ include "eir.secretVolume" (concat (list "auth" $root.Values.auth.secret) (rest .)) }}
+{{- end }}
+{{- with $root.Values.tls.secret }}
+{{ include "eir.secretVolume" (list "tls" . "tls.crt" "tls.key" "ca.crt") }}
 {{- end }}
 {{- end }}
 
-{{/*
-The spec of a Job that runs files/NAME.sh. Takes root, name, env, retries, and hasClaim to mount the backups.
-The script is part of the Job, because a hook runs before the release's ConfigMap is updated.
-*/}}
-{{- define "eir.job" -}}
-{{- $root := .root -}}
-backoffLimit: {{ .retries }}
-template:
-  metadata:
-    labels:
-      {{- include "eir.releaseSelector" $root | nindent 6 }}
-      app.kubernetes.io/component: {{ .name }}
-  spec:
-    restartPolicy: Never
-    # The shell, as the first process, ignores SIGTERM. A hook that is replaced must not go on beside the next.
-    terminationGracePeriodSeconds: 1
-    {{- include "eir.pod" $root | nindent 4 }}
-    containers:
-      - name: {{ .name }}
-        {{- include "eir.container" $root | nindent 8 }}
-        command:
-          - sh
-          - -c
-          - |
-            {{- $root.Files.Get "files/cli.sh" | nindent 12 }}
-            {{- $root.Files.Get (printf "files/%s.sh" .name) | nindent 12 }}
-        env:
-          - {name: DOMAIN, value: {{ include "eir.domain" $root | quote }}}
-          - {name: PODS, value: {{ include "eir.pods" $root | quote }}}
-          {{- range $name, $value := .env }}
-          - {name: {{ $name }}, value: {{ quote $value }}}
-          {{- end }}
-        resources: {{- toYaml $root.Values.jobResources | nindent 10 }}
-        volumeMounts:
-          {{- include "eir.secretMounts" $root | nindent 10 }}
-          {{- if .hasClaim }}
-          - {name: backup, mountPath: /backup, readOnly: {{ ne .name "backup" }}}
-          {{- end }}
-    volumes:
-      {{- include "eir.secretVolume" (list "auth" $root.Values.auth.secret "password") | nindent 6 }}
-      {{- include "eir.tlsVolume" $root | nindent 6 }}
-      {{- if .hasClaim }}
-      - name: backup
-        persistentVolumeClaim:
-          claimName: {{ quote $root.Values.backup.claim }}
-      {{- end }}
+{{/* eir.conf from the pod's own annotation. A ConfigMap would be shared by the pods of all revisions. */}}
+{{- define "eir.revisionVolume" -}}
+- name: revision
+  downwardAPI:
+    items:
+      - {path: eir.conf, fieldRef: {fieldPath: "metadata.annotations['eir/config']"}}
 {{- end }}

@@ -6,6 +6,7 @@ metadata:
   annotations:
     eir/fixed: {{ include "eir.fixed" . | quote }}
 data:
+  # Only pods of chart 0.1 read this copy, until the rollout reaches them.
   eir.conf: |
     {{- include "eir.config" . | nindent 4 }}
   shape.conf: |
@@ -13,6 +14,9 @@ data:
     cluster-replicas-per-shard {{ int .Values.replicas }}
   start: |
     {{- .Files.Get "files/start.sh" | nindent 4 }}
+  stop: |
+    {{- .Files.Get "files/cli.sh" | nindent 4 }}
+    {{- .Files.Get "files/stop.sh" | nindent 4 }}
   cli: |
     {{- .Files.Get "files/cli.sh" | nindent 4 }}
     cli "$@"

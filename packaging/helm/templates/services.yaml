@@ -4,9 +4,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "eir.name" . }}-nodes
-  labels:
-    {{- include "eir.labels" . | nindent 4 }}
-    app.kubernetes.io/component: node
+  labels: {{- include "eir.labelsWith" (list . (dict "app.kubernetes.io/component" "node")) | nindent 4 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -21,10 +19,25 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "eir.name" . }}
-  labels: {{- include "eir.labels" . | nindent 4 }}
+  {{- $service := .Values.service | default dict }}
+  labels: {{- include "eir.labelsWith" (list . $service.labels) | nindent 4 }}
+  {{- with $service.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
+  {{- range $key := list "type" "clusterIP" "externalTrafficPolicy" "loadBalancerClass" "loadBalancerIP"
+    "loadBalancerSourceRanges" }}
+  {{- with get $service $key }}
+  {{ $key }}: {{ toJson . }}
+  {{- end }}
+  {{- end }}
   selector:
     {{- include "eir.nodeSelector" . | nindent 4 }}
     eir/role: data
   ports:
-    - {name: client, port: 6379, targetPort: {{ ternary "primary" "client" (eq .Values.mode "standalone") }}}
+    - name: client
+      port: {{ $service.port | default 6379 }}
+      targetPort: {{ ternary "primary" "client" (eq .Values.mode "standalone") }}
+      {{- with $service.nodePort }}
+      nodePort: {{ . }}
+      {{- end }}

@@ -3,63 +3,13 @@ scripts. tests/kubernetes/scenario.py runs it on a real one."""
 import base64
 import json
 import os
-import pathlib
 import re
-import shutil
 import subprocess
-import sys
 import unittest
 
 import eirtest
 from eirtest import wait_until
-
-try:
-    import yaml
-except ImportError:
-    print("skipped: python3-yaml is not installed")
-    sys.exit(eirtest.SKIPPED)
-if not shutil.which("helm"):
-    print("skipped: helm is not installed")
-    sys.exit(eirtest.SKIPPED)
-
-CHART = pathlib.Path(eirtest.ROOT, "packaging", "helm")
-REQUIRED = {"image": {"repository": "eir", "tag": "1"}, "auth": {"secret": "auth"}}
-EVERYTHING = {
-    "shards": 1, "mode": "standalone", "auth": {"secret": "auth", "usersSecret": "users"},
-    "image": {"repository": "eir", "tag": "1", "pullSecrets": ["pull"]},
-    "tls": {"secret": "tls", "authClients": True}, "persistence": {"storageClass": "fast"},
-    "backup": {"claim": "backups", "schedule": "0 3 * * *"}, "restore": {"from": "old"},
-    "serviceMonitor": {"enabled": True, "labels": {"release": "prometheus"}},
-    "networkPolicy": {"clients": [{"podSelector": {"matchLabels": {"app": "shop"}}}],
-                      "metrics": [{"namespaceSelector": {}}]},
-    "failureDomain": "zone", "strictSpread": True, "priorityClassName": "high",
-    "nodeSelector": {"disk": "ssd"}, "tolerations": [{"operator": "Exists"}],
-    "affinity": {"nodeAffinity": {}}, "podAnnotations": {"a": "b"},
-    "podLabels": {"team": "shop", "eir/role": "other"}}
-
-
-def helm(words, values):
-    return subprocess.run(["helm", *words, CHART, "--values", "-"], capture_output=True, text=True,
-                          input=json.dumps({**REQUIRED, **values}), check=False)
-
-
-def render(**values):
-    """The objects by "Kind/name"."""
-    done = helm(["template", "eir", "--namespace", "shop"], values)
-    assert done.returncode == 0, done.stderr
-    return {"%s/%s" % (item["kind"], item["metadata"]["name"]): item
-            for item in yaml.safe_load_all(done.stdout) if item}
-
-
-def pods_of(objects):
-    specs = {name: item.get("spec", {}) for name, item in objects.items()}
-    specs = {name: spec.get("jobTemplate", {}).get("spec", spec) for name, spec in specs.items()}
-    return {name: spec["template"] for name, spec in specs.items() if "template" in spec}
-
-
-def selected(objects, labels):
-    return {name for name, pod in pods_of(objects).items()
-            if labels.items() <= pod["metadata"]["labels"].items()}
+from helm_chart import CHART, EVERYTHING, helm, new_pod, pods_of, render, selected
 
 
 class Templates(unittest.TestCase):
@@ -77,7 +27,7 @@ class Templates(unittest.TestCase):
     def test_the_defaults_are_six_pods_with_volumes_that_stay(self):
         self.assertEqual(set(self.usual), {
             "StatefulSet/eir", "Service/eir", "Service/eir-nodes", "ConfigMap/eir", "Job/eir-scale",
-            "NetworkPolicy/eir", "PodDisruptionBudget/eir"})
+            "Job/eir-check", "Job/eir-verify", "NetworkPolicy/eir", "PodDisruptionBudget/eir"})
         spec = self.usual["StatefulSet/eir"]["spec"]
         self.assertEqual((spec["replicas"], len(spec["volumeClaimTemplates"])), (6, 1))
         self.assertEqual(set(spec["persistentVolumeClaimRetentionPolicy"].values()), {"Retain"})
@@ -98,7 +48,7 @@ class Templates(unittest.TestCase):
 
     def test_every_pod_is_restricted_and_has_no_token(self):
         pods = pods_of(self.full)
-        self.assertEqual(len(pods), 5)
+        self.assertEqual(len(pods), 7)
         for pod in pods.values():
             spec = pod["spec"]
             container, = spec["containers"]
@@ -169,7 +119,7 @@ class Templates(unittest.TestCase):
                 ({"auth": {}}, "set auth.secret"), ({"image": {}}, "set image.repository"),
                 ({"shards": 0}, "shards"), ({"shard": 5}, "shard"),
                 ({"mode": "standalone"}, "set shards to 1"),
-                ({"shards": 1, "replicas": 0}, "two data pods"),
+                ({"auth": {"enabled": False}}, "for a single pod"),
                 ({"resources": {"limits": {"memory": None}}}, "memory"),
                 ({"backup": {"schedule": "@daily"}}, "need backup.claim"),
                 ({"config": {"requirepass": "x"}}, "config.requirepass cannot be set"),
@@ -190,32 +140,10 @@ class Start(eirtest.TestCase):
         super().setUpClass()
         config = {"cluster-rebalance": True, "repl-backlog-size": 20000000,
                   "sentinel-password": "watch"}
-        objects = render(shards=1, config=config)
-        cls.data = objects["ConfigMap/eir"]["data"]
-        cls.secret = base64.b64decode(objects["Secret/eir-secret-options"]["data"]["secret.conf"])
-        cls.args = pods_of(objects)["StatefulSet/eir"]["spec"]["containers"][0]["args"]
+        cls.objects = render(shards=1, config=config)
 
-    def pod(self, password, name="eir-0", seed="{port}"):
-        args = [re.sub("^/", "{folder}/", word) for word in self.args]
-        node = self.new_server(
-            program="sh", words=["{folder}/etc/eir/start", *args, "--port", "{port}",
-                                 "--http-port", "0", "--bind", "127.0.0.1",
-                                 "--cluster-seeds", "127.0.0.1:%s" % seed],
-            environment={"POD_NAME": name, "DOMAIN": "nodes", "POD_IP": "127.0.0.1",
-                         "NODE_NAME": "host-a", "MEMORY_LIMIT": str(10 << 30),
-                         "MAXMEMORY_PERCENT": "60",
-                         "PATH": os.path.dirname(eirtest.eir_server()) + ":" + os.environ["PATH"]})
-        files = {"etc/eir/" + file: re.sub(r"(?<=[ \"])/(data|etc|run|secrets)/",
-                                           node.folder + r"\g<0>", text)
-                 for file, text in self.data.items()}
-        files.update({"secrets/auth/password": password, "secrets/auth/cluster-secret": "secret",
-                      "secrets/options/secret.conf": self.secret.decode(),
-                      "secrets/users/users.acl": "user app on >app +ping", "run/eir/users.acl": ""})
-        for file, text in files.items():
-            path = pathlib.Path(node.folder, file)
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_text(text)
-        return node
+    def pod(self, *words):
+        return new_pod(self, self.objects, *words)
 
     def test_options_and_passwords(self):
         node = self.pod("one \"'$#\\x\n\ntwo").start()
@@ -252,6 +180,32 @@ class Start(eirtest.TestCase):
         self.assertNotEqual(call(spare, "CLUSTER", "MYID"), restart(spare))
         self.assertTrue(os.path.exists(os.path.join(spare.folder, "data/removed/nodes.conf")))
 
+    def test_a_single_pod_serves_without_a_password_and_keeps_its_keys(self):
+        objects = render(shards=1, replicas=0, auth={"enabled": False})
+        self.assertNotIn("secretName", json.dumps(objects))
+        node = new_pod(self, objects, None).start()
+        wait_until(lambda: node.client().call("SET", "key", "value"))
+        self.assertEqual(node.client().call("CONFIG", "GET", "protected-mode")[1], b"no")
+        node.process.terminate()
+        node.process.wait()
+        node.start()
+        self.assertEqual(wait_until(lambda: node.client().call("GET", "key")), b"value")
+
+    def test_a_new_config_map_does_not_reach_a_pod_of_the_former_revision(self):
+        mistyped = render(shards=1, config={"timeot": 5})["ConfigMap/eir"]
+        node = new_pod(self, {**self.objects, "ConfigMap/eir": mistyped}, "a").start()
+        self.assertEqual(node.client(password="a").call("CONFIG", "GET", "repl-backlog-size")[1],
+                         b"20000000")
+
+    def test_a_pod_of_chart_0_1_starts_with_the_new_config_map(self):
+        objects = render(shards=1, config={"timeout": 77})
+        pod = pods_of(objects)["StatefulSet/eir"]
+        pod["metadata"]["annotations"]["eir/config"] = "it has no such file"
+        pod["spec"]["containers"][0]["env"].remove(
+            {"name": "CONFIG", "value": "/etc/eir-pod/eir.conf"})
+        node = new_pod(self, objects, "a").start()
+        self.assertEqual(node.client(password="a").call("CONFIG", "GET", "timeout")[1], b"77")
+
     def test_an_empty_password_is_refused(self):
         self.assertIn("password of the Secret is empty", self.refuse_to_start(self.pod("\n")))
 
@@ -259,7 +213,7 @@ class Start(eirtest.TestCase):
 class Hook(unittest.TestCase):
     """files/scale.sh, with a cluster's replies in place of eir-cli. It wants eir-0 and eir-1."""
 
-    MOCK = """set -eu
+    MOCK = "alias eir-cli=:\n" + (CHART / "files" / "cli.sh").read_text() + """
         fail() { echo "$*"; exit 1; }
         sleep() { :; }
         info() { printf '%s\\n' "$INFO"; }
@@ -310,7 +264,17 @@ class Hook(unittest.TestCase):
         self.assertEqual(self.hook([], self.INFO % ("fail", 1)), (0, []))
 
     def test_without_an_answer_the_release_fails(self):
-        self.assertEqual(self.hook([], "Connection refused"), (1, []))
+        self.assertEqual(self.hook([], "Connection timed out"), (1, []))
+
+    def test_an_error_is_not_taken_for_absence(self):
+        for answer in ("Temporary failure in name resolution", "NOAUTH Authentication required.",
+                       "cluster_state:ok\ncluster_slots_assigned:16384\neir_consensus:off"):
+            self.assertEqual(self.hook([], answer), (1, []), answer)
+
+    def test_a_rollback_needs_no_running_pod(self):
+        for answer in ("Connection refused", "Name or service not known", "Name does not resolve",
+                       "cluster_state:fail\ncluster_slots_assigned:0"):
+            self.assertEqual(self.hook([], answer), (0, []), answer)
 
 
 if __name__ == "__main__":

@@ -1,15 +1,15 @@
 {{- /* Refuses values that the schema cannot judge, or could not explain. Renders nothing. */ -}}
-{{- if not (and .Values.image.repository .Values.image.tag) }}
+{{- if not (and .Values.image.repository (or .Values.image.tag .Values.image.digest)) }}
 {{- fail "set image.repository and image.tag: no registry has Eir's image yet" }}
 {{- end }}
-{{- if not .Values.auth.secret }}
+{{- if and (include "eir.hasAuth" .) (not .Values.auth.secret) }}
 {{- fail "set auth.secret to the name of a Secret with the keys password and cluster-secret" }}
 {{- end }}
 {{- if and (eq .Values.mode "standalone") (ne (int .Values.shards) 1) }}
 {{- fail "mode standalone has one shard: set shards to 1" }}
 {{- end }}
-{{- if eq (include "eir.dataPods" .) "1" }}
-{{- fail "a cluster needs two data pods: raise replicas or shards" }}
+{{- if and (not (include "eir.hasAuth" .)) (ne (include "eir.dataPods" .) "1") }}
+{{- fail "auth.enabled=false is for a single pod: set shards to 1 and replicas to 0" }}
 {{- end }}
 {{- if and (or .Values.backup.schedule .Values.restore.from) (not .Values.backup.claim) }}
 {{- fail "backup.schedule and restore.from need backup.claim" }}
@@ -34,4 +34,26 @@
 {{- $installed := dig "metadata" "annotations" "eir/fixed" "" $running }}
 {{- if and $installed (ne $installed (include "eir.fixed" .)) }}
 {{- fail (printf "the release was installed with %s, which cannot be changed: restore a backup into a new release" $installed) }}
+{{- end }}
+{{- /* Kubernetes would refuse another claim only after the hook has scaled, and accept another name. */}}
+{{- $name := include "eir.name" . }}
+{{- range (include "eir.runningSets" . | fromJson).items }}
+{{- $isWitness := eq (get .spec.selector.matchLabels "eir/role") "witness" }}
+{{- $hasName := eq .metadata.name (ternary (printf "%s-witness" $name) $name $isWitness) }}
+{{- $hasSelector := eq (get .spec.selector.matchLabels "app.kubernetes.io/name") (include "eir.appName" $) }}
+{{- $isOfChart := regexMatch (printf "^%s-[0-9]+[.]" $.Chart.Name) (get .metadata.labels "helm.sh/chart") }}
+{{- if and $isOfChart (not (and $hasName $hasSelector)) }}
+{{- fail (printf "nameOverride and fullnameOverride cannot be changed: the data are in %s" .metadata.name) }}
+{{- end }}
+{{- range ternary (.spec.volumeClaimTemplates | default list) list $hasName }}
+{{- $wanted := $.Values.persistence }}
+{{- $size := ternary $.Values.witness.size $wanted.size $isWitness }}
+{{- $was := list (include "eir.bytes" .spec.resources.requests.storage) (.spec.storageClassName | default "")
+  (.metadata.labels | default dict) (.metadata.annotations | default dict) }}
+{{- $is := list (include "eir.bytes" $size) $wanted.storageClass
+  ($wanted.labels | default dict) ($wanted.annotations | default dict) }}
+{{- if ne (toJson $was) (toJson $is) }}
+{{- fail (printf "the size (%s), class, labels and annotations of the claims cannot be changed by an upgrade alone: see \"Grow the volumes\" in docs/kubernetes.md" .spec.resources.requests.storage) }}
+{{- end }}
+{{- end }}
 {{- end }}

@@ -1,0 +1,172 @@
+"""Runs the chart's rendered hooks against real nodes, without Kubernetes."""
+import os
+import pathlib
+import subprocess
+import tempfile
+
+import eirtest
+from eirtest import wait_until
+from helm_chart import environment_of, moved, new_pod, pods_of, render, write_files
+
+# In place of Kubernetes' DNS: the files in PORTS have the pods' names, and hold their ports.
+CLI = r"""#!/bin/bash
+words=()
+for word; do
+    pod=${word%%[.:]*}
+    case $word in
+        nodes) pod=$(ls "$PORTS" | head -n 1) ;;
+        localhost) pod=$POD_NAME ;;
+        *.nodes | *.nodes:6379) ;;
+        *) words+=("$word") && continue ;;
+    esac
+    [ -f "$PORTS/$pod" ] || { echo "$word: Name or service not known" >&2 && exit 1; }
+    port=$(cat "$PORTS/$pod")
+    if [[ $word = *:6379 ]]; then words+=("127.0.0.1:$port"); else words+=(127.0.0.1 -p "$port"); fi
+done
+exec "$REAL_CLI" "${words[@]}"
+"""
+BACKUPS = {"backup": {"claim": "backups", "schedule": "@daily"}, "restore": {"from": "eir"}}
+
+
+class Hooks(eirtest.TestCase):
+    password = "a"
+
+    def setUp(self):
+        super().setUp()
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.mounts = folder.name
+        write_files(self.mounts, {"bin/eir-cli": CLI, "secrets/auth/password": "a",
+                                  "bin/sleep": '#!/bin/sh\necho "sleep $1"; exec /bin/sleep 0.1'})
+        for name in "eir-cli", "sleep":
+            os.chmod(f"{self.mounts}/bin/{name}", 0o755)
+        for name in "ports", "data/node", "backup":
+            os.makedirs(f"{self.mounts}/{name}")
+        self.environment = {
+            "DOMAIN": "nodes", "PORTS": self.mounts + "/ports", "REAL_CLI": eirtest.eir_cli(),
+            "PATH": ":".join([self.mounts + "/bin", os.path.dirname(eirtest.eir_server()),
+                              os.environ["PATH"]])}
+
+    def hook(self, name, objects, status=0, **environment):
+        """Its output."""
+        pod = pods_of(objects)[("CronJob" if name == "backup" else "Job") + "/eir-" + name]
+        config = pod["metadata"]["annotations"].get("eir/config", "")
+        write_files(self.mounts, {"etc/eir-pod/eir.conf": moved(config, self.mounts)})
+        own = {key: moved(value, self.mounts) for key, value in environment_of(pod).items()}
+        done = subprocess.run([moved(word, self.mounts)
+                               for word in pod["spec"]["containers"][0]["command"]],
+                              env={**own, **self.environment, **environment}, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+        self.assertEqual(done.returncode, status, done.stdout)
+        return done.stdout
+
+    def start(self, objects):
+        nodes = []
+        for index in range(objects["StatefulSet/eir"]["spec"]["replicas"]):
+            seed = nodes[0].port if nodes else "{port}"
+            nodes.append(new_pod(self, objects, self.password, f"eir-{index}", seed).start())
+            write_files(self.mounts, {f"ports/eir-{index}": str(nodes[-1].port)})
+        wanted = {"cluster_state": "ok", "eir_shape_state": "ok" if len(nodes) > 1 else "none"}
+        for node in nodes:
+            wait_until(lambda: wanted.items() <= self.state(node).items(), what="the cluster forms")
+        return nodes
+
+    def state(self, node):
+        with node.client(password=self.password) as client:
+            return {**client.cluster_info(), **client.info("replication")}
+
+    @staticmethod
+    def stop(*nodes):
+        for node in nodes:
+            node.process.terminate()
+            node.process.wait()
+
+    def test_hooks_pass_before_any_pod_or_secret_exists(self):
+        os.remove(self.mounts + "/secrets/auth/password")
+        objects = render(scaling={"timeoutSeconds": 1}, config={
+            "logfile": "/data/node/log", "cluster-rebalance": True, "cluster-sync-copies": 2})
+        self.assertIn("configuration is valid", self.hook("check", objects))
+        self.assertIn("nothing to scale", self.hook("scale", objects))
+        self.assertIn("not checked", self.hook("verify", objects))
+        self.assertIn("present numbers first", self.hook("check", objects, 1, SHRINKS="yes"))
+
+    def test_a_mistyped_option_is_refused_if_the_image_can_tell(self):
+        mistyped = render(config={"timeot": 5})
+        self.assertIn("timeot", self.hook("check", mistyped, 1))
+        self.hook("check", render(config={"timeot": 5}, checks={"config": False}))
+        write_files(self.mounts, {"bin/eir-server": "#!/bin/sh\necho Usage of 0.3 >&2; exit 1"})
+        os.chmod(self.mounts + "/bin/eir-server", 0o755)
+        self.assertIn("cannot check", self.hook("check", mistyped))
+
+    def test_a_last_copy_is_not_stopped(self):
+        objects = render(shards=2)
+        nodes = self.start(objects)
+        for name in "check", "scale", "verify":
+            self.hook(name, objects)
+        self.assertIn("cannot shrink", self.hook("scale", render(shards=1, replicas=0), 1))
+        ports = [str(node.port) for node in nodes]
+        primaries = [self.state(node).get("master_port", port) for node, port in zip(nodes, ports)]
+        partner = primaries.index(primaries[0], 1)
+        wait_until(lambda: "up" in [self.state(nodes[index]).get("master_link_status")
+                                    for index in (0, partner)])
+        self.stop(nodes[0])
+        wait_until(lambda: {"role": "master", "cluster_state": "ok", "connected_slaves": "0"}
+                   .items() <= self.state(nodes[partner]).items())
+        self.assertIn(f"eir-{partner} has the last copy", self.hook("check", objects, 1))
+        self.hook("check", objects, RESTARTS="")
+
+        script = moved(objects["ConfigMap/eir"]["data"]["stop"], self.mounts)
+        options = {"env": {**self.environment, "POD_NAME": f"eir-{partner}"}, "text": True}
+        bounded = subprocess.check_output(["sh", "-c", script, "stop", "1"], **options)
+        self.assertTrue(bounded.endswith("sleep 5\n"), bounded)
+        with subprocess.Popen(["sh", "-c", script, "stop", "60"], stdout=subprocess.PIPE,
+                              **options) as waiting:
+            self.assertEqual(waiting.stdout.readline(), "sleep 1\n")
+            nodes[0].start()
+            self.assertTrue(waiting.stdout.read().endswith("sleep 5\n"))
+        self.assertEqual(self.state(nodes[partner])["connected_slaves"], "1")
+
+        # The rollout replaces this one first, and waits for it.
+        wait_until(lambda: self.state(nodes[0]).get("master_link_status") == "up")
+        self.stop(nodes[partner])
+        self.hook("check", objects)
+
+    def test_an_installation_over_the_volumes_of_more_shards_fails(self):
+        nodes = self.start(render(shards=3, replicas=0))
+        self.stop(*nodes)
+        self.assertIn("nothing to scale", self.hook("scale", render(shards=3, replicas=0)))
+        for node in nodes[:2]:
+            node.start()
+        said = self.hook("verify", render(shards=2, replicas=0), 1)
+        self.assertIn("lacks: eir-2. Upgrade it to shards=3,replicas=0", said)
+
+    def test_a_single_pod_is_upgraded_and_stops_without_a_wait_but_does_not_grow(self):
+        os.remove(self.mounts + "/secrets/auth/password")
+        self.password = None
+        objects = render(shards=1, replicas=0, auth={"enabled": False})
+        self.start(objects)
+        for name in "check", "scale", "verify":
+            self.hook(name, objects)
+        self.assertIn("cannot grow", self.hook("scale", render(), 1))
+        script = moved(objects["ConfigMap/eir"]["data"]["stop"], self.mounts)
+        self.assertEqual(subprocess.check_output(["sh", "-c", script, "stop", "5"], text=True,
+                                                 env={**self.environment, "POD_NAME": "eir-0"}),
+                         "sleep 5\n")
+
+    def test_a_cluster_is_restored_once(self):
+        objects = render(shards=1, replicas=0, **BACKUPS)
+        node, = self.start(objects)
+        client = node.client(password="a")
+        client.call("SET", "key", "old")
+        self.hook("backup", objects)
+        self.assertIn("has keys", self.hook("restore", objects, 1))
+        client.call("DEL", "key")
+        self.hook("restore", objects)
+        self.assertEqual(client.call("GETDEL", "key"), b"old")
+        pathlib.Path(self.mounts, "backup/eir").rename(self.mounts + "/backup/expired")
+        self.assertIn("restored before", self.hook("restore", objects))
+        self.assertIsNone(client.call("GET", "key"))
+
+
+if __name__ == "__main__":
+    eirtest.main()
