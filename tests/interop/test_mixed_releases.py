@@ -6,7 +6,7 @@ import eirtest
 import mixed_stories
 import voters
 from mixed import (EIR, RELEASED, SECOND_RELEASE, THIRD_RELEASE, fill, info, kind_of,
-                   program_of, wait_agreed)
+                   place, program_of, wait_agreed)
 from slot_moves import Appender, move, reshard
 
 
@@ -61,9 +61,15 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
         self.there_and_back(cluster.nodes, [self.old])
 
     def test_nodes_of_both_form_a_cluster_with_a_password(self):
-        cluster = self.start_cluster(shards=2, replicas=1, password="sesame", primaryauth="sesame",
-                                     programs=[program_of(EIR), program_of(self.old)])
-        wait_agreed(cluster.nodes, 4)
+        """A release that cannot prove it is admitted only as a seed."""
+        cluster = eirtest.Cluster(shards=2, replicas=1, primaryauth="sesame",
+                                  programs=[program_of(EIR), program_of(self.old)])
+        self._servers += cluster.nodes
+        for node in cluster.nodes:
+            node.require("sesame")
+            if self.old != THIRD_RELEASE:
+                node.options["cluster-seeds"] = tuple(map(place, cluster.nodes))
+        wait_agreed(cluster.start().nodes, 4)
 
     def test_an_upgrade_is_taken_back_node_by_node(self):
         cluster = self.start_cluster(shards=3, replicas=1)

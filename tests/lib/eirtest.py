@@ -489,6 +489,8 @@ class Cluster:
         with contextlib.ExitStack() as stack:
             for node in self.nodes:
                 stack.callback(node.cleanup)
+            for node in self.nodes:  # first: a survivor would dial the next user of a port
+                node.kill()
 
 
 def owned_slots(client):
@@ -644,6 +646,8 @@ class TestCase(unittest.TestCase):
                 log = re.sub(r"(?m)^.* - (Accepted|Client closed) .*\n", "", server.log()[-500000:])
                 print("---- end of %s\n%s" % (server.log_path, log[-4000:]))
             server.may_crash = True  # it is reported below, when all have ended
+            server.kill()
+        for server in self._servers:  # only now: a survivor would dial the next user of a port
             server.cleanup()
         if crashes:
             self.fail("\n".join(crashes))
