@@ -254,7 +254,8 @@ static bool has_kept_keys(struct backup_reader *reader, const struct series *ser
     for (size_t i = reader->listing.count; is_good && i-- > 0;) {
         const struct listed_file *file = &reader->listing.files[i];
         struct backup_manifest older = { 0 };
-        if ((file != series->plain && !is_dated_manifest(series->home, file)) ||
+        bool is_plain = series->plain != NULL && file == series->plain;
+        if ((!is_plain && !is_dated_manifest(series->home, file)) ||
             !load_manifest(reader, file, &older))
             continue;
         uint64_t count = backup_manifest_key_count(&older), left = backup_manifest_key_count(&last);
