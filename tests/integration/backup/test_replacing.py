@@ -9,17 +9,9 @@ import tempfile
 import backups
 import eirtest
 from backups import MANIFEST, attempt, read_directory, take
+from rdb_files import crc64
 
 USERS = "--cluster-with-users"
-
-
-def crc64(content):
-    crc = 0
-    for byte in content:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x95ac9329ac4bc9b5 if crc & 1 else 0)
-    return crc
 
 
 def edit_manifest(path, pattern, replacement):
