@@ -1,10 +1,10 @@
 /* Logins between cluster nodes: with primaryauth if it is set, else with a ticket from an
  * authenticated bus link.
  *
- * Every bus link proves cluster-secret anyway. requirepass is proved by the same kind of round, but
- * only when a ticket is needed and only to the node that the ticket is for: a proof lets its
- * receiver guess the password offline, and passwords are often weak. Each end remembers which
- * password a round was for, so CONFIG SET requirepass needs no message. */
+ * Every bus link proves cluster-secret anyway. requirepass is proved by the same kind of round when
+ * a ticket is needed: release 0.3 knows no keys (member_keys.h), and a key may be that of a former
+ * password. Each end remembers which password a round was for, so CONFIG SET requirepass needs no
+ * message. */
 #include "node/auth/login.h"
 
 #include "cluster/shared_view.h"
