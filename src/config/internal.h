@@ -26,7 +26,7 @@ extern const struct config_kind config_bool, config_int, config_octal, config_en
     config_any_bytes, config_memory, config_memory_signed, config_memory_or_percent;
 extern const struct config_kind config_list, config_save_list, config_output_limit_list,
     config_oom_list, config_percentile_list, config_notify_flags, config_shutdown_flags,
-    config_primary, config_seed_list, config_name_list;
+    config_primary, config_seed_list, config_name_list, config_database_set;
 
 bool config_memory_parse(struct bytes text, int64_t *value);
 /* Puts `text` into `reason`; false. */

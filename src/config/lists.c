@@ -134,6 +134,45 @@ const struct config_kind config_name_list = {
     .fini = names_fini,
 };
 
+/* ---- databases ---- */
+
+/* Spaces separate as commas do. */
+static bool databases_read(const struct config_row *row, const struct bytes *words, size_t count,
+                           bool adds, void *field, struct buffer *reason)
+{
+    struct buffer text = { 0 };
+    for (size_t i = 0; i < count; i++) {
+        if (text.size > 0 && text.data[text.size - 1] != ',') buffer_append_byte(&text, ',');
+        buffer_append(&text, words[i]);
+    }
+    bool is_valid = database_set_parse(buffer_bytes(&text), field);
+    buffer_fini(&text);
+    if (!is_valid)
+        buffer_printf(reason, "expected database numbers from 0 to %d, or ranges, such as 1-15,20",
+                      DATABASE_SET_LIMIT - 1);
+    return is_valid;
+}
+
+static void databases_print(const struct config_row *row, const void *field, struct buffer *into)
+{
+    database_set_print(field, into);
+}
+
+static void databases_write(const struct config_row *row, const void *field, struct buffer *into)
+{
+    if (database_set_is_empty(field)) buffer_append_text(into, "\"\"");
+    database_set_print(field, into);
+}
+
+const struct config_kind config_database_set = {
+    .name = "databases",
+    .size = sizeof(struct database_set),
+    .takes_many = true,
+    .read = databases_read,
+    .print = databases_print,
+    .write = databases_write,
+};
+
 /* ---- save points ---- */
 
 static bool save_read(const struct config_row *row, const struct bytes *words, size_t count,

@@ -130,6 +130,14 @@ static const struct config_row rows[] = {
       .preset = "1", .min = 1, .max = INT32_MAX, .flags = CONFIG_IMMUTABLE,
       .area = CONFIG_AREA_CLUSTER,
       .text = "Number of databases in cluster mode." },
+    { .name = "cluster-pinned-databases", .kind = &config_database_set,
+      CONFIG_FIELD(cluster_pinned_databases), .preset = "",
+      .flags = CONFIG_OURS | CONFIG_IMMUTABLE, .area = CONFIG_AREA_CLUSTER,
+      .text = "Databases that keep all their keys in one slot, as numbers and ranges such as "
+              "1-15,20.",
+      .more = "Commands, transactions and scripts may combine any keys of such a database. It "
+              "exists even if its number is not below cluster-databases. Give all nodes the same "
+              "value. It has no effect without a cluster or in standalone client mode." },
     { .name = "cluster-require-full-coverage", .kind = &config_bool,
       CONFIG_FIELD(cluster_require_full_coverage), .preset = "yes", .area = CONFIG_AREA_CLUSTER,
       .text = "Stops serving all keys while any slot has no owner.",

@@ -3,6 +3,7 @@
 #define EIR_CONFIG_TYPES_H
 
 #include "base/bytes.h"
+#include "base/database_set.h"
 
 enum config_who { CONFIG_WHO_NOBODY, CONFIG_WHO_EVERYBODY, CONFIG_WHO_LOCAL }; /* no yes local */
 enum config_fsync { CONFIG_FSYNC_EVERY_SECOND, CONFIG_FSYNC_ALWAYS, CONFIG_FSYNC_NO };

@@ -233,6 +233,7 @@ struct config {
     bool cluster_rebalance;
     enum config_loss cluster_accept_loss;
     int64_t cluster_databases;
+    struct database_set cluster_pinned_databases;
     bool cluster_require_full_coverage;
     bool cluster_allow_reads_when_down;
     bool cluster_allow_pubsubshard_when_down;

@@ -39,7 +39,7 @@ bool call_database(struct call *call, uint32_t index, uint32_t *db)
                           "2147483647");
         return false;
     }
-    if (value < 0 || value >= keyspace_database_count(call->keyspace)) {
+    if (!keyspace_has_database(call->keyspace, value)) {
         reply_error(call, "ERR DB index is out of range");
         return false;
     }

@@ -6,12 +6,13 @@
 #include "engine/input.h"
 #include "engine/internal.h"
 
-static int32_t slot_written(struct engine *engine, const struct command_entry *entry,
+static int32_t slot_written(struct engine *engine, int32_t db, const struct command_entry *entry,
                             const struct request *request)
 {
     if (!(entry->flags & (CMD_WRITE | CMD_MAY_REPLICATE))) return -1;
     if (entry->flags & (CMD_PUBSUB | CMD_RUNS | CMD_IS_MIGRATE)) return -1;
-    struct slot_keys keys = refusal_slot_of(engine, entry, request->argv, request->argc);
+    struct slot_keys keys =
+        refusal_slot_of(engine, (uint32_t)db, entry, request->argv, request->argc);
     return keys.is_crossing ? -1 : keys.slot;
 }
 
@@ -21,10 +22,10 @@ static struct command_entry *find_valid(const struct engine *engine, const struc
     return entry != NULL && command_takes(entry->command, request->argc) ? entry : NULL;
 }
 
-int32_t engine_slot_written(struct engine *engine, const struct request *request)
+int32_t engine_slot_written(struct engine *engine, int32_t db, const struct request *request)
 {
     const struct command_entry *entry = find_valid(engine, request);
-    return entry == NULL ? -1 : slot_written(engine, entry, request);
+    return entry == NULL ? -1 : slot_written(engine, db, entry, request);
 }
 
 const char *engine_name_written(const struct engine *engine, const struct request *request)
@@ -71,7 +72,7 @@ enum import_result engine_import(struct engine *engine, struct session *session,
     ensure(session->kind == SESSION_PRIMARY && engine->running == NULL);
     struct command_entry *entry = find_valid(engine, request);
     if (entry == NULL) return IMPORT_FOREIGN;
-    int32_t slot = slot_written(engine, entry, request);
+    int32_t slot = slot_written(engine, session->db, entry, request);
     if (slot < 0 ? strcmp(entry->command->name, "select") != 0 : !(slots[slot / 8] >> slot % 8 & 1))
         return IMPORT_FOREIGN;
     if (entry->flags & CMD_DENY_OOM && engine->settings.memory_max > 0 && !has_room(engine))

@@ -7,7 +7,7 @@
 
 /* Returns the slot of a record of the replication stream, or -1 unless it is a write whose keys are
  * all in one slot. */
-int32_t engine_slot_written(struct engine *engine, const struct request *request);
+int32_t engine_slot_written(struct engine *engine, int32_t db, const struct request *request);
 /* Returns the command's original name, regardless of rename-command; empty if it is unknown. */
 const char *engine_name_written(const struct engine *engine, const struct request *request);
 

@@ -23,7 +23,8 @@ static const char *refused_by_cluster(const struct permit *permit, uint32_t flag
 static const char *refused_by_slot(struct engine *engine, struct call *call, struct inner *inner)
 {
     if (!engine->permit.is_cluster) return NULL;
-    struct slot_keys keys = refusal_slot_of(engine, call->entry, call->argv, call->argc);
+    struct slot_keys keys =
+        refusal_slot_of(engine, (uint32_t)call->session->db, call->entry, call->argv, call->argc);
     if (keys.slot < 0) return NULL;
     const char *text = refused_by_cluster(&engine->permit, call->entry->flags);
     /* A script that began under the lease reads data that were current when it was called. */

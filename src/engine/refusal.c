@@ -53,20 +53,40 @@ static void slot_add(struct slot_keys *keys, uint32_t slot)
     if (keys->slot != (int32_t)slot) keys->is_crossing = true;
 }
 
-static void slot_of_request(struct engine *engine, const struct command_entry *entry,
+static bool names_channels(const struct command *command)
+{
+    return command->keys != NULL && command->key_flags & KEY_IS_CHANNEL;
+}
+
+/* Can it use keys of the selected database that it does not name? */
+static bool uses_whole_database(const struct command_entry *entry)
+{
+    if (entry->flags & CMD_RUNS) return true;
+    return entry->key_shape == KEYS_ABSENT && entry->acl & ACL_KEYSPACE &&
+           entry->flags & (CMD_READ | CMD_WRITE) && entry->command->databases == DATABASES_SELECTED;
+}
+
+/* Shard channels belong to no database, so they keep their own hash. */
+static void slot_of_request(struct engine *engine, uint32_t db, const struct command_entry *entry,
                             const struct bytes *argv, uint32_t argc, struct slot_keys *keys)
 {
+    bool is_pinned = keyspace_is_pinned(engine->keyspace, db) && !names_channels(entry->command);
+    if (is_pinned && uses_whole_database(entry)) {
+        slot_add(keys, pinned_slot(db));
+        return;
+    }
     if (entry->key_shape == KEYS_ABSENT) return;
     if (!keys_find(entry, argv, argc, &engine->places)) return;
     for (uint32_t i = 0; i < engine->places.count && !keys->is_crossing; i++)
-        slot_add(keys, key_slot(argv[engine->places.items[i].index]));
+        slot_add(keys, is_pinned ? pinned_slot(db) : key_slot(argv[engine->places.items[i].index]));
 }
 
-struct slot_keys refusal_slot_of(struct engine *engine, const struct command_entry *entry,
-                                 const struct bytes *argv, uint32_t argc)
+struct slot_keys refusal_slot_of(struct engine *engine, uint32_t db,
+                                 const struct command_entry *entry, const struct bytes *argv,
+                                 uint32_t argc)
 {
     struct slot_keys keys = { .slot = -1 };
-    slot_of_request(engine, entry, argv, argc, &keys);
+    slot_of_request(engine, db, entry, argv, argc, &keys);
     return keys;
 }
 
@@ -74,14 +94,15 @@ struct slot_keys refusal_slot_of(struct engine *engine, const struct command_ent
 static struct slot_keys slot_find(struct engine *engine, const struct call *call)
 {
     struct slot_keys keys = { .slot = -1 };
+    uint32_t db = (uint32_t)call->session->db;
     if (call->first_key_index > 0 && call->entry->key_shape == KEYS_ONE) {
         slot_add(&keys, call->first_key->slot);
     } else if (call->command->flags & CMD_IS_EXEC) {
         for (struct queued_command *queued = call->session->queue_first; queued != NULL;
              queued = queued->next)
-            slot_of_request(engine, queued->entry, queued->argv, queued->argc, &keys);
+            slot_of_request(engine, db, queued->entry, queued->argv, queued->argc, &keys);
     } else {
-        slot_of_request(engine, call->entry, call->argv, call->argc, &keys);
+        slot_of_request(engine, db, call->entry, call->argv, call->argc, &keys);
     }
     return keys;
 }
@@ -148,11 +169,6 @@ static void redirect(const struct permit *permit, const struct session *session,
     ensure(owner < permit->endpoint_count);
     const char *text = permit->endpoints[owner].texts[session->endpoint_kind];
     refuse_format(refusal, "%s %d %s", word, slot, text);
-}
-
-static bool names_channels(const struct command *command)
-{
-    return command->keys != NULL && command->key_flags & KEY_IS_CHANNEL;
 }
 
 /* Asked of requests that have a slot. A transaction is so if only channels have given it one. */

@@ -22,8 +22,11 @@ struct slot_keys {
     uint32_t count;
     bool is_crossing;
 };
-struct slot_keys refusal_slot_of(struct engine *engine, const struct command_entry *entry,
-                                 const struct bytes *argv, uint32_t argc);
+/* For a request of valid arity in database `db`. In a pinned database, scripts and commands over
+ * the whole database, such as SCAN, have its slot even without keys. */
+struct slot_keys refusal_slot_of(struct engine *engine, uint32_t db,
+                                 const struct command_entry *entry, const struct bytes *argv,
+                                 uint32_t argc);
 bool refusal_serves(struct engine *engine, const struct call *call, const struct slot_keys *keys);
 /* The command flags that the server's state may refuse or delay. A command with none of them is
  * checked only for its slot, on the slow path as on the fast one. A condition that is missing here

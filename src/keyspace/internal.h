@@ -209,6 +209,7 @@ struct keyspace {
     int hidden_count;              /* of slots: see hidden.h */
     unsigned hidden_samples;       /* that fell on those in the search for one key to evict */
     uint8_t hidden[SLOT_COUNT / 8];
+    struct database_layout layout;
 };
 
 static inline bool slot_is_hidden(const struct keyspace *keyspace, uint32_t slot)

@@ -20,11 +20,14 @@ struct keyspace *keyspace_create(const struct keyspace_options *options)
     struct keyspace *keyspace = memory_alloc_zero(sizeof(*keyspace));
     keyspace->rules = (struct table_rules){ .key_of = key_of, .hash_key = options->hash_key };
     keyspace->is_clustered = options->is_clustered;
-    keyspace->database_count = options->database_count;
-    keyspace->databases = memory_alloc_zero(options->database_count * sizeof(struct database));
-    minima_resize(&keyspace->ends, options->database_count);
+    keyspace->layout.count = options->database_count;
+    if (options->is_clustered) keyspace->layout.pinned = options->pinned;
+    uint32_t count = MAX(options->database_count, database_set_end(&keyspace->layout.pinned));
+    keyspace->database_count = count;
+    keyspace->databases = memory_alloc_zero(count * sizeof(struct database));
+    minima_resize(&keyspace->ends, count);
     prng_init(&keyspace->prng, options->seed);
-    watches_init(&keyspace->watches, options->database_count, &options->hash_key);
+    watches_init(&keyspace->watches, count, &options->hash_key);
     keyspace_set_clock(keyspace, options->clock, options->lfu_log_factor,
                        options->lfu_decay_minutes);
     keyspace_set_value_rules(keyspace, &options->values);
@@ -72,7 +75,7 @@ void keyspace_set_clock(struct keyspace *keyspace, enum keyspace_clock clock,
 
 struct key keyspace_key(const struct keyspace *keyspace, uint32_t db, struct bytes bytes)
 {
-    uint32_t slot = keyspace->is_clustered ? key_slot(bytes) : 0;
+    uint32_t slot = keyspace->is_clustered ? keyspace_slot_of(keyspace, db, bytes) : 0;
     return keyspace_key_in_slot(keyspace, db, slot, bytes);
 }
 
@@ -201,6 +204,26 @@ void keyspace_tell_awaited(struct keyspace *keyspace, uint32_t kinds, const uint
 uint32_t keyspace_database_count(const struct keyspace *keyspace)
 {
     return keyspace->database_count;
+}
+
+const struct database_layout *keyspace_layout(const struct keyspace *keyspace)
+{
+    return &keyspace->layout;
+}
+
+bool keyspace_has_database(const struct keyspace *keyspace, int64_t db)
+{
+    return db >= 0 && database_layout_kind(&keyspace->layout, (uint64_t)db) != DATABASE_ABSENT;
+}
+
+bool keyspace_is_pinned(const struct keyspace *keyspace, uint32_t db)
+{
+    return database_set_contains(&keyspace->layout.pinned, db);
+}
+
+uint32_t keyspace_slot_of(const struct keyspace *keyspace, uint32_t db, struct bytes key)
+{
+    return keyspace_is_pinned(keyspace, db) ? pinned_slot(db) : key_slot(key);
 }
 
 bool keyspace_is_clustered(const struct keyspace *keyspace)

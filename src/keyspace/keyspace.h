@@ -10,6 +10,7 @@
 #ifndef EIR_KEYSPACE_KEYSPACE_H
 #define EIR_KEYSPACE_KEYSPACE_H
 
+#include "base/database_set.h"
 #include "base/hash.h"
 #include "base/prng.h"
 #include "base/table.h"
@@ -28,6 +29,7 @@ enum keyspace_clock {
 struct keyspace_options {
     uint32_t database_count;
     bool is_clustered; /* a table for each slot instead of one for each database */
+    struct database_set pinned; /* with slots only; these exist even above database_count */
     struct hash_key hash_key;
     uint64_t seed; /* random keys, LFU counting */
     enum keyspace_clock clock;
@@ -232,7 +234,13 @@ const struct entry *keyspace_walk_next(const struct keyspace *keyspace, struct k
 
 /* ---- Databases and slots ---- */
 
+/* One more than the highest number. Numbers below a pinned database may be unused. */
 uint32_t keyspace_database_count(const struct keyspace *keyspace);
+const struct database_layout *keyspace_layout(const struct keyspace *keyspace);
+bool keyspace_has_database(const struct keyspace *keyspace, int64_t db);
+bool keyspace_is_pinned(const struct keyspace *keyspace, uint32_t db);
+/* The slot of a key in this database, which may be pinned. It also answers without slots. */
+uint32_t keyspace_slot_of(const struct keyspace *keyspace, uint32_t db, struct bytes key);
 bool keyspace_is_clustered(const struct keyspace *keyspace);
 size_t keyspace_count(const struct keyspace *keyspace, uint32_t db);
 size_t keyspace_slot_count(const struct keyspace *keyspace, uint32_t db, uint32_t slot);

@@ -35,6 +35,7 @@ struct keyspace *data_create_keyspace(struct node *node)
         .database_count =
             (uint32_t)(config_has_slots(config) ? config->cluster_databases : config->databases),
         .is_clustered = config_has_slots(config),
+        .pinned = config->cluster_pinned_databases,
         .hash_key = node->data->hash_key,
         .seed = prng_next(&node->prng),
         .clock = is_lfu ? KEYSPACE_CLOCK_LFU : KEYSPACE_CLOCK_LRU,

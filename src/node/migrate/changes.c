@@ -39,7 +39,7 @@ static void forward_element(struct node *node, const struct propagation *element
     ensure(result == REQUEST_READY);
     request_parser_fini(&parser);
 
-    int32_t slot = engine_slot_written(node->engine, request);
+    int32_t slot = engine_slot_written(node->engine, element->db, request);
     struct slot_job *job = slot < 0 ? NULL : slot_jobs_with_slot(&jobs->exports, (unsigned)slot);
     if (job != NULL && job->listener != NULL)
         slot_stream_change(job->listener, element->db, element->command);
