@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "cluster/view.h"
+#include "keyspace/pinned.h"
 #include "node/backup/cut.h"
 #include "node/backup/last.h"
 #include "node/bus/bus.h"
@@ -20,6 +21,7 @@
 #include "node/core/state.h"
 #include "node/migrate/changes.h"
 #include "node/migrate/migrate.h"
+#include "node/repl/follow.h"
 #include "node/repl/replication.h"
 #include "node/share/share.h"
 #include "repl/replica.h"
@@ -78,6 +80,13 @@ static void run_flushslot(struct call *call)
         reply_syntax_error(call);
         return;
     }
+    /* A source may hash the keys of a database that is pinned here. The error causes a full sync.
+     */
+    if (call->session->kind == SESSION_PRIMARY && node->follow->is_from_source &&
+        keyspace_first_with_keys(node->keyspace, keyspace_pinned(node->keyspace)) >= 0) {
+        reply_error(call, "ERR The slots of a source do not apply to pinned databases");
+        return;
+    }
     call_propagate_nothing(call); /* but what every replica understands */
     data_flush_slot(node, slot, !node_is_replica(node) && call->session->kind != SESSION_LOADING);
     slot_changes_flushed(node, slot);
@@ -125,6 +134,22 @@ static bool setslot_timeout(struct call *call, time_ms *timeout_ms)
     return call_timeout_ms(call, at + 1, &deadline_ms) && call_integer(call, at + 1, timeout_ms);
 }
 
+/* A slot that is open already may be opened again, and one with stray keys may import: that is how
+ * --cluster fix ends a migration that began before the database was pinned. */
+static bool may_open_slot(struct call *call, const struct cluster_order *order)
+{
+    const struct node *node = node_of(call);
+    int32_t db = keyspace_pinned_in_slot(node->keyspace, order->slot);
+    bool opens = order->set_slot == SET_SLOT_MIGRATING || order->set_slot == SET_SLOT_IMPORTING;
+    if (db < 0 || !opens || order->is_replicated) return true;
+    struct slot_view view;
+    cluster_slot_view(node->cluster, order->slot, &view);
+    bool is_repair = view.state != SLOT_STABLE || (view.owner != 0 && order->slot_has_keys);
+    if (is_repair && keyspace_count(node->keyspace, (uint32_t)db) == 0) return true;
+    reply_error_format(call, error_pinned_slot_by_key, order->slot, (unsigned)db);
+    return false;
+}
+
 /* Replicas learn of open slots through the stream, before they see the first key go: one that takes
  * over goes on saying ASK. What an append log says of slots is older than nodes.conf.
  *
@@ -156,7 +181,8 @@ static void run_setslot(struct call *call)
     if (!call_slot(call, 2, &order.slot) || !setslot_timeout(call, &timeout_ms)) return;
     order.slot_has_keys = data_slot_key_count(node, order.slot) > 0;
     struct cluster_answer answer;
-    if (!setslot_action(call, &order) || !try_order(call, &order, &answer)) return;
+    if (!setslot_action(call, &order) || !may_open_slot(call, &order)) return;
+    if (!try_order(call, &order, &answer)) return;
     if (!node_is_replica(node) || !is_for_group) call_changed(call);
     migrations_confirm(call, timeout_ms);
 }
@@ -396,7 +422,8 @@ static void run_count_failure_reports(struct call *call)
 
 static void run_keyslot(struct call *call)
 {
-    reply_integer(call, key_slot(call_arg(call, 2)));
+    uint32_t db = (uint32_t)call->session->db;
+    reply_integer(call, keyspace_slot_of(call->keyspace, db, call_arg(call, 2)));
 }
 
 static void run_countkeysinslot(struct call *call)

@@ -209,6 +209,8 @@ void cluster_getslotmigrations(struct call *call)
 struct offer {
     struct node_id name, source;
     struct slot_ranges ranges;
+    struct database_set pinned; /* the source's pinned databases in these slots */
+    uint32_t pinned_argc;       /* 2 if it has named any, which it does last */
 };
 
 static bool is_stream(const struct call *call)
@@ -235,6 +237,10 @@ static bool read_offer(struct call *call, struct offer *offer)
                                                              : NULL;
         if (bytes_is_word(word, "slotsrange") && offer->ranges.count == 0) {
             if (!read_ranges(call, &at, &offer->ranges)) return false;
+        } else if (bytes_is_word(word, "pinned") && at + 1 == call->argc &&
+                   database_set_parse(call_arg(call, at), &offer->pinned)) {
+            offer->pinned_argc = 2;
+            at++;
         } else if (id == NULL || !node_id_is_none(id) || !read_name(call, at++, id)) {
             return refuse(call, "ERR syntax error");
         }
@@ -242,6 +248,20 @@ static bool read_offer(struct call *call, struct offer *offer)
     bool is_complete = !node_id_is_none(&offer->name) && !node_id_is_none(&offer->source) &&
                        offer->ranges.count > 0;
     return is_complete || refuse(call, "ERR syntax error");
+}
+
+static bool can_keep_pinned(struct call *call, const struct offer *offer)
+{
+    const struct database_set *closed = &engine_permit(call->engine)->closed_databases;
+    for (uint32_t db = 0; db < database_set_end(&offer->pinned); db++) {
+        if (!database_set_contains(&offer->pinned, db)) continue;
+        bool is_pinned = keyspace_is_pinned(call->keyspace, db);
+        if (is_pinned && !database_set_contains(closed, db)) continue;
+        reply_error_format(call, "ERR %s lacks database %u in cluster-pinned-databases",
+                           is_pinned ? "A replica of the target" : "The target", db);
+        return false;
+    }
+    return true;
 }
 
 static bool may_import(struct call *call, const struct offer *offer)
@@ -260,6 +280,7 @@ static bool may_import(struct call *call, const struct offer *offer)
             return refuse(call, "ERR Slot is already being imported on the target by a different "
                                 "migration");
     }
+    if (!can_keep_pinned(call, offer)) return false;
     return call_block(call, BLOCK_HOST, TIME_NEVER, NULL) ||
            refuse(call, "ERR A slot migration cannot begin in a transaction or a script");
 }
@@ -271,8 +292,11 @@ static void establish(struct call *call)
     if (is_stream(call)) {
         if (read_offer(call, &offer)) slot_replica_begin_import(node, &offer.name, &offer.ranges);
     } else if (may_take_part(call) && read_offer(call, &offer) && may_import(call, &offer)) {
-        slot_import_start(node, call->session, &offer.name, &offer.source, &offer.ranges);
+        struct slot_job *job =
+            slot_import_start(node, call->session, &offer.name, &offer.source, &offer.ranges);
+        job->pinned = offer.pinned;
         call_changed(call);
+        if (offer.pinned_argc > 0) call_propagate(call, call->argc - offer.pinned_argc, call->argv);
         reply_ok(call);
     }
     memory_free(offer.ranges.items);

@@ -8,10 +8,12 @@
 #include "base/number.h"
 #include "cluster/plan_view.h"
 #include "cluster/view.h"
+#include "keyspace/pinned.h"
 #include "node/bus/bus.h"
 #include "node/bus/pending_orders.h"
 #include "node/core/state.h"
 #include "node/repl/replication.h"
+#include <stdio.h>
 
 /* ---- orders ---- */
 
@@ -171,11 +173,25 @@ static void write_plan(struct resp_writer *writer, const struct plan *plan)
     for (size_t i = 0; i < plan->note_count; i++) resp_bulk(writer, bytes_text(plan->notes[i]));
 }
 
+/* The planner knows slots alone, and an operator knows an application by its database. */
+static void name_pinned_databases(const struct node *node, struct plan *plan)
+{
+    for (unsigned slot = 0; slot < SLOT_COUNT && plan->note_count < PLAN_NOTES_MAX; slot++) {
+        if (!slot_set_has(&plan->hot, slot)) continue;
+        int32_t db = keyspace_pinned_in_slot(node->keyspace, slot);
+        if (db < 0) continue;
+        snprintf(plan->notes[plan->note_count++], PLAN_TEXT_MAX,
+                 "slot %u holds pinned database %d, which cannot be divided among shards", slot,
+                 db);
+    }
+}
+
 /* A plan from old reports is of more use than the error of a survey that has failed. */
 static void reply_plan(struct node *node, struct resp_writer *writer,
                        const struct cluster_answer *survey)
 {
     struct plan *plan = cluster_plan(node->cluster);
+    if (plan != NULL) name_pinned_databases(node, plan);
     if (plan != NULL)
         write_plan(writer, plan);
     else if (survey->is_error)

@@ -2,6 +2,7 @@
 #include "admin/cluster_health.h"
 #include "admin/info.h"
 #include "cluster/view.h"
+#include "keyspace/pinned.h"
 #include "node/auth/admission.h"
 #include "node/auth/secret.h"
 #include "node/bus/bus.h"
@@ -54,6 +55,19 @@ static void print_lease(const struct node *node, bool has_metrics, struct info_s
     info_add(sink, rows, COUNT_OF(rows));
 }
 
+static void print_pinned(const struct node *node, struct info_sink *sink)
+{
+    struct buffer text = { 0 };
+    database_set_print(keyspace_pinned(node->keyspace), &text);
+    buffer_append_byte(&text, '\0');
+    const struct info_row row = {
+        "eir_pinned_databases", TEXT(text.data),
+        ABOUT("The pinned databases, such as 1-15; absent if there are none"),
+    };
+    if (text.size > 1) info_add(sink, &row, 1);
+    buffer_fini(&text);
+}
+
 void info_cluster(struct node *node, struct info_sink *sink)
 {
     const struct info_row row = {
@@ -67,6 +81,7 @@ void info_cluster(struct node *node, struct info_sink *sink)
         ABOUT("standalone in standalone client mode, and otherwise absent"),
     };
     if (config_hides_cluster(node->config)) info_add(sink, &mode, 1);
+    print_pinned(node, sink);
     print_link_kinds(node, sink);
     print_lease(node, false, sink);
 }

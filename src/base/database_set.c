@@ -37,6 +37,19 @@ int32_t database_set_first_common(const struct database_set *a, const struct dat
     return -1;
 }
 
+struct database_set database_set_differing(const struct database_set *a,
+                                           const struct database_set *b)
+{
+    struct database_set differing;
+    for (size_t i = 0; i < COUNT_OF(a->words); i++) differing.words[i] = a->words[i] ^ b->words[i];
+    return differing;
+}
+
+void database_set_add_all(struct database_set *set, const struct database_set *more)
+{
+    for (size_t i = 0; i < COUNT_OF(set->words); i++) set->words[i] |= more->words[i];
+}
+
 static bool range_parse(struct bytes text, struct database_set *set)
 {
     ptrdiff_t dash = bytes_index_of(text, '-');

@@ -26,6 +26,10 @@ bool database_set_equal(const struct database_set *a, const struct database_set 
 uint32_t database_set_end(const struct database_set *set);
 /* The lowest number that is in both sets, or -1. */
 int32_t database_set_first_common(const struct database_set *a, const struct database_set *b);
+/* The numbers that are in only one of the two. */
+struct database_set database_set_differing(const struct database_set *a,
+                                           const struct database_set *b);
+void database_set_add_all(struct database_set *set, const struct database_set *more);
 
 /* Reads numbers and ranges between commas, such as "1-15,20". The empty text is the empty set.
  * False leaves `set` as it was. */

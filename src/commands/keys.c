@@ -103,6 +103,14 @@ static bool is_same_place(struct call *call, const struct key *from, const struc
     return true;
 }
 
+/* A key has another slot in a pinned database. What a primary or an AOF says has run already. */
+static bool crosses_slots(struct call *call, const struct key *from, const struct key *to)
+{
+    if (from->slot == to->slot || call_is_replayed(call)) return false;
+    reply_error(call, "CROSSSLOT Keys in request don't hash to the same slot");
+    return true;
+}
+
 static void copy(struct call *call)
 {
     struct key from = call_key(call, 1), to = call_key(call, 2);
@@ -113,13 +121,13 @@ static void copy(struct call *call)
         } else if (call_arg_is(call, i, "db") && i + 1 < call->argc) {
             uint32_t db;
             if (!call_database(call, ++i, &db)) return;
-            to = keyspace_key_in(&to, db);
+            to = keyspace_key_in(call->keyspace, &to, db);
         } else {
             reply_syntax_error(call);
             return;
         }
     }
-    if (is_same_place(call, &from, &to)) return;
+    if (is_same_place(call, &from, &to) || crosses_slots(call, &from, &to)) return;
     bool has_source = keyspace_find_for_read(call->keyspace, call->access, &from) != NULL;
     if (!has_source && replaces && unsupported_was_skipped(call)) unsupported_overwrite(call, &to);
     bool is_possible =
@@ -139,8 +147,8 @@ static void move(struct call *call)
     struct key from = call_key(call, 1);
     uint32_t db;
     if (!call_database(call, 2, &db)) return;
-    struct key to = keyspace_key_in(&from, db);
-    if (is_same_place(call, &from, &to)) return;
+    struct key to = keyspace_key_in(call->keyspace, &from, db);
+    if (is_same_place(call, &from, &to) || crosses_slots(call, &from, &to)) return;
     bool is_possible = keyspace_find_to_change(call->keyspace, call->access, &from) != NULL &&
                        keyspace_find_to_change(call->keyspace, call->access, &to) == NULL;
     if (is_possible) move_value(call, &from, &to, "move_from", "move_to");

@@ -6,6 +6,8 @@
 int32_t pattern_slot(const struct call *call, struct bytes pattern)
 {
     if (!keyspace_is_clustered(call->keyspace)) return -1;
+    uint32_t db = (uint32_t)call->session->db;
+    if (keyspace_is_pinned(call->keyspace, db)) return (int32_t)pinned_slot(db);
     ptrdiff_t open = bytes_index_of(pattern, '{');
     if (open < 0) return -1;
     ptrdiff_t size = bytes_index_of(bytes_from(pattern, (size_t)open + 1), '}');

@@ -201,6 +201,7 @@ bool config_is_default(const struct config *config, const struct config_row *row
     union {
         struct config_output_limits limits;
         struct config_replicaof primary;
+        struct database_set databases;
         double alignment;
     } field;
     ensure(row->kind->size <= sizeof(field));

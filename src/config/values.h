@@ -248,8 +248,7 @@ struct config {
     int64_t cluster_announce_port, cluster_announce_bus_port, cluster_announce_tls_port;
     char *cluster_announce_hostname;
     char *cluster_announce_human_nodename;
-    char *cluster_announce_client_ipv4;
-    char *cluster_announce_client_ipv6;
+    char *cluster_announce_client_ipv4, *cluster_announce_client_ipv6;
     int64_t cluster_announce_client_port;
     int64_t cluster_announce_client_tls_port;
     enum config_endpoint cluster_preferred_endpoint_type;

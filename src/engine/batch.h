@@ -75,11 +75,12 @@ struct plain {
 };
 
 /* SELECT may have run since the keys were looked up ahead. */
-static inline void batch_keys_in(struct key *keys, uint32_t count, const struct session *session)
+static inline void batch_keys_in(const struct keyspace *keyspace, struct key *keys, uint32_t count,
+                                 const struct session *session)
 {
     uint32_t db = (uint32_t)session->db;
     for (uint32_t i = 0; i < count && keys[i].db != db; i++)
-        keys[i] = keyspace_key_in(&keys[i], db);
+        keys[i] = keyspace_key_in(keyspace, &keys[i], db);
 }
 
 #endif

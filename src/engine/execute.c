@@ -170,11 +170,9 @@ static void prepare_access(struct engine *engine, const struct session *session)
 
 static void foresee_database(const struct call *call)
 {
-    int64_t db;
-    if (call->command->databases != DATABASES_ARGUMENTS || call->argc != 2) return; /* no SELECT */
-    if (number_parse(call_arg(call, 1), &db) && db >= 0 &&
-        db < keyspace_database_count(call->keyspace))
-        call->session->queue_db = (int32_t)db;
+    struct session *session = call->session;
+    session->queue_db = (int32_t)database_after(call->keyspace, (uint32_t)session->queue_db,
+                                                call->entry, call->argv, call->argc);
 }
 
 /* What will never run is not kept: EXEC says so already. */
@@ -353,7 +351,7 @@ enum executed engine_run_request(struct engine *engine, struct session *session,
         call.key_count = item->key_count;
         call.key_step = (uint32_t)item->entry->key_step;
         struct key *keys = &engine->batch.keys[item->key_at];
-        batch_keys_in(keys, item->key_count, session);
+        batch_keys_in(engine->keyspace, keys, item->key_count, session);
         call.first_key = keys;
     }
     call.source = batch_item_source(item);

@@ -240,7 +240,7 @@ void slot_counts_request(struct engine *engine, const struct call *call,
 /* A request that blocked is counted when its waiting ends, in whatever way. */
 void slot_counts_waited(struct engine *engine, const struct waiter *waiter);
 /* An element of the stream, of so many bytes. */
-void slot_counts_stream(struct engine *engine, uint32_t argc, const struct bytes *argv,
+void slot_counts_stream(struct engine *engine, int32_t db, uint32_t argc, const struct bytes *argv,
                         size_t size);
 /* A message of a shard channel. */
 void slot_counts_message(struct engine *engine, struct bytes channel, struct bytes payload,

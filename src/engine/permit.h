@@ -7,6 +7,7 @@
 #define EIR_ENGINE_PERMIT_H
 
 #include "base/bytes.h"
+#include "base/database_set.h"
 #include "base/digest.h"
 #include "base/restore_mark.h"
 
@@ -110,6 +111,9 @@ struct permit {
     const struct slot_route *routes;  /* borrowed; one a slot */
     const struct endpoint *endpoints; /* borrowed; replaced as a whole */
     uint32_t endpoint_count;
+    /* Empty databases that take no writes, because a connected replica could not keep the keys. */
+    bool has_closed_databases;
+    struct database_set closed_databases;
 };
 
 /* Call it after writing to the permit: waiting and blocked clients are checked again at the start

@@ -108,8 +108,7 @@ static void run_row(struct engine *engine, struct call *call, const struct batch
 static inline void begin_plain(struct engine *engine, struct call *call, struct session *session,
                                const struct batch_item *item, const struct bytes *argv)
 {
-    struct key *key = &engine->batch.keys[item->key_at];
-    batch_keys_in(key, 1, session);
+    const struct key *key = &engine->batch.keys[item->key_at];
     call_init(call, engine, session, item->entry, argv, item->argc);
     call->slot = engine->permit.is_cluster ? (int32_t)key->slot : -1;
     call->first_key = key;
@@ -130,6 +129,7 @@ static bool run_streamed(struct engine *engine, struct session *session, struct 
     if (engine->observers != 0 || engine->notable.ns < PLAIN_NOTABLE_NS) return false;
     if (!command_takes(entry->command, item->argc)) return false;
     struct call call;
+    batch_keys_in(engine->keyspace, &engine->batch.keys[item->key_at], 1, session);
     begin_plain(engine, &call, session, item, argv);
     call.writer = &engine->nowhere_writer;
     /* Keys end when the primary says so. Who waited for a key may have run in between. */
@@ -154,7 +154,8 @@ bool engine_run_plain(struct engine *engine, struct session *session, struct bat
     if (!is_plain(engine, session, item))
         return session_is_stream(session) && run_streamed(engine, session, item, argv);
     struct command_entry *entry = item->entry;
-    const struct key *key = &engine->batch.keys[item->key_at];
+    struct key *key = &engine->batch.keys[item->key_at];
+    batch_keys_in(engine->keyspace, key, 1, session); /* first: the slot depends on the database */
     if (engine->permit.is_cluster && engine->permit.verdicts[key->slot] != SLOT_SERVED)
         return false;
     bool is_restricted = __builtin_expect(session->flags & SESSION_RESTRICTED, 0);

@@ -74,7 +74,7 @@ void propagation_append(struct engine *engine, struct session *session, int32_t 
         .spared = list->spared,
     };
     if (engine->observers & OBSERVER_SLOTS)
-        slot_counts_stream(engine, argc, argv, into->size - offset);
+        slot_counts_stream(engine, db, argc, argv, into->size - offset);
 }
 
 /* A plain call that is heard, as its client sent it: one copy in place of printing it again. */

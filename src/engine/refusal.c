@@ -5,6 +5,7 @@
  * Everything else may take its time. */
 #include "base/ensure.h"
 #include "base/error_text.h"
+#include "base/number.h"
 #include "engine/internal.h"
 #include "engine/multi.h"
 #include <stdarg.h>
@@ -66,19 +67,45 @@ static bool uses_whole_database(const struct command_entry *entry)
            entry->flags & (CMD_READ | CMD_WRITE) && entry->command->databases == DATABASES_SELECTED;
 }
 
+uint32_t database_after(const struct keyspace *keyspace, uint32_t db,
+                        const struct command_entry *entry, const struct bytes *argv, uint32_t argc)
+{
+    bool is_select = entry->command->databases == DATABASES_ARGUMENTS && argc == 2;
+    int64_t next;
+    if (!is_select || !number_parse(argv[1], &next)) return db;
+    return keyspace_has_database(keyspace, next) ? (uint32_t)next : db;
+}
+
+/* A command that is being queued will run after the SELECTs that were queued before it. */
+static uint32_t database_of(const struct call *call)
+{
+    const struct session *session = call->session;
+    bool is_queued = session->flags & SESSION_MULTI && !(call->entry->flags & CMD_NOT_QUEUED);
+    return (uint32_t)(is_queued ? session->queue_db : session->db);
+}
+
+static bool writes_to_closed(const struct permit *permit, uint32_t db, uint32_t flags)
+{
+    return permit->has_closed_databases && flags & (CMD_WRITE | CMD_MAY_REPLICATE) &&
+           !(flags & CMD_PUBSUB) && database_set_contains(&permit->closed_databases, db);
+}
+
 /* Shard channels belong to no database, so they keep their own hash. */
 static void slot_of_request(struct engine *engine, uint32_t db, const struct command_entry *entry,
                             const struct bytes *argv, uint32_t argc, struct slot_keys *keys)
 {
     bool is_pinned = keyspace_is_pinned(engine->keyspace, db) && !names_channels(entry->command);
+    uint32_t count_before = keys->count;
     if (is_pinned && uses_whole_database(entry)) {
         slot_add(keys, pinned_slot(db));
-        return;
+    } else if (entry->key_shape != KEYS_ABSENT && keys_find(entry, argv, argc, &engine->places)) {
+        const struct key_place *places = engine->places.items;
+        for (uint32_t i = 0; i < engine->places.count && !keys->is_crossing; i++)
+            slot_add(keys, is_pinned ? pinned_slot(db) : key_slot(argv[places[i].index]));
     }
-    if (entry->key_shape == KEYS_ABSENT) return;
-    if (!keys_find(entry, argv, argc, &engine->places)) return;
-    for (uint32_t i = 0; i < engine->places.count && !keys->is_crossing; i++)
-        slot_add(keys, is_pinned ? pinned_slot(db) : key_slot(argv[engine->places.items[i].index]));
+    if (keys->count == count_before) return;
+    keys->is_pinned |= is_pinned;
+    keys->is_closed |= writes_to_closed(&engine->permit, db, entry->flags);
 }
 
 struct slot_keys refusal_slot_of(struct engine *engine, uint32_t db,
@@ -94,20 +121,24 @@ struct slot_keys refusal_slot_of(struct engine *engine, uint32_t db,
 static struct slot_keys slot_find(struct engine *engine, const struct call *call)
 {
     struct slot_keys keys = { .slot = -1 };
-    uint32_t db = (uint32_t)call->session->db;
-    if (call->first_key_index > 0 && call->entry->key_shape == KEYS_ONE) {
+    uint32_t db = database_of(call);
+    if (call->first_key_index > 0 && call->entry->key_shape == KEYS_ONE &&
+        call->first_key->db == db && !keyspace_is_pinned(engine->keyspace, db)) {
         slot_add(&keys, call->first_key->slot);
+        keys.is_closed = writes_to_closed(&engine->permit, db, call->entry->flags);
     } else if (call->command->flags & CMD_IS_EXEC) {
         for (struct queued_command *queued = call->session->queue_first; queued != NULL;
-             queued = queued->next)
+             queued = queued->next) {
             slot_of_request(engine, db, queued->entry, queued->argv, queued->argc, &keys);
+            db = database_after(engine->keyspace, db, queued->entry, queued->argv, queued->argc);
+        }
     } else {
         slot_of_request(engine, db, call->entry, call->argv, call->argc, &keys);
     }
     return keys;
 }
 
-static uint32_t missing_of_request(struct engine *engine, const struct session *session,
+static uint32_t missing_of_request(struct engine *engine, uint32_t db,
                                    const struct command_entry *entry, const struct bytes *argv,
                                    uint32_t argc)
 {
@@ -115,8 +146,7 @@ static uint32_t missing_of_request(struct engine *engine, const struct session *
     if (entry->key_shape == KEYS_ABSENT) return 0;
     if (!keys_find(entry, argv, argc, &engine->places)) return 0;
     for (uint32_t i = 0; i < engine->places.count; i++) {
-        struct key key = keyspace_key(engine->keyspace, (uint32_t)session->db,
-                                      argv[engine->places.items[i].index]);
+        struct key key = keyspace_key(engine->keyspace, db, argv[engine->places.items[i].index]);
         if (keyspace_peek(engine->keyspace, &engine->access, &key) == NULL) missing++;
     }
     return missing;
@@ -125,13 +155,15 @@ static uint32_t missing_of_request(struct engine *engine, const struct session *
 /* How many of the keys are not here: asked only while a slot is on its way. */
 static uint32_t count_missing(struct engine *engine, const struct call *call)
 {
+    uint32_t db = database_of(call);
     if (!(call->command->flags & CMD_IS_EXEC))
-        return missing_of_request(engine, call->session, call->entry, call->argv, call->argc);
+        return missing_of_request(engine, db, call->entry, call->argv, call->argc);
     uint32_t missing = 0;
     for (struct queued_command *queued = call->session->queue_first; queued != NULL;
-         queued = queued->next)
-        missing +=
-            missing_of_request(engine, call->session, queued->entry, queued->argv, queued->argc);
+         queued = queued->next) {
+        missing += missing_of_request(engine, db, queued->entry, queued->argv, queued->argc);
+        db = database_after(engine->keyspace, db, queued->entry, queued->argv, queued->argc);
+    }
     return missing;
 }
 
@@ -194,6 +226,12 @@ static void decide_migrating(struct engine *engine, const struct call *call,
                              const struct slot_keys *keys, struct refusal *refusal)
 {
     const struct permit *permit = &engine->permit;
+    /* The slot was opened before the database was pinned, so that is empty. It must stay so: the
+     * tool that ends the migration would leave its keys behind. */
+    if (keys->is_pinned) {
+        refuse(refusal, error_pinned_slot_open);
+        return;
+    }
     if (call->command->flags & CMD_IS_MIGRATE || is_shard_pubsub(call)) return;
     uint32_t missing = count_missing(engine, call);
     if (missing == 0) return;
@@ -218,6 +256,7 @@ static void decide_slot(struct engine *engine, const struct call *call, uint32_t
     case SLOT_SERVED: return;
     case SLOT_MIGRATING_AWAY: decide_migrating(engine, call, keys, refusal); return;
     case SLOT_ARRIVING:
+        if (keys->is_pinned) break;
         if (flags & CMD_IS_MIGRATE) return;
         /* A target that was replaced may still get ASK, and its data may be far behind. */
         if (!is_asking || (permit->is_replica && !reads_replica)) break;
@@ -339,6 +378,7 @@ static void decide_cluster(struct engine *engine, const struct call *call, uint3
         if (refusal->text[0] != '\0') return;
     }
     decide_slot(engine, call, flags, &keys, refusal);
+    if (refusal->text[0] == '\0' && keys.is_closed) refuse(refusal, error_replica_differs);
     bool needs_lease = is_write || (permit->reads_need_lease && !is_shard_pubsub(call));
     if (refusal->text[0] == '\0' && needs_lease && !has_lease) lack_lease(call, refusal);
     if (refusal->text[0] == '\0' && needs_lease) await_handover(call, refusal);
@@ -464,7 +504,8 @@ uint32_t refusal_stops(const struct engine *engine)
     if (!is_in_order || coroutine_is_unfinished(&engine->runner.coroutine)) return STOPS_ALL;
     uint32_t stops = engine->waits.mask;
     if (permit->misconf != NULL) stops |= CMD_WRITE | CMD_IN_MISCONF;
-    if (permit->is_replica || permit->lacks_replicas) stops |= CMD_WRITE;
+    if (permit->is_replica || permit->lacks_replicas || permit->has_closed_databases)
+        stops |= CMD_WRITE;
     if (!permit_has_lease(permit, engine->clock.now_ms))
         stops |= permit->reads_need_lease ? CMD_WRITE | CMD_READ : CMD_WRITE;
     if (engine->room.is_lacking) stops |= CMD_DENY_OOM;

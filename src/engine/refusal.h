@@ -21,7 +21,12 @@ struct slot_keys {
     int32_t slot; /* -1: no keys */
     uint32_t count;
     bool is_crossing;
+    bool is_pinned; /* it uses a pinned database */
+    bool is_closed; /* it may write to one of the permit's closed databases */
 };
+/* The database that is selected after this request, if `db` was before it. */
+uint32_t database_after(const struct keyspace *keyspace, uint32_t db,
+                        const struct command_entry *entry, const struct bytes *argv, uint32_t argc);
 /* For a request of valid arity in database `db`. In a pinned database, scripts and commands over
  * the whole database, such as SCAN, have its slot even without keys. */
 struct slot_keys refusal_slot_of(struct engine *engine, uint32_t db,

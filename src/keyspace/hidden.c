@@ -28,9 +28,10 @@ void keyspace_hide_slot(struct keyspace *keyspace, uint32_t slot, bool is_hidden
         resume_expiry(keyspace, db, slot);
 }
 
-bool keyspace_key_is_hidden(const struct keyspace *keyspace, struct bytes key)
+bool keyspace_key_is_hidden(const struct keyspace *keyspace, uint32_t db, struct bytes key)
 {
-    return keyspace->hidden_count > 0 && slot_is_hidden(keyspace, key_slot(key));
+    return keyspace->hidden_count > 0 &&
+           slot_is_hidden(keyspace, keyspace_slot_of(keyspace, db, key));
 }
 
 size_t keyspace_shown_count(const struct keyspace *keyspace, uint32_t db)

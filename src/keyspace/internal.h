@@ -192,6 +192,7 @@ struct keyspace {
     uint32_t lfu_log_factor;
     uint32_t lfu_decay_minutes;
     bool is_clustered;
+    uint32_t hashed_below; /* keys of these databases have the slot of their hash: a shortcut */
     uint32_t database_count;
     struct database *databases; /* owned */
     struct minima ends;         /* of each database a time before which nothing in it ends */

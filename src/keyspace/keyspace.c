@@ -24,6 +24,9 @@ struct keyspace *keyspace_create(const struct keyspace_options *options)
     if (options->is_clustered) keyspace->layout.pinned = options->pinned;
     uint32_t count = MAX(options->database_count, database_set_end(&keyspace->layout.pinned));
     keyspace->database_count = count;
+    while (options->is_clustered && keyspace->hashed_below < count &&
+           !keyspace_is_pinned(keyspace, keyspace->hashed_below))
+        keyspace->hashed_below++;
     keyspace->databases = memory_alloc_zero(count * sizeof(struct database));
     minima_resize(&keyspace->ends, count);
     prng_init(&keyspace->prng, options->seed);
@@ -75,8 +78,22 @@ void keyspace_set_clock(struct keyspace *keyspace, enum keyspace_clock clock,
 
 struct key keyspace_key(const struct keyspace *keyspace, uint32_t db, struct bytes bytes)
 {
-    uint32_t slot = keyspace->is_clustered ? keyspace_slot_of(keyspace, db, bytes) : 0;
-    return keyspace_key_in_slot(keyspace, db, slot, bytes);
+    uint32_t slot = 0;
+    if (db < keyspace->hashed_below)
+        slot = key_slot(bytes);
+    else if (keyspace->is_clustered)
+        slot = keyspace_slot_of(keyspace, db, bytes);
+    return (struct key){
+        .bytes = bytes, .hash = hash_bytes(&keyspace->rules.hash_key, bytes), .slot = slot, .db = db
+    };
+}
+
+struct key keyspace_key_in(const struct keyspace *keyspace, const struct key *key, uint32_t db)
+{
+    struct key other = { .bytes = key->bytes, .hash = key->hash, .slot = key->slot, .db = db };
+    if (keyspace_is_pinned(keyspace, key->db) || keyspace_is_pinned(keyspace, db))
+        other.slot = keyspace_slot_of(keyspace, db, key->bytes);
+    return other;
 }
 
 struct key keyspace_key_in_slot(const struct keyspace *keyspace, uint32_t db, uint32_t slot,

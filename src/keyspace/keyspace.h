@@ -64,17 +64,10 @@ struct key {
     uint64_t moves;
 };
 
-/* The same key of another database. */
-static inline struct key keyspace_key_in(const struct key *key, uint32_t db)
-{
-    struct key other = *key;
-    other.db = db;
-    other.proposed = NULL;
-    return other;
-}
-
 struct key keyspace_key(const struct keyspace *keyspace, uint32_t db, struct bytes bytes);
-/* As above when the router knows the slot already. */
+/* The same key of another database, where it may have another slot. */
+struct key keyspace_key_in(const struct keyspace *keyspace, const struct key *key, uint32_t db);
+/* As keyspace_key, when the router knows the slot already. */
 struct key keyspace_key_in_slot(const struct keyspace *keyspace, uint32_t db, uint32_t slot,
                                 struct bytes bytes);
 
@@ -187,6 +180,10 @@ time_ms keyspace_next_expiry_ms(struct keyspace *keyspace);
 /* Watches the key for this watcher, once: false when it did so already. */
 bool keyspace_watch(struct keyspace *keyspace, const struct access *access, struct watcher *watcher,
                     const struct key *key);
+/* Watchers of keys in such slots are dirty, whether those keys exist or not. */
+void keyspace_abandon_watches(struct keyspace *keyspace,
+                              bool (*has_left)(const void *context, uint32_t slot),
+                              const void *context);
 /* How many different keys somebody watches. */
 size_t keyspace_watched_count(const struct keyspace *keyspace);
 /* Must EXEC fail? True when a watched key changed, or existed and has expired since. */
@@ -232,7 +229,7 @@ void keyspace_walk_init(struct keyspace_walk *walk);
 /* The next entry, with db and slot in the walk saying where it is; NULL at the end. */
 const struct entry *keyspace_walk_next(const struct keyspace *keyspace, struct keyspace_walk *walk);
 
-/* ---- Databases and slots ---- */
+/* ---- Databases and slots; pinned.h has more about pinned databases ---- */
 
 /* One more than the highest number. Numbers below a pinned database may be unused. */
 uint32_t keyspace_database_count(const struct keyspace *keyspace);

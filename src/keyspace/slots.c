@@ -32,6 +32,30 @@ static enum presence find_in_reach(const void *context, struct bytes key)
     return MAX(first, find_in(reach->second, reach->second_db, key, reach));
 }
 
+struct departure {
+    const struct keyspace *keyspace;
+    uint32_t db;
+    bool (*has_left)(const void *context, uint32_t slot);
+    const void *context;
+};
+
+static enum presence find_departed(const void *context, struct bytes key)
+{
+    const struct departure *departure = context;
+    uint32_t slot = keyspace_slot_of(departure->keyspace, departure->db, key);
+    return departure->has_left(departure->context, slot) ? KEY_ALIVE : KEY_ABSENT;
+}
+
+void keyspace_abandon_watches(struct keyspace *keyspace,
+                              bool (*has_left)(const void *context, uint32_t slot),
+                              const void *context)
+{
+    for (uint32_t db = 0; db < keyspace->database_count && keyspace->watches.count > 0; db++) {
+        struct departure departure = { keyspace, db, has_left, context };
+        watches_touch_found(&keyspace->watches, db, find_departed, &departure);
+    }
+}
+
 static void tell_flushed(struct keyspace *keyspace, const struct access *access, uint32_t db,
                          int32_t slot)
 {

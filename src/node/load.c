@@ -129,13 +129,24 @@ static void log_loaded(struct node *node, const char *source)
 
 /* ---- the stages --------------------------------------------------------------------------- */
 
+static enum err check_pinned(struct node *node)
+{
+    const struct load *load = node->load;
+    if (load->aof != NULL && load->aof->has_data)
+        return reconcile_pinned(node, &load->aof->replay.summary.pinned);
+    if (load->rdb_load.reader == NULL) return ERR_NONE;
+    return reconcile_pinned(node, &snapshot_reader_result(load->rdb_load.reader)->pinned);
+}
+
 static enum err finish(struct node *node, const struct snapshot_lineage *lineage)
 {
     struct load *load = node->load;
+    enum err err = check_pinned(node);
+    if (err) return err;
     /* What was loaded counts neither towards a save point, nor as a write that a crash can lose. */
     node->snapshots->dirty_saved = keyspace_dirty(node->keyspace);
     if (lineage != NULL && lineage->is_known) follow_take_lineage(node, lineage);
-    enum err err = load->aof != NULL ? aof_load_finish(load->aof, node) : ERR_NONE;
+    err = load->aof != NULL ? aof_load_finish(load->aof, node) : ERR_NONE;
     if (err) return err;
     load_fini(node);
     reconcile_slots(node);

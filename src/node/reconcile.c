@@ -9,13 +9,50 @@
  * committed before this node has saved that. So keys are deleted only once it serves. */
 #include "node/reconcile.h"
 
+#include "base/log.h"
 #include "cluster/view.h"
+#include "keyspace/pinned.h"
 #include "node/bus/bus.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"
 #include "node/core/events.h"
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
+#include "node/snapshot/snapshots.h"
+
+static bool shard_has_all_slots(const struct node *node)
+{
+    ptrdiff_t primary = MAX(cluster_peer_primary(node->cluster, 0), 0);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        struct slot_view view;
+        cluster_slot_view(node->cluster, slot, &view);
+        if (view.owner != primary || view.state != SLOT_STABLE) return false;
+        if (cluster_slot_is_in_transfer(node->cluster, slot)) return false;
+    }
+    return true;
+}
+
+enum err reconcile_pinned(struct node *node, const struct database_set *recorded)
+{
+    int32_t db = keyspace_pinned_conflict(node->keyspace, recorded);
+    if (db < 0) return ERR_NONE;
+    bool is_pinned = keyspace_is_pinned(node->keyspace, (uint32_t)db);
+    if (shard_has_all_slots(node)) {
+        node_emit(node, EVENT_PINNED_DATABASE_CHANGED, .count = db,
+                  .cause = is_pinned ? "pinned" : "ordinary");
+        snapshots_renew(node); /* the old file would stop a start after a slot has left */
+        return ERR_NONE;
+    }
+    log_warning("Database %d has %zu keys that were written while it was %s, but "
+                "'cluster-pinned-databases' %s it. They would change their slots, and this shard "
+                "does not own all slots. Nothing was changed. Exiting.",
+                db, keyspace_count(node->keyspace, (uint32_t)db),
+                is_pinned ? "not pinned" : "pinned", is_pinned ? "names" : "does not name");
+    log_warning("Start with the value that the other nodes have. To give keys a database of the "
+                "other kind, load a backup or an RDB file with 'eir-cli --cluster restore'. A "
+                "replica can also start without its snapshot and AOF.");
+    return ERR_INVALID;
+}
 
 static void take_slots(struct node *node, const struct slot_set *slots)
 {

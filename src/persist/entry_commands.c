@@ -412,3 +412,13 @@ void entry_commands_write_select(uint32_t db, struct buffer *into)
     struct bytes argv[] = { BYTES("SELECT"), bytes_of(text, number_print(db, text)) };
     resp_write_command(into, COUNT_OF(argv), argv);
 }
+
+void entry_commands_write_pinned(const struct database_set *pinned, struct buffer *into)
+{
+    struct buffer name = { 0 };
+    buffer_append_text(&name, PINNED_RECORD);
+    database_set_print(pinned, &name);
+    struct bytes argv[] = { buffer_bytes(&name) };
+    resp_write_command(into, COUNT_OF(argv), argv);
+    buffer_fini(&name);
+}

@@ -30,9 +30,13 @@ enum rdb_opcode {
     RDB_RESIZE = 251,
     RDB_EXPIRE_MS = 252,
     RDB_EXPIRE_S = 253,
-    RDB_SELECT = 254,
+    RDB_SELECT = 254, /* a pinned database has RDB_PINNED added to its number */
     RDB_END = 255,
 };
+
+/* No server has so many databases. So Valkey and earlier releases, which would hash the keys and
+ * delete those of other nodes' slots, refuse the file, and do not take it for damaged. */
+#define RDB_PINNED (UINT64_C(1) << 31)
 
 #define RDB_TYPE_STRING      0
 #define RDB_TYPE_MODULE      7

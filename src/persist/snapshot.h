@@ -109,6 +109,7 @@ void snapshot_forget(struct disk *disk, long process_id);
 /* A key as it stands in the file, with its value. */
 struct snapshot_record {
     struct bytes key;
+    uint32_t slot;     /* that it had at the file's writer */
     time_ms expiry_ms; /* EXPIRY_NONE: none */
     const char *unsupported_type; /* not NULL: it was walked over; what follows says nothing */
     enum value_type type;
@@ -120,7 +121,7 @@ struct snapshot_record {
 enum snapshot_sight {
     SNAPSHOT_SEES_VERSION,  /* number, is_relaxed */
     SNAPSHOT_SEES_FIELD,    /* an auxiliary one: name, value */
-    SNAPSHOT_SEES_DATABASE, /* number; keys that follow are in it */
+    SNAPSHOT_SEES_DATABASE, /* number, is_pinned; keys that follow are in it */
     SNAPSHOT_SEES_MODULE,   /* auxiliary data of one: name */
     SNAPSHOT_SEES_LIBRARY,  /* of functions: value */
     SNAPSHOT_SEES_KEY,      /* name; its value follows */
@@ -132,6 +133,7 @@ struct snapshot_sighting {
     enum snapshot_sight sight;
     uint64_t offset;
     uint64_t number;
+    bool is_pinned;
     bool is_relaxed; /* a node reads that version with rdb-version-check relaxed only */
     struct bytes name;
     struct bytes value;
@@ -159,6 +161,7 @@ struct snapshot_reader_options {
     bool skips_unsupported; /* skip-unsupported-keys; else such keys refuse it, at its end */
     bool ignores_checksum; /* rdbchecksum no */
     bool keeps_libraries;  /* function libraries are taken out of the result; else refused */
+    bool keeps_slots; /* refuses a key whose database is pinned only here or only in the file */
 };
 
 /* What was read and has no place in Eir, though the keys were kept: tell the operator. */
@@ -181,6 +184,7 @@ static inline void snapshot_losses_add(struct snapshot_losses *sum,
 struct snapshot_result {
     struct snapshot_lineage lineage;
     struct restore_mark restore_mark;
+    struct database_set pinned; /* of the databases that have keys in the file */
     int version; /* also if it is refused */
     char server_version[32]; /* of the writer; empty: not told */
     int64_t created_s;       /* ctime; 0: not told */
@@ -215,6 +219,9 @@ bool snapshot_reader_is_refused(const struct snapshot_reader *reader);
 NODISCARD enum err snapshot_reader_end(struct snapshot_reader *reader);
 const struct snapshot_result *snapshot_reader_result(const struct snapshot_reader *reader);
 const struct snapshot_error *snapshot_reader_error(const struct snapshot_reader *reader);
+/* For the callbacks: the database of the key at hand, and the slot that it had at the writer. */
+uint32_t snapshot_reader_database(const struct snapshot_reader *reader);
+uint32_t snapshot_reader_slot(const struct snapshot_reader *reader, struct bytes key);
 /* Bytes of its buffers, which grow with the longest string. */
 size_t snapshot_reader_buffer_bytes(const struct snapshot_reader *reader);
 

@@ -10,6 +10,7 @@
  * value are deferred until it is complete. */
 #include "base/ensure.h"
 #include "base/number.h"
+#include "keyspace/pinned.h"
 #include "persist/entry_commands.h"
 #include "persist/internal.h"
 #include "persist/snapshot_steps.h"
@@ -119,7 +120,7 @@ static void put_database(struct snapshot_encoder *encoder, uint32_t db)
 {
     struct database_size *size = &encoder->sizes[db];
     rdb_put_byte(&encoder->out, RDB_SELECT);
-    rdb_put_length(&encoder->out, db);
+    rdb_put_length(&encoder->out, keyspace_is_pinned(encoder->keyspace, db) ? RDB_PINNED + db : db);
     if (size->keys == 0) return;
     rdb_put_byte(&encoder->out, RDB_RESIZE);
     rdb_put_length(&encoder->out, size->keys);
@@ -303,6 +304,8 @@ struct snapshot_encoder *snapshot_encoder_create(struct keyspace *keyspace,
     rdb_writer_init(&encoder->out, NULL, options->is_compressed && !options->is_packed, false);
     encoder->out.chunks = &encoder->ready.chunks;
     if (options->is_commands) {
+        if (!database_set_is_empty(keyspace_pinned(keyspace)))
+            entry_commands_write_pinned(keyspace_pinned(keyspace), &encoder->text);
         entry_commands_write_header(options, &encoder->text);
         put_text(encoder);
     } else {

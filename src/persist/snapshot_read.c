@@ -49,7 +49,8 @@ struct snapshot_reader {
     uint8_t type; /* of the record at hand */
     uint64_t crc;
 
-    uint32_t db;
+    uint32_t db;         /* stays 0 for a visitor */
+    int32_t pinned_slot; /* of the selected database, as the file has it; -1: not pinned */
     time_ms expiry_ms; /* these belong to the next key */
     int64_t idle_s;    /* -1: not told */
     int frequency;     /* -1: not told */
@@ -71,6 +72,7 @@ struct snapshot_reader *snapshot_reader_create(const struct snapshot_reader_opti
     (void)buffer_reserve(&reader->key, 1); /* an empty key must not be a null pointer */
     reader->state = READER_HEADER;
     reader->needed = RDB_HEADER_SIZE;
+    reader->pinned_slot = -1;
     reader->expiry_ms = EXPIRY_NONE;
     reader->idle_s = -1;
     reader->frequency = -1;
@@ -113,6 +115,16 @@ const struct snapshot_result *snapshot_reader_result(const struct snapshot_reade
 const struct snapshot_error *snapshot_reader_error(const struct snapshot_reader *reader)
 {
     return &reader->error;
+}
+
+uint32_t snapshot_reader_database(const struct snapshot_reader *reader)
+{
+    return reader->db;
+}
+
+uint32_t snapshot_reader_slot(const struct snapshot_reader *reader, struct bytes key)
+{
+    return reader->pinned_slot >= 0 ? (uint32_t)reader->pinned_slot : key_slot(key);
 }
 
 size_t snapshot_reader_buffer_bytes(const struct snapshot_reader *reader)
@@ -309,20 +321,33 @@ static enum rdb_token step_aux(struct snapshot_reader *reader, struct rdb_cursor
 
 static enum rdb_token step_select(struct snapshot_reader *reader, struct rdb_cursor *cursor)
 {
+    const struct keyspace *keyspace = reader->options.keyspace;
     uint64_t db;
-    uint32_t count = keyspace_database_count(reader->options.keyspace);
     enum rdb_token token = rdb_take_length(cursor, &db);
     if (token != RDB_OK) return token;
+    bool is_pinned = db >= RDB_PINNED && db < RDB_PINNED + DATABASE_SET_LIMIT;
+    if (is_pinned) {
+        db -= RDB_PINNED;
+        database_set_add(&reader->result.pinned, (uint32_t)db);
+    }
+    reader->pinned_slot = is_pinned ? (int32_t)pinned_slot((uint32_t)db) : -1;
     reader_tell(reader, cursor,
-                (struct snapshot_sighting){ .sight = SNAPSHOT_SEES_DATABASE, .number = db });
+                (struct snapshot_sighting){
+                    .sight = SNAPSHOT_SEES_DATABASE, .number = db, .is_pinned = is_pinned });
     if (reader->options.visit != NULL) return RDB_OK; /* how many there are is the node's choice */
-    if (db >= count)
+    if (keyspace_has_database(keyspace, (int64_t)db)) {
+        reader->db = (uint32_t)db;
+        return RDB_OK;
+    }
+    if (is_pinned && keyspace_is_clustered(keyspace))
         return reader_refuse(reader, cursor, ERR_INVALID,
-                             "database %" PRIu64 ", but only %" PRIu32 
-                             " are configured; raise 'databases' or 'cluster-databases'",
-                             db, count);
-    reader->db = (uint32_t)db;
-    return RDB_OK;
+                             "database %" PRIu64 " is pinned, but 'cluster-pinned-databases' does "
+                             "not name it; add it there",
+                             db);
+    return reader_refuse(reader, cursor, ERR_INVALID,
+                         "database %" PRIu64 ", but only %" PRIu32
+                         " are configured; raise 'databases' or 'cluster-databases'",
+                         db, keyspace_layout(keyspace)->count);
 }
 
 /* RESIZEDB and the slot information of 8.x: hints about sizes that we need not believe. */
@@ -467,6 +492,7 @@ static void tell_record(struct snapshot_reader *reader, const struct rdb_cursor 
                                       .type = value->type,
                                       .text = value->text,
                                       .object = value->object };
+    record.slot = snapshot_reader_slot(reader, record.key);
     if (reader->codec->step == NULL) record.unsupported_type = reader->unsupported_type;
     if (reader->state == READER_SKIP) record.skipped_size = reader->skip.size;
     reader_tell(reader, cursor,
@@ -553,6 +579,12 @@ static enum rdb_token put_key(struct snapshot_reader *reader, struct rdb_cursor 
     struct access access = { .wall_ms = reader->options.wall_ms, .ignores_expiry = true };
     struct put put = { .expiry_ms = reader->expiry_ms };
     struct key key = keyspace_key(keyspace, reader->db, buffer_bytes(&reader->key));
+    if (reader->options.keeps_slots && keyspace_is_clustered(keyspace) &&
+        keyspace_is_pinned(keyspace, reader->db) != (reader->pinned_slot >= 0))
+        return reader_refuse(reader, cursor, ERR_INVALID,
+                             "database %" PRIu32
+                             " is pinned only %s; see 'cluster-pinned-databases'",
+                             reader->db, reader->pinned_slot >= 0 ? "in the snapshot" : "here");
     size_t count = keyspace_count(keyspace, reader->db);
     enum snapshot_duplicate duplicate = DUPLICATE_IS_ERROR;
     if (reader->options.on_duplicate != NULL)

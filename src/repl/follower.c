@@ -202,6 +202,12 @@ void follower_offer_field_expiry(struct follower *follower, bool is_used)
     follower->needs_field_expiry = is_used;
 }
 
+void follower_set_disputed(struct follower *follower, const struct database_set *disputed)
+{
+    ensure(follower->magic == FOLLOWER_MAGIC);
+    follower->disputed = *disputed;
+}
+
 void follower_look(const struct follower *follower, time_ms now_ms, struct follower_view *view)
 {
     ensure(follower->magic == FOLLOWER_MAGIC);
@@ -219,5 +225,8 @@ void follower_look(const struct follower *follower, time_ms now_ms, struct follo
         .node_id = follower->node_id,
         .knows_functions = follower->capabilities & CAPABILITY_FUNCTIONS,
         .standalone_databases = follower->standalone_databases,
+        .is_slotless = follower->capabilities & CAPABILITY_SLOTLESS,
+        .pinned = &follower->pinned,
+        .disputed = &follower->disputed,
     };
 }

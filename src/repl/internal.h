@@ -24,6 +24,7 @@ void repl_emit_event(struct repl_effects *effects, const struct event *event);
 
 #define CAPABILITY_PROCESS "eir-process:" /* and the replica's incarnation, in decimal */
 #define CAPABILITY_REDIS   "eir-redis"    /* it can run the writes that Redis replicates */
+#define CAPABILITY_NO_SLOTS "eir-no-slots" /* it keeps no slots, and can read pinned databases */
 #define ACK_FSYNC          "EIR-FSYNC"    /* the last pair of an ACK: only its FACK is safe */
 
 /* ---- the feeding half ---- */
@@ -44,6 +45,7 @@ enum follower_capability {
     CAPABILITY_NO_LIBRARIES = 1 << 6, /* it has none, and may have skipped some */
     CAPABILITY_REDIS_WRITES = 1 << 7, /* CAPABILITY_REDIS */
     CAPABILITY_RDB_CHANNEL = 1 << 8,  /* never used, but only Redis 8 says it */
+    CAPABILITY_SLOTLESS = 1 << 9,     /* CAPABILITY_NO_SLOTS */
 };
 
 /* Followed by the number of databases: the replica has cluster-client-mode standalone. */
@@ -71,6 +73,8 @@ struct follower {
     uint16_t port;
     uint32_t capabilities;
     uint32_t standalone_databases; /* see CAPABILITY_STANDALONE; 0: not said */
+    struct database_set pinned;    /* REPLCONF eir-pinned */
+    struct database_set disputed;  /* see follower_set_disputed */
     bool refuses_libraries; /* see follower_offer_libraries */
     bool misses_libraries;
     bool needs_field_expiry; /* see follower_offer_field_expiry */

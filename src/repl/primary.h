@@ -17,6 +17,7 @@
 #ifndef EIR_REPL_PRIMARY_H
 #define EIR_REPL_PRIMARY_H
 
+#include "base/database_set.h"
 #include "repl/backlog.h"
 #include "repl/effects.h"
 
@@ -161,6 +162,9 @@ struct follower_view {
     const char *node_id; /* 40 characters, terminated; empty when not told */
     bool knows_functions; /* it said so; Valkey knows them without a word */
     uint32_t standalone_databases; /* in standalone client mode it has so many; else 0 */
+    bool is_slotless;              /* it said that it keeps no slots, and reads pinned databases */
+    const struct database_set *pinned;   /* borrowed; as it said, so empty for Valkey */
+    const struct database_set *disputed; /* borrowed */
 };
 void follower_look(const struct follower *follower, time_ms now_ms, struct follower_view *view);
 bool follower_is_replica(const struct follower *follower); /* WAITING and above */
@@ -169,6 +173,8 @@ bool follower_is_replica(const struct follower *follower); /* WAITING and above 
 void follower_offer_libraries(struct follower *follower, bool can_load);
 /* Before PSYNC: whether the data hold hash fields that expire, which RDB version 11 cannot. */
 void follower_offer_field_expiry(struct follower *follower, bool is_used);
+/* Before PSYNC: notes the databases whose keys it must not get. The node sees to that. */
+void follower_set_disputed(struct follower *follower, const struct database_set *disputed);
 const char *follower_state_text(enum follower_state state);
 /* Everybody that is a replica, in the order of their coming. */
 void primary_each(const struct primary *primary, time_ms now_ms,

@@ -7,6 +7,9 @@
 /* Before a login, a primary takes no request of more than ten words, as our REPLCONF capa can be.
  * It then closes the connection, so no answer to PSYNC will give the reason. */
 bool refusal_ends_handshake(struct bytes line);
+/* The answer to PSYNC if keys do not fit the replica's pinned databases; a number follows. */
+#define REFUSAL_FOR_PINNED "NOMASTERLINK cluster-pinned-databases differs in database"
+bool refusal_is_for_pinned(struct bytes line);
 /* What the operator can do about it, to be appended to the line; may be empty. */
 const char *refusal_advice(struct bytes line);
 

@@ -108,6 +108,7 @@ static bool conf_capability(struct replconf *conf)
         { "eir-functions", CAPABILITY_FUNCTIONS },
         { "eir-no-libraries", CAPABILITY_NO_LIBRARIES },
         { CAPABILITY_REDIS, CAPABILITY_REDIS_WRITES },
+        { CAPABILITY_NO_SLOTS, CAPABILITY_SLOTLESS },
         { "rdb-channel-repl", CAPABILITY_RDB_CHANNEL },
     };
     for (size_t i = 0; i < COUNT_OF(known); i++) {
@@ -197,6 +198,12 @@ static bool conf_node_id(struct replconf *conf)
     return true;
 }
 
+static bool conf_pinned(struct replconf *conf)
+{
+    if (database_set_parse(conf->value, &conf->follower->pinned)) return true;
+    return answer_error_quoting(conf->follower, "ERR Invalid set of databases: ", conf->value);
+}
+
 static const struct {
     const char *name;
     bool (*run)(struct replconf *conf); /* false: an error was answered */
@@ -210,6 +217,7 @@ static const struct {
     { "rdb-channel", conf_rdb_channel },
     { "set-rdb-client-id", conf_rdb_client },
     { "set-cluster-node-id", conf_node_id },
+    { "eir-pinned", conf_pinned },
 };
 
 static bool replconf_option(struct replconf *conf, struct bytes name)

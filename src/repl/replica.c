@@ -14,12 +14,12 @@
 #include "repl/attempt_log.h"
 #include "repl/internal.h"
 #include "repl/refusal.h"
+#include "repl/replica_words.h"
 #include "repl/resync.h"
 #include "repl/stream.h"
 #include "repl/transfer.h"
 #include "resp/reply.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 
 #define LINE_SIZE_MAX   1024 /* of handshake answers; a FULLRESYNC line has some 80 bytes */
@@ -44,6 +44,7 @@ enum handshake_step {
     STEP_CAPABILITIES,
     STEP_VERSION,
     STEP_NODE_ID,
+    STEP_PINNED,
     STEP_COUNT,
 };
 
@@ -72,6 +73,7 @@ struct replica {
     bool is_draining;
     bool is_drained;
     bool has_synced;
+    bool is_unchecked, is_misfit; /* see struct replica_view */
     enum hand_over hand_over;
     unsigned quick_tries;
     bool was_connected; /* by the link at hand */
@@ -120,21 +122,6 @@ static void replica_move(struct replica *replica, enum replica_state next)
 {
     ensure(replica_may_become[replica->state] & 1u << next);
     replica->state = next;
-}
-
-const char *replica_state_text(enum replica_state state)
-{
-    static const char *const texts[] = {
-        [REPLICA_IDLE] = "none",
-        [REPLICA_WAITING] = "connect",
-        [REPLICA_CONNECTING] = "connecting",
-        [REPLICA_HANDSHAKE] = "handshake",
-        [REPLICA_SYNC] = "handshake",
-        [REPLICA_TRANSFER] = "sync",
-        [REPLICA_CONNECTED] = "connected",
-    };
-    ensure(state < COUNT_OF(texts));
-    return texts[state];
 }
 
 struct replica *replica_create(const struct replica_options *options, struct backlog *backlog,
@@ -324,32 +311,6 @@ static void say_auth(struct replica *replica, struct repl_effects *effects)
     replica->awaited |= 1u << STEP_AUTH;
 }
 
-static void say_capabilities(struct replica *replica, struct repl_effects *effects)
-{
-    char standalone[sizeof(CAPABILITY_STANDALONE) + NUMBER_TEXT_MAX];
-    (void)snprintf(standalone, sizeof(standalone), CAPABILITY_STANDALONE "%d",
-                   replica->options.database_count);
-    char process[sizeof(CAPABILITY_PROCESS) + NUMBER_TEXT_MAX];
-    (void)snprintf(process, sizeof(process), CAPABILITY_PROCESS "%" PRIu64,
-                   replica->options.incarnation);
-    const char *names[] = { "eof", "psync2", CAPABILITY_REDIS,
-                            replica->options.hides_cluster ? standalone : NULL,
-                            replica->options.incarnation != 0 ? process : NULL,
-                            replica->options.is_link_safe ? "skip-rdb-checksum" : NULL,
-                            replica->options.wants_packed ? "lz4" : NULL,
-                            replica->options.node_id[0] != '\0' ? "eir-functions" : NULL,
-                            replica->doubts_libraries ? "eir-no-libraries" : NULL };
-    struct bytes words[1 + 2 * COUNT_OF(names)] = { BYTES("REPLCONF") };
-    size_t count = 1;
-    for (size_t i = 0; i < COUNT_OF(names); i++) {
-        if (names[i] == NULL) continue;
-        words[count++] = BYTES("capa");
-        words[count++] = bytes_text(names[i]);
-    }
-    say(replica, count, words, effects);
-    replica->awaited |= 1u << STEP_CAPABILITIES;
-}
-
 /* PING was answered: all the rest goes out at once. */
 static void say_who_we_are(struct replica *replica, struct repl_effects *effects)
 {
@@ -361,10 +322,15 @@ static void say_who_we_are(struct replica *replica, struct repl_effects *effects
     say_replconf(replica, STEP_PORT, "listening-port", port, effects);
     if (options->announced_ip[0] != '\0')
         say_replconf(replica, STEP_IP, "ip-address", options->announced_ip, effects);
-    say_capabilities(replica, effects);
+    replica_write_capabilities(options, replica->doubts_libraries, replica->output);
+    replica->awaited |= 1u << STEP_CAPABILITIES;
     say_replconf(replica, STEP_VERSION, "version", VALKEY_VERSION, effects);
     if (options->node_id[0] != '\0')
         say_replconf(replica, STEP_NODE_ID, "SET-CLUSTER-NODE-ID", options->node_id, effects);
+    replica->is_unchecked = false;
+    if (database_set_is_empty(&options->pinned)) return;
+    replica_write_pinned(options, replica->output);
+    replica->awaited |= 1u << STEP_PINNED;
 }
 
 static void say_psync(struct replica *replica, struct repl_effects *effects)
@@ -479,7 +445,11 @@ void replica_applied(struct replica *replica, time_ms now_ms, struct repl_effect
 static void go_online(struct replica *replica, int db, time_ms now_ms, struct repl_effects *effects)
 {
     backlog_start(replica->backlog);
+    replica->stream.lacked = replica->options.unused;
+    if (replica->is_unchecked)
+        database_set_add_all(&replica->stream.lacked, &replica->options.pinned);
     stream_begin(&replica->stream, db);
+    replica->is_misfit = false;
     replica_move(replica, REPLICA_CONNECTED);
     replica->was_connected = true;
     replica->has_synced = true;
@@ -580,7 +550,10 @@ static void answered_psync(struct replica *replica, struct bytes line, time_ms n
     } else if (bytes_starts_with(line, partial)) {
         partial_sync_begins(replica, bytes_trim(bytes_from(line, partial.size)), now_ms, effects);
     } else {
-        tell_not_yet(replica, line, effects);
+        if (refusal_is_for_pinned(line))
+            replica->is_misfit = true;
+        else
+            tell_not_yet(replica, line, effects);
         (void)snprintf(why, sizeof(why), "PSYNC answered: %.*s%s", (int)MIN(line.size, (size_t)80),
                        line.data, refusal_advice(line));
         lose_link(replica, why, now_ms, effects);
@@ -624,7 +597,15 @@ static void answered_handshake(struct replica *replica, struct bytes line, time_
         return;
     }
     /* A lack of credentials is reported once, with the answer to PSYNC. */
-    if (is_error && step > STEP_AUTH && !bytes_starts_with(line, BYTES("-NOAUTH")))
+    bool is_unknown = is_error && step > STEP_AUTH && !bytes_starts_with(line, BYTES("-NOAUTH"));
+    if (step == STEP_PINNED && is_unknown && replica->options.caution == REPLICA_REFUSES) {
+        reject_link(replica, "the primary does not support cluster-pinned-databases: upgrade it",
+                    now_ms, effects);
+        return;
+    }
+    if (step == STEP_PINNED)
+        replica->is_unchecked = is_error && replica->options.caution != REPLICA_TRUSTS;
+    if (is_unknown)
         repl_emit(effects, EVENT_REPLCONF_UNKNOWN, .node = event_primary(replica),
                   .quote = bytes_of(line.data, (size_t)shown));
     if (step == STEP_PING) say_who_we_are(replica, effects);
@@ -937,10 +918,16 @@ void replica_set_diverged(struct replica *replica, bool has_diverged)
     if (has_diverged) replica->has_synced = false;
 }
 
+void replica_set_misfit(struct replica *replica)
+{
+    replica->is_misfit = true;
+}
+
 void replica_promote(struct replica *replica, time_ms now_ms, struct repl_effects *effects)
 {
     stop_following(replica, now_ms, effects);
     stream_drop(&replica->stream);
+    replica->is_misfit = false;
     backlog_start(replica->backlog);
     backlog_fork_id(replica->backlog);
     const struct lineage *lineage = backlog_lineage(replica->backlog);
@@ -986,6 +973,8 @@ void replica_look(const struct replica *replica, struct replica_view *view)
         .is_draining = replica->is_draining,
         .is_drained = replica->is_drained,
         .has_synced = replica->has_synced,
+        .is_unchecked = replica->is_unchecked,
+        .is_misfit = replica->is_misfit && replica->state != REPLICA_IDLE,
         .refuses_snapshot = replica->reload.delay_ms != 0,
         .last_io_ms = replica->last_io_ms,
         .link_down_ms = replica->link_down_ms,

@@ -18,6 +18,7 @@
 #ifndef EIR_REPL_REPLICA_H
 #define EIR_REPL_REPLICA_H
 
+#include "base/database_set.h"
 #include "repl/backlog.h"
 #include "repl/effects.h"
 #include "resp/run.h"
@@ -42,6 +43,15 @@ struct replica_options {
     time_ms ack_period_ms;    /* 1000 */
     bool is_link_safe;        /* TLS: checksums of the snapshot may be skipped */
     bool wants_packed;        /* repl-compression: say `capa lz4` */
+    bool is_slotless;         /* it keeps no slots, so it can hold any pinned database */
+    struct database_set pinned; /* told to the primary, which then sends only keys that fit */
+    struct database_set unused; /* numbers below `database_count` that are no database */
+    /* What holds if the primary knows no pinned databases, and so checks nothing: */
+    enum replica_caution {
+        REPLICA_TRUSTS,  /* all its keys fit, since this shard has all slots */
+        REPLICA_CHECKS,  /* its writes to the pinned databases are refused */
+        REPLICA_REFUSES, /* it is not followed */
+    } caution;
 };
 
 struct replica;
@@ -135,6 +145,9 @@ void replica_applied(struct replica *replica, time_ms now_ms, struct repl_effect
  * goes on, but only the offset before it is acknowledged, until a full sync (resync.h). */
 void replica_refuse(struct replica *replica, struct bytes name);
 
+/* The primary's snapshot has keys that do not fit the pinned databases. A sync ends that state. */
+void replica_set_misfit(struct replica *replica);
+
 /* What our own append log has on disk, said with each ACK (FACK); -1: no append log. */
 void replica_set_durable(struct replica *replica, int64_t offset);
 
@@ -157,6 +170,8 @@ struct replica_view {
     bool is_draining;
     bool is_drained;
     bool has_synced;        /* completed a sync in this run */
+    bool is_unchecked;      /* REPLICA_CHECKS applies to this primary, and so to its snapshot */
+    bool is_misfit;         /* the primary has keys that its pinned databases keep it from having */
     bool refuses_snapshot;  /* it could not load this primary's last one, nor sync since */
     time_ms last_io_ms;     /* when the primary last sent anything (monotonic); 0: never */
     time_ms link_down_ms;   /* since when no stream flows (monotonic); 0: it does, or need not */

@@ -54,7 +54,8 @@ void stream_drop(struct stream *stream)
 
 static void choose_database(struct stream *stream, int db)
 {
-    stream->lacks_db = stream->db_count > 0 && db >= stream->db_count;
+    stream->lacks_db = (stream->db_count > 0 && db >= stream->db_count) ||
+                       database_set_contains(&stream->lacked, (uint64_t)db);
     if (!stream->lacks_db) stream->db = db;
 }
 

@@ -9,6 +9,7 @@
 #ifndef EIR_REPL_STREAM_H
 #define EIR_REPL_STREAM_H
 
+#include "base/database_set.h"
 #include "repl/backlog.h"
 #include "resp/request.h"
 #include "resp/run.h"
@@ -24,7 +25,8 @@ struct stream {
     size_t at;         /* the next command */
     int db;            /* selected at `at` */
     int db_count;      /* that this node has; 0: any number */
-    bool lacks_db;     /* the primary has selected one beyond them: its writes are skipped */
+    struct database_set lacked; /* others that it lacks, or must not take from this primary */
+    bool lacks_db;              /* the primary has selected such a one: its writes are skipped */
     bool is_refused;   /* a command between `start` and `at`, or the one there: stream_refuse */
     bool is_in_transaction;
     bool has_item;  /* `request` holds the command at `at` */

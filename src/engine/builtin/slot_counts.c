@@ -66,12 +66,14 @@ static size_t request_size(uint32_t argc, const struct bytes *argv)
 }
 
 /* That of the first key; -1: it has none. */
-static int32_t slot_of(struct engine *engine, const struct command_entry *entry, uint32_t argc,
-                       const struct bytes *argv)
+static int32_t slot_of(struct engine *engine, int32_t db, const struct command_entry *entry,
+                       uint32_t argc, const struct bytes *argv)
 {
     if (entry == NULL || entry->key_shape == KEYS_ABSENT) return -1;
     if (!keys_find(entry, argv, argc, &engine->places) || engine->places.count == 0) return -1;
-    return (int32_t)key_slot(argv[engine->places.items[0].index]);
+    const struct key_place *first = &engine->places.items[0];
+    if (first->flags & KEY_IS_CHANNEL) return key_slot(argv[first->index]);
+    return (int32_t)keyspace_slot_of(engine->keyspace, (uint32_t)db, argv[first->index]);
 }
 
 void slot_counts_request(struct engine *engine, const struct call *call,
@@ -81,7 +83,7 @@ void slot_counts_request(struct engine *engine, const struct call *call,
     int32_t slot = call->slot;
     uint64_t bytes_in = request->bytes_in;
     if (is_stream) {
-        slot = slot_of(engine, call->entry, call->argc, call->argv);
+        slot = slot_of(engine, call->session->db, call->entry, call->argc, call->argv);
         bytes_in = request_size(call->argc, call->argv);
     }
     if (slot < 0) return;
@@ -101,14 +103,15 @@ void slot_counts_waited(struct engine *engine, const struct waiter *waiter)
     count->bytes_in += waiter->uncounted.bytes_in;
 }
 
-void slot_counts_stream(struct engine *engine, uint32_t argc, const struct bytes *argv, size_t size)
+void slot_counts_stream(struct engine *engine, int32_t db, uint32_t argc, const struct bytes *argv,
+                        size_t size)
 {
     unsigned replicas = engine->slot_counts.replicas;
     if (replicas == 0) return;
     struct command_entry *entry = command_table_find(&engine->table, argv[0]);
     if (entry != NULL && entry->sub_count > 0 && argc > 1)
         entry = command_entry_find_sub(entry, argv[1]);
-    int32_t slot = slot_of(engine, entry, argc, argv);
+    int32_t slot = slot_of(engine, db, entry, argc, argv);
     if (slot >= 0) engine->slot_counts.of[slot].bytes_out += (uint64_t)size * replicas;
 }
 

@@ -58,7 +58,8 @@ static void tell(struct engine *engine, uint32_t class, const char *event, int32
                  struct bytes key)
 {
     if (!(engine->notified & class) || !pubsub_has_listeners(&engine->pubsub)) return;
-    if (keyspace_key_is_hidden(engine->keyspace, key)) return; /* its owner publishes its events */
+    /* The owner of a hidden key publishes its events. */
+    if (keyspace_key_is_hidden(engine->keyspace, (uint32_t)db, key)) return;
     struct bytes name = bytes_text(event);
     if (engine->notified & NOTIFY_KEYSPACE) publish(engine, "__keyspace@", db, key, name);
     if (engine->notified & NOTIFY_KEYEVENT) publish(engine, "__keyevent@", db, name, key);

@@ -111,9 +111,16 @@ static bool slot_is_elsewhere(const struct engine *engine, struct bytes name)
     return verdict == SLOT_UNASSIGNED || verdict == SLOT_ELSEWHERE;
 }
 
+static bool has_left(const void *permit, uint32_t slot)
+{
+    return ((const struct permit *)permit)->verdicts[slot] == SLOT_ELSEWHERE;
+}
+
 void engine_slots_changed(struct engine *engine)
 {
     if (!engine->permit.is_cluster) return;
+    /* Writes at the new owner mark nobody here, and the slot may be back before EXEC. */
+    keyspace_abandon_watches(engine->keyspace, has_left, &engine->permit);
     tracking_of_slots(engine);
     struct pubsub_space *space = &engine->pubsub.spaces[PUBSUB_SHARD];
     LIST_EACH(&space->order, struct channel, channel, order)

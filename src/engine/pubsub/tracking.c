@@ -9,6 +9,8 @@
 #include "engine/pubsub/tracking.h"
 
 #define EVICTED_A_TURN 1000 /* keys over the limit that one turn forgets */
+/* Keys are tracked by name, and a name has another slot in each pinned database. */
+#define SEVERAL_SLOTS SLOT_COUNT
 
 struct tracked_key {
     struct list_link in_slot;
@@ -16,7 +18,8 @@ struct tracked_key {
     uint64_t only;
     uint32_t count;
     uint32_t capacity;
-    size_t key_size;
+    uint64_t key_size : 48;
+    uint64_t slot : 16; /* of the list that it is in */
     char key[];
 };
 
@@ -82,8 +85,8 @@ static uint64_t hash_of(const struct tracking *tracking, struct bytes key)
 static struct list *keys_of_slot(struct tracking *tracking, unsigned slot)
 {
     if (tracking->slots == NULL) {
-        tracking->slots = memory_alloc(SLOT_COUNT * sizeof(*tracking->slots));
-        for (unsigned i = 0; i < SLOT_COUNT; i++) list_init(&tracking->slots[i]);
+        tracking->slots = memory_alloc((SEVERAL_SLOTS + 1) * sizeof(*tracking->slots));
+        for (unsigned i = 0; i <= SEVERAL_SLOTS; i++) list_init(&tracking->slots[i]);
     }
     return &tracking->slots[slot];
 }
@@ -99,9 +102,18 @@ static struct tracked_key *tracked_need(struct engine *engine, struct bytes key)
     tracked->ids = &tracked->only;
     if (key.size > 0) memcpy(tracked->key, key.data, key.size);
     table_insert(&tracking->keys, &tracking->key_rules, hash, tracked);
-    if (engine->permit.is_cluster)
-        list_append(keys_of_slot(tracking, key_slot(key)), &tracked->in_slot);
     return tracked;
+}
+
+static void file_under_slot(struct tracking *tracking, struct tracked_key *tracked, unsigned slot)
+{
+    if (tracked->in_slot.next != NULL) {
+        if (tracked->slot == slot) return;
+        list_remove(&tracked->in_slot);
+        slot = SEVERAL_SLOTS;
+    }
+    tracked->slot = slot;
+    list_append(keys_of_slot(tracking, slot), &tracked->in_slot);
 }
 
 /* Where the id stands, or where it belongs. */
@@ -130,9 +142,11 @@ static void tracked_grow(struct tracked_key *tracked)
     tracked->ids[0] = tracked->only;
 }
 
-static void remember(struct engine *engine, struct bytes key, uint64_t id)
+static void remember(struct engine *engine, uint32_t db, struct bytes key, uint64_t id)
 {
     struct tracked_key *tracked = tracked_need(engine, key);
+    if (engine->permit.is_cluster)
+        file_under_slot(&engine->tracking, tracked, keyspace_slot_of(engine->keyspace, db, key));
     uint32_t place = place_of(tracked, id);
     if (place < tracked->count && tracked->ids[place] == id) return;
     if (tracked->count == tracked->capacity) tracked_grow(tracked);
@@ -156,7 +170,7 @@ void tracking_remember(struct engine *engine, struct session *session, const str
     for (uint32_t i = 0; i < engine->places.count; i++) {
         const struct key_place *place = &engine->places.items[i];
         if (place->flags & KEY_IS_CHANNEL) continue;
-        remember(engine, call->argv[place->index], session->id);
+        remember(engine, (uint32_t)call->session->db, call->argv[place->index], session->id);
     }
 }
 
@@ -181,8 +195,8 @@ static void forget_key(struct engine *engine, struct bytes key)
 void tracking_of_slots(struct engine *engine)
 {
     struct tracking *tracking = &engine->tracking;
-    for (unsigned slot = 0; tracking->slots != NULL && slot < SLOT_COUNT; slot++) {
-        uint8_t verdict = engine->permit.verdicts[slot];
+    for (unsigned slot = 0; tracking->slots != NULL && slot <= SEVERAL_SLOTS; slot++) {
+        uint8_t verdict = slot < SLOT_COUNT ? engine->permit.verdicts[slot] : SLOT_ELSEWHERE;
         if (verdict != SLOT_ELSEWHERE && verdict != SLOT_MIGRATING_AWAY &&
             verdict != SLOT_SHARD_MIGRATING)
             continue;

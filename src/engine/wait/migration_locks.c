@@ -46,16 +46,17 @@ static enum wait_reason find_for_any_key(const struct engine *engine)
     return strict == 0 ? WAIT_NONE : (enum wait_reason)__builtin_ctz(strict);
 }
 
-static enum wait_reason find_for_key(const struct engine *engine, struct bytes name)
+static enum wait_reason find_for_key(const struct engine *engine, uint32_t db, struct bytes name)
 {
     const struct migration_locks *locks = &engine->migration_locks;
-    struct key key = keyspace_key(engine->keyspace, 0, name);
+    struct key key = keyspace_key(engine->keyspace, db, name);
     if (locks->slots[key.slot] == SLOT_LOCKED) return WAIT_SLOT_HANDOVER;
     if (locks->slots[key.slot] == SLOT_THROTTLED) return WAIT_SLOT_THROTTLE;
     return number_map_find(&locks->keys, key.hash) != NULL ? WAIT_KEY_MIGRATION : WAIT_NONE;
 }
 
-static enum wait_reason find_for_request(struct engine *engine, const struct command_entry *entry,
+static enum wait_reason find_for_request(struct engine *engine, uint32_t db,
+                                         const struct command_entry *entry,
                                          const struct bytes *argv, uint32_t argc)
 {
     bool has_undeclared_keys =
@@ -64,22 +65,30 @@ static enum wait_reason find_for_request(struct engine *engine, const struct com
     if (reason != WAIT_NONE) return reason;
     if (!(entry->flags & (CHANGES | CMD_RUNS)) || entry->flags & CMD_PUBSUB) return WAIT_NONE;
     if (entry->flags & CMD_WRITE && wait_is_set(engine, WAIT_QUIESCE)) return WAIT_QUIESCE;
+    /* A script without keys can be all that writes to a pinned database. */
+    if (entry->flags & CMD_RUNS && keyspace_is_pinned(engine->keyspace, db) &&
+        engine->migration_locks.slots[pinned_slot(db)] == SLOT_THROTTLED)
+        return WAIT_SLOT_THROTTLE;
     if (!keys_find(entry, argv, argc, &engine->places)) return WAIT_NONE;
     for (uint32_t i = 0; i < engine->places.count && reason == WAIT_NONE; i++)
-        reason = find_for_key(engine, argv[engine->places.items[i].index]);
+        reason = find_for_key(engine, db, argv[engine->places.items[i].index]);
     return reason;
 }
 
 enum wait_reason migration_locks_find(const struct call *call, uint32_t flags)
 {
     if (!(flags & CHANGES)) return WAIT_NONE;
+    struct engine *engine = call->engine;
+    uint32_t db = (uint32_t)call->session->db;
     if (!(flags & CMD_IS_EXEC)) {
         if (call->session->flags & SESSION_MULTI) return WAIT_NONE; /* it is only queued */
-        return find_for_request(call->engine, call->entry, call->argv, call->argc);
+        return find_for_request(engine, db, call->entry, call->argv, call->argc);
     }
     enum wait_reason reason = WAIT_NONE;
     for (const struct queued_command *queued = call->session->queue_first;
-         queued != NULL && reason == WAIT_NONE; queued = queued->next)
-        reason = find_for_request(call->engine, queued->entry, queued->argv, queued->argc);
+         queued != NULL && reason == WAIT_NONE; queued = queued->next) {
+        reason = find_for_request(engine, db, queued->entry, queued->argv, queued->argc);
+        db = database_after(engine->keyspace, db, queued->entry, queued->argv, queued->argc);
+    }
     return reason;
 }

@@ -37,9 +37,11 @@ bool snapshot_must_wait(const struct call *call)
     if (!(call->entry->flags & CMD_IS_EXEC))
         return !(session->flags & SESSION_MULTI) &&
                request_must_wait(engine, session->db, call->entry, call->argv, call->argc);
+    uint32_t db = (uint32_t)session->db;
     for (const struct queued_command *queued = session->queue_first; queued != NULL;
-         queued = queued->next)
-        if (request_must_wait(engine, session->db, queued->entry, queued->argv, queued->argc))
-            return true;
+         queued = queued->next) {
+        if (request_must_wait(engine, db, queued->entry, queued->argv, queued->argc)) return true;
+        db = database_after(engine->keyspace, db, queued->entry, queued->argv, queued->argc);
+    }
     return false;
 }

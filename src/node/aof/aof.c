@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "cluster/state/inputs.h"
 #include "engine/wait/uncommitted.h"
+#include "keyspace/pinned.h"
 #include "node/aof/jobs.h"
 #include "node/core/effects.h"
 #include "node/core/events.h"
@@ -42,6 +43,7 @@ static void aof_init(struct node *node)
                                      .directory = node->config->appenddirname,
                                      .stem = node->config->appendfilename };
     aof->writer = aof_writer_create(&location, node->options.process_id);
+    aof_writer_set_pinned(aof->writer, keyspace_pinned(node->keyspace));
     aof->status = aof_writer_status(aof->writer);
     list_init(&aof->deferred);
     aof->out_oldest_ms = TIME_NEVER;

@@ -335,6 +335,7 @@ static enum err resume_aof(struct aof_load *load, struct node *node)
                                 .lock = load->lock,
                                 .base_size = replay->base_size,
                                 .size = replay->size };
+    found.has_pinned = !database_set_is_empty(&replay->summary.pinned);
     if (replay->part->kind == AOF_INCREMENT) found.tail = replay->tail;
     found.tail.synced = found.tail.size;
     load->manifest = (struct aof_manifest){ 0 };

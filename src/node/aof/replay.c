@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "commands/unsupported.h"
 #include "engine/replay.h"
+#include "keyspace/pinned.h"
 #include "node/aof/aof.h"
 #include "node/core/data.h"
 #include "node/core/reading.h"
@@ -207,6 +208,7 @@ static enum err read_preamble(struct aof_replay *replay, struct node *node)
      * below any others, and those from a cluster's source lose their mark (node/repl/source.h). */
     replay->summary.lineage.epoch = base->lineage.epoch;
     replay->summary.lineage.is_of_redis = base->lineage.is_of_redis;
+    replay->summary.pinned = base->pinned;
     replay->has_redis_base = snapshot_version_is_redis(base->version);
     begin_commands(replay, node, rdb_load->offset);
     rdb_load_fini(rdb_load);
@@ -286,11 +288,27 @@ static enum err handle_damage(struct aof_replay *replay, struct node *node)
 
 /* ---- commands ----------------------------------------------------------------------------- */
 
+/* CLUSTER FLUSHSLOT would now delete other keys than it did when it was written. */
+static bool refuse_flushslot(struct aof_replay *replay, const struct node *node,
+                             const struct bytes *argv, uint32_t argc)
+{
+    if (argc < 2 || !bytes_is_word(argv[0], "cluster") || !bytes_is_word(argv[1], "flushslot"))
+        return false;
+    int32_t db = keyspace_pinned_conflict(node->keyspace, &replay->summary.pinned);
+    if (db < 0) return false;
+    buffer_printf(&replay->refusal,
+                  "a slot is deleted there, and database %d was %s then. Start with the former "
+                  "'cluster-pinned-databases', and run BGREWRITEAOF.",
+                  db, keyspace_is_pinned(node->keyspace, (uint32_t)db) ? "not pinned" : "pinned");
+    return true;
+}
+
 /* A failure is reported only at the end of the file: the command may turn out to be damaged
  * data. */
 static void run_one(struct aof_replay *replay, struct node *node, const struct bytes *argv,
                     uint32_t argc, struct buffer *source)
 {
+    if (refuse_flushslot(replay, node, argv, argc)) return;
     replay->session->db = replay->reader->run.db;
     enum replay_result result = engine_replay(node->engine, replay->session, argv, argc, source);
     if (result == REPLAY_DONE) return;
@@ -318,10 +336,17 @@ static void run_step(struct aof_replay *replay, struct node *node, enum aof_step
 {
     const struct aof_reader *reader = replay->reader;
     const struct request_run *run = &reader->run;
-    uint32_t databases = keyspace_database_count(node->keyspace);
+    uint32_t databases = keyspace_layout(node->keyspace)->count;
+    bool is_absent = !keyspace_has_database(node->keyspace, run->db);
     if (replay->refusal.size > 0) return;
     replay->refused_at = reader->step_at;
-    if ((uint32_t)run->db >= databases) {
+    if (is_absent && config_has_slots(node->config) &&
+        database_set_contains(&replay->summary.pinned, (uint32_t)run->db)) {
+        buffer_printf(&replay->refusal,
+                      "a write to pinned database %d. Add it to 'cluster-pinned-databases'. To "
+                      "remove it, run FLUSHDB there and then BGREWRITEAOF.",
+                      run->db);
+    } else if (is_absent) {
         buffer_printf(
             &replay->refusal, "a write to database %d, but there are only %u. Raise '%s'.", run->db,
             databases, config_has_slots(node->config) ? "cluster-databases" : "databases");

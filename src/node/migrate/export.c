@@ -18,6 +18,7 @@
 
 #include "base/memory.h"
 #include "cluster/view.h"
+#include "keyspace/pinned.h"
 #include "node/auth/login.h"
 #include "node/bus/nodes_conf.h"
 #include "node/core/data.h"
@@ -64,6 +65,11 @@ struct slot_job *slot_export_start(struct node *node, const struct node_id *targ
     prng_hex(&node->prng, name.hex, NODE_ID_SIZE);
     struct slot_job *job = slot_job_create(node, EXPORT_CONNECTING, &name, target, ranges);
     struct slot_export *export = job->export = memory_alloc_zero(sizeof(*export));
+    SLOT_RANGES_EACH(&job->ranges, slot)
+    {
+        int32_t db = keyspace_pinned_in_slot(node->keyspace, slot);
+        if (db >= 0) database_set_add(&job->pinned, (uint32_t)db);
+    }
     export->is_eir = peer.is_eir;
     export->was_primary = peer.flags & NODE_PRIMARY;
     if (peer.address.ip[0] != '\0')
@@ -147,6 +153,9 @@ static void take_refusal(struct slot_job *job, struct bytes line)
                          : bytes_starts_with(line, BYTES("-NOAUTH"))
                              ? " Set primaryauth on the source to the target's password."
                              : "";
+    if (!database_set_is_empty(&job->pinned) &&
+        (is_old || bytes_starts_with(line, BYTES("-ERR syntax error"))))
+        advice = ". The slots hold a pinned database, which the target's release does not support.";
     slot_job_decide(job, END_REFUSED, "%s: %.*s%s", when, (int)line.size, line.data, advice);
 }
 

@@ -50,8 +50,9 @@ struct slot_import {
     int64_t offset; /* of our stream: what replicas must have before the job goes on */
 };
 
-void slot_import_start(struct node *node, struct session *session, const struct node_id *name,
-                       const struct node_id *source, struct slot_ranges *ranges)
+struct slot_job *slot_import_start(struct node *node, struct session *session,
+                                   const struct node_id *name, const struct node_id *source,
+                                   struct slot_ranges *ranges)
 {
     struct slot_job *job = slot_job_create(node, IMPORT_ESTABLISHED, name, source, ranges);
     struct slot_import *import = job->import = memory_alloc_zero(sizeof(*import));
@@ -62,6 +63,7 @@ void slot_import_start(struct node *node, struct session *session, const struct 
     import->applier = session_create(node->engine, &options, node->clock.now_ms);
     session->flags |= SESSION_IMPORTS;
     slot_replica_hide(node, job, true);
+    return job;
 }
 
 static void report_memory(struct slot_import *import)
@@ -224,14 +226,29 @@ static bool has_permission(struct node *node, struct slot_job *job, struct sessi
     return false;
 }
 
+/* A source that hashes the keys of a database has only some of them, and other shards the rest. */
+static bool fits_database(const struct node *node, struct slot_job *job,
+                          const struct request *request)
+{
+    uint32_t db = (uint32_t)job->import->applier->db;
+    if (!keyspace_is_pinned(node->keyspace, db) || database_set_contains(&job->pinned, db) ||
+        bytes_is_word(request->argv[0], "select"))
+        return true;
+    slot_job_decide(job, END_REFUSED,
+                    "Database %u has keys, and only the target has it in cluster-pinned-databases",
+                    db);
+    return false;
+}
+
 static void take_request(struct node *node, struct slot_job *job, struct session *source,
                          const struct request *request)
 {
     if (!has_permission(node, job, source, request)) return;
-    if (!slot_job_is_syncslots(request->argv, request->argc))
-        take_command(node, job, request);
-    else if (!slot_libraries_take(node, job, source, job->import->applier, request))
+    if (!slot_job_is_syncslots(request->argv, request->argc)) {
+        if (fits_database(node, job, request)) take_command(node, job, request);
+    } else if (!slot_libraries_take(node, job, source, job->import->applier, request)) {
         take_syncslots(node, job, request);
+    }
 }
 
 /* Decompresses one slice at most, since a few bytes may expand to very many. */

@@ -9,8 +9,9 @@ struct session;
 
 /* Call when ESTABLISH was accepted and its session is blocked. All further input of that connection
  * belongs to the job. Adopts the ranges. */
-void slot_import_start(struct node *node, struct session *session, const struct node_id *name,
-                       const struct node_id *source, struct slot_ranges *ranges);
+struct slot_job *slot_import_start(struct node *node, struct session *session,
+                                   const struct node_id *name, const struct node_id *source,
+                                   struct slot_ranges *ranges);
 /* Bytes for a session with SESSION_IMPORTS. */
 void slot_import_received(struct node *node, struct link *link, struct bytes bytes);
 void slot_imports_turn(struct node *node);

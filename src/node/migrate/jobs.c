@@ -312,16 +312,24 @@ static void write_slot(struct buffer *into, unsigned slot)
     buffer_printf(into, "$%zu\r\n%u\r\n", number_print(slot, text), slot);
 }
 
+/* Valkey and earlier releases reject the argument PINNED, and so never get such a database. */
 void slot_job_write_establish(struct buffer *into, const struct slot_job *job)
 {
+    struct buffer pinned = { 0 };
+    database_set_print(&job->pinned, &pinned);
+    uint32_t argc = 8 + 2 * job->ranges.count + (pinned.size > 0 ? 2 : 0);
     buffer_printf(into,
                   "*%u\r\n$7\r\nCLUSTER\r\n$9\r\nSYNCSLOTS\r\n$9\r\nESTABLISH\r\n$6\r\nSOURCE\r\n"
                   "$40\r\n%.40s\r\n$4\r\nNAME\r\n$40\r\n%.40s\r\n$10\r\nSLOTSRANGE\r\n",
-                  8 + 2 * job->ranges.count, job->source.hex, job->name.hex);
+                  argc, job->source.hex, job->name.hex);
     for (uint32_t i = 0; i < job->ranges.count; i++) {
         write_slot(into, job->ranges.items[i].first);
         write_slot(into, job->ranges.items[i].last);
     }
+    if (pinned.size > 0)
+        buffer_printf(into, "$6\r\nPINNED\r\n$%zu\r\n%.*s\r\n", pinned.size, (int)pinned.size,
+                      pinned.data);
+    buffer_fini(&pinned);
 }
 
 bool slot_job_is_syncslots(const struct bytes *argv, uint32_t argc)

@@ -4,6 +4,7 @@
 #define EIR_NODE_MIGRATE_JOBS_H
 
 #include "base/buffer.h"
+#include "base/database_set.h"
 #include "base/list.h"
 #include "cluster/codec/types.h"
 
@@ -72,7 +73,8 @@ struct slot_job {
     bool is_voted;   /* its owner changes by cluster/election/transfer.c, not by Valkey's rule */
     uint64_t group_number; /* the consensus group that decides it; 0: none so far */
     struct slot_ranges ranges;
-    struct slot_set *slots; /* owned; the ranges as a set, while the job runs */
+    struct slot_set *slots;     /* owned; the ranges as a set, while the job runs */
+    struct database_set pinned; /* the source's pinned databases in these slots */
     enum slot_job_state state;
     enum slot_job_end end;
     char *message; /* owned; NULL until the outcome is decided */

@@ -14,6 +14,7 @@
 #include "node/migrate/keys.h"
 
 #include "base/ensure.h"
+#include "base/error_text.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "cluster/view.h"
@@ -174,17 +175,17 @@ static enum err pack_keys(struct call *call, const struct key_migration_plan *pl
 }
 
 /* The index of the node that this key's slot is migrating to; -1: none. */
-static ptrdiff_t target_of(const struct node *node, struct bytes key)
+static ptrdiff_t target_of(const struct node *node, uint32_t db, struct bytes key)
 {
     if (node->cluster == NULL) return -1;
     struct slot_view slot;
-    cluster_slot_view(node->cluster, keyspace_key(node->keyspace, 0, key).slot, &slot);
+    cluster_slot_view(node->cluster, keyspace_key(node->keyspace, db, key).slot, &slot);
     return slot.state == SLOT_MIGRATING ? cluster_peer_find(node->cluster, &slot.partner) : -1;
 }
 
 static void pack_wait(const struct node *node, struct key_migration *migration, struct output *into)
 {
-    ptrdiff_t target = migration->copies ? -1 : target_of(node, migration->keys[0]);
+    ptrdiff_t target = migration->copies ? -1 : target_of(node, migration->db, migration->keys[0]);
     unsigned replicas = commit_remote_replica_count(node, target);
     if (replicas == 0) return;
     migration->target = *cluster_peer_id(node->cluster, (size_t)target);
@@ -247,9 +248,28 @@ static void send_setup(struct node *node, struct key_migration *migration)
     node_link_wants_send(node, link);
 }
 
+/* Tools name a member by the address that it announces, and people on its machine by localhost. */
+static bool is_member(const struct node *node, const struct key_migration_plan *plan)
+{
+    const char *host = strcmp(plan->host, "localhost") == 0 ? "127.0.0.1" : plan->host;
+    for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
+        struct cluster_peer_view peer;
+        cluster_peer_view(node->cluster, i, &peer);
+        bool has_port = plan->port == address_port(&peer.address, false) ||
+                        plan->port == address_port(&peer.address, true);
+        if (has_port && strcmp(host, peer.address.ip) == 0) return true;
+    }
+    return false;
+}
+
 void key_migrations_start(struct call *call, const struct key_migration_plan *plan)
 {
     struct node *node = node_of(call);
+    if (keyspace_is_pinned(call->keyspace, (uint32_t)call->session->db) && plan->port != 0 &&
+        is_member(node, plan)) {
+        reply_error(call, error_pinned_migrate);
+        return;
+    }
     struct key_migration *migration = memory_alloc_zero(sizeof(*migration));
     migration->session_id = call->session->id;
     migration->db = (uint32_t)call->session->db;
@@ -345,7 +365,7 @@ static void take_answer(struct node *node, struct key_migration *migration, stru
 
 static bool target_may_be_replaced(const struct node *node, const struct key_migration *migration)
 {
-    ptrdiff_t target = target_of(node, migration->keys[0]);
+    ptrdiff_t target = target_of(node, migration->db, migration->keys[0]);
     if (target < 0) return true;
     uint16_t flags = cluster_peer_flags(node->cluster, (size_t)target);
     return !node_id_equal(cluster_peer_id(node->cluster, (size_t)target), &migration->target) ||
@@ -379,7 +399,7 @@ static enum outbound_answer take_wait_answer(struct node *node, struct key_migra
         return ANSWER_INVALID;
     enum commit_remote verdict = REMOTE_SUFFICIENT;
     if (head.type == RESP_INTEGER)
-        verdict = commit_judge_remote(node, target_of(node, migration->keys[0]),
+        verdict = commit_judge_remote(node, target_of(node, migration->db, migration->keys[0]),
                                       migration->replicas, head.number);
     if (verdict != REMOTE_CONFIRMED && target_may_be_replaced(node, migration))
         return ANSWER_INVALID;

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "cluster/in_sync_view.h"
 #include "cluster/view.h"
+#include "keyspace/pinned.h"
 #include "node/aof/aof.h"
 #include "node/core/commit.h"
 #include "node/core/data.h"
@@ -17,6 +18,7 @@
 #include "node/core/state.h"
 #include "node/core/stream.h"
 #include "node/core/switches.h"
+#include "node/repl/pinned.h"
 #include "node/snapshot/snapshots.h"
 #include "repl/primary.h"
 #include "repl/replica.h"
@@ -61,6 +63,7 @@ void follow_options(const struct node *node, struct replica_options *options)
         .ack_period_ms = 1000,
         .wants_packed = config->repl_compression != CONFIG_COMPRESSION_NO,
     };
+    pinned_describe(node, options);
 }
 
 /* Data without a shard id come from Valkey or an earlier release. They are taken for this shard's,
@@ -423,6 +426,21 @@ static void load_failed(struct node *node, const char *reason)
     replica_step(node->replica, &event, node->repl_effects);
 }
 
+/* A primary that knows pinned databases has checked that before it sent the snapshot. */
+static bool fits_pinned_databases(struct node *node, const struct snapshot_result *result)
+{
+    struct replica_view view;
+    replica_look(node->replica, &view);
+    int32_t db = keyspace_pinned_conflict(node->follow->incoming, &result->pinned);
+    if (db < 0 || !view.is_unchecked) return true;
+    char reason[SNAPSHOT_REASON_SIZE];
+    snprintf(reason, sizeof(reason),
+             "database %d has keys, and only this node has it in cluster-pinned-databases", db);
+    replica_set_misfit(node->replica);
+    load_failed(node, reason);
+    return false;
+}
+
 void follow_load_end(struct node *node)
 {
     node->follow->incoming_waits = long_script_is_suspended(node) || is_paused(node);
@@ -437,6 +455,7 @@ void follow_load_end(struct node *node)
         return;
     }
     const struct snapshot_result *result = snapshot_reader_result(reader);
+    if (!fits_pinned_databases(node, result)) return;
     size_t at = (size_t)snprintf(reason, sizeof(reason), "invalid function library: ");
     if (!scripts_load_libraries(node->scripts, result->libraries, result->library_count,
                                 reason + at, sizeof(reason) - at)) {

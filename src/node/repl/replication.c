@@ -167,7 +167,8 @@ static void repl_add_facts(const struct node *node, struct cluster_facts *facts,
     /* What was loaded from disk may lack writes that this node had confirmed. A handshake or the
      * beginning of a full sync does not make that current. */
     facts->link_active_ms = view.has_synced || node->follow->has_been_primary ? view.last_io_ms : 0;
-    facts->has_synced = view.has_synced || node->has_lineage;
+    /* Elected, a misfit would lose a whole database. Without a position it is no candidate. */
+    facts->has_synced = (view.has_synced || node->has_lineage) && !view.is_misfit;
     facts->has_diverged = backlog_has_diverged(node->backlog);
     if (config_hides_cluster(node->config))
         facts->brings_data = facts->has_data_files = follow_has_data(node);

@@ -12,6 +12,7 @@
 #include "node/repl/failover.h"
 #include "node/repl/feed.h"
 #include "node/repl/follow.h"
+#include "node/repl/pinned.h"
 #include "node/repl/replication.h"
 #include "repl/primary.h"
 #include "repl/replica.h"
@@ -78,6 +79,7 @@ static void run_psync(struct call *call)
         reply_error(call, error);
         return;
     }
+    if (!pinned_admit_replica(call, follower)) return;
     compat_offer_libraries(node, follower);
     follower_offer_field_expiry(follower, has_expiring_fields(node));
     uint32_t argc = call->argc;

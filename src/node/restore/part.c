@@ -4,6 +4,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
+#include "cluster/view.h"
 #include "node/core/data.h"
 #include "node/core/reading.h"
 #include "node/core/state.h"
@@ -34,6 +35,7 @@ struct restore_part {
     size_t index;
     struct snapshot_reader *reader; /* owned */
     struct slot_set slots, open;
+    bool is_whole;
     struct call *call; /* borrowed while bytes are fed */
     struct buffer payload;
     bool has_finished_value; /* in these bytes */
@@ -45,8 +47,14 @@ struct restore_part {
 static bool wants_key(void *context, struct bytes key)
 {
     struct restore_part *part = context;
-    unsigned slot = key_slot(key);
+    const struct node *node = part->parts->node;
     part->has_finished_value = true; /* the one before this key */
+    if (part->is_whole && keyspace_is_clustered(node->keyspace)) {
+        uint32_t db = snapshot_reader_database(part->reader);
+        uint32_t slot_here = keyspace_slot_of(node->keyspace, db, key);
+        if (!slot_set_has(cluster_peer_slots(node->cluster, 0), slot_here)) return false;
+    }
+    unsigned slot = snapshot_reader_slot(part->reader, key);
     return slot_set_has(&part->slots, slot) || slot_set_has(&part->open, slot);
 }
 
@@ -54,7 +62,7 @@ static bool wants_key(void *context, struct bytes key)
 static enum snapshot_duplicate on_duplicate(void *context, struct bytes key)
 {
     const struct restore_part *part = context;
-    unsigned slot = key_slot(key);
+    unsigned slot = snapshot_reader_slot(part->reader, key);
     if (!slot_set_has(&part->open, slot)) return DUPLICATE_IS_ERROR;
     return slot_set_has(&part->slots, slot) ? DUPLICATE_REPLACES : DUPLICATE_IS_SKIPPED;
 }
@@ -83,10 +91,12 @@ static void propagate_key(struct restore_part *part, uint32_t db, const struct e
     buffer_trim(&part->payload, PAYLOAD_KEEP_MAX);
 }
 
-static void measure_key(struct restore_parts *parts, const struct entry *entry)
+static void measure_key(struct restore_parts *parts, uint32_t db, const struct entry *entry)
 {
     uint64_t bytes = entry_memory(entry, 0);
-    unsigned slot = keyspace_is_clustered(parts->scratch) ? key_slot(entry_key(entry)) : 0;
+    unsigned slot = keyspace_is_clustered(parts->scratch)
+                        ? keyspace_slot_of(parts->scratch, db, entry_key(entry))
+                        : 0;
     if (parts->first_keys[slot] == TABLE_FIRST_KEYS)
         bytes += TABLE_BYTES_PER_KEY;
     else if (parts->first_keys[slot]++ == 0)
@@ -107,7 +117,7 @@ static void drop_key(struct keyspace *keyspace, uint32_t db, const struct entry 
  * not take its place. */
 static bool is_outdated(struct restore_part *part, uint32_t db, struct bytes name)
 {
-    unsigned slot = key_slot(name);
+    unsigned slot = snapshot_reader_slot(part->reader, name);
     if (!slot_set_has(&part->open, slot)) return false;
     struct keyspace *names = part->parts->scratch;
     struct key key = keyspace_key(names, db, name);
@@ -122,7 +132,7 @@ static void take_key(void *context, uint32_t db, const struct entry *entry)
     struct restore_part *part = context;
     struct restore_parts *parts = part->parts;
     part->has_finished_value = true;
-    measure_key(parts, entry);
+    measure_key(parts, db, entry);
     if (parts->is_dry_run)
         drop_key(parts->scratch, db, entry, CHANGE_DELETED);
     else if (is_outdated(part, db, entry_key(entry)))
@@ -134,14 +144,18 @@ static void take_key(void *context, uint32_t db, const struct entry *entry)
 /* ---- one part ---- */
 
 void restore_part_begin(struct restore_parts *parts, size_t index, const struct slot_set *slots,
-                        const struct slot_set *open)
+                        const struct slot_set *open, bool is_whole)
 {
     ensure(restore_parts_find(parts, index) == NULL);
     struct restore_part *part = memory_alloc(sizeof(*part));
-    *part = (struct restore_part){ .parts = parts, .index = index, .slots = *slots, .open = *open };
+    *part = (struct restore_part){
+        .parts = parts, .index = index, .slots = *slots, .open = *open, .is_whole = is_whole
+    };
     struct snapshot_reader_options options =
         reading_options(parts->node, parts->is_dry_run ? parts->scratch : parts->node->keyspace);
     options.ignores_checksum = false;
+    options.keeps_slots = !is_whole && keyspace_is_clustered(parts->scratch) &&
+                          cluster_peer_slot_count(parts->node->cluster, 0) < SLOT_COUNT;
     options.wants_key = wants_key;
     options.on_duplicate = on_duplicate;
     options.has_put = take_key;

@@ -23,9 +23,13 @@ bool restore_parts_have_ended(const struct restore_parts *parts);
 const struct footprint *restore_parts_footprint(const struct restore_parts *parts);
 
 /* Only keys of `slots` and `open` are loaded; functions and auxiliary fields are not. An open slot
- * was moving, and has keys in two parts. If both have a key, the one with it in `slots` wins. */
+ * was moving, and has keys in two parts. If both have a key, the one with it in `slots` wins.
+ *
+ * Those are the slots that the keys had in the backup. They have others here if their database is
+ * pinned on one side only. With `is_whole`, every primary gets all slots of the part, and takes the
+ * keys that are its own now. Otherwise such a key is an error, unless this node has all slots. */
 void restore_part_begin(struct restore_parts *parts, size_t index, const struct slot_set *slots,
-                        const struct slot_set *open);
+                        const struct slot_set *open, bool is_whole);
 /* These answer the call, and return false if that was an error. */
 bool restore_part_feed(struct restore_part *part, struct call *call, struct bytes bytes);
 /* Destroys the part if it succeeds. The reply is the number of keys that were loaded, and of those

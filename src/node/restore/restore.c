@@ -8,6 +8,7 @@
  * + FLUSH                     deletes all keys, also where FLUSHALL is disabled
  * + EVICT                     keys may be evicted while they are loaded
  *   PART n slots [open]       part n begins (part.h); slots are a bitmap of 2,048 bytes
+ * + PART n slots open WHOLE   the same, if the backup and this cluster pin different databases
  *   DATA n bytes              parts may be interleaved
  *   END n
  *   SEAL digest               the shard has all its keys
@@ -310,11 +311,10 @@ static struct restore_parts *parts_of(const struct call *call, const struct rest
 }
 
 static const char *why_not_loadable(const struct call *call, const struct restore *restore,
-                                    const struct slot_set *slots, const struct slot_set *open)
+                                    const struct slot_set *slots)
 {
     for (size_t i = 0; i < sizeof(slots->bits); i++)
-        if ((slots->bits[i] | open->bits[i]) & ~restore->slots.bits[i])
-            return "ERR This node lacks one of the slots";
+        if (slots->bits[i] & ~restore->slots.bits[i]) return "ERR This node lacks one of the slots";
     return !restore->has_loaded && count_keys(call->keyspace) > 0 ? "ERR This node has keys" : NULL;
 }
 
@@ -324,15 +324,20 @@ static bool run_part(struct call *call, struct restore *restore)
     struct slot_set slots, open = { { 0 } };
     if (!read_number(call, RESTORE_PARTS_MAX - 1, &index) || !read_slots(call, 3, &slots))
         return false;
-    if (call->argc == 5 && !read_slots(call, 4, &open)) return false;
-    const char *error = is_restorer(call) ? why_not_loadable(call, restore, &slots, &open) : NULL;
+    if (call->argc >= 5 && !read_slots(call, 4, &open)) return false;
+    bool is_whole = call->argc == 6;
+    struct slot_set needed = { { 0 } };
+    for (size_t i = 0; i < sizeof(needed.bits) && !is_whole; i++)
+        needed.bits[i] = slots.bits[i] | open.bits[i];
+    const char *error = is_restorer(call) ? why_not_loadable(call, restore, &needed) : NULL;
+    if (is_whole && !call_arg_is(call, 5, "whole")) error = "ERR syntax error";
     if (restore_parts_find(parts_of(call, restore), (size_t)index) != NULL)
         error = "ERR This part has begun";
     if (error != NULL) {
         reply_error(call, error);
         return false;
     }
-    restore_part_begin(parts_of(call, restore), (size_t)index, &slots, &open);
+    restore_part_begin(parts_of(call, restore), (size_t)index, &slots, &open, is_whole);
     restore->has_loaded |= is_restorer(call);
     reply_ok(call);
     return true;
@@ -419,7 +424,7 @@ static const struct subcommand {
     { "close", run_close, 4, 5, FOR_ALL },
     { "flush", run_flush, 2, 2, FOR_RESTORER },
     { "evict", run_evict, 2, 2, FOR_RESTORER },
-    { "part", run_part, 4, 5, FOR_RESTORER | FOR_DRY_RUN },
+    { "part", run_part, 4, 6, FOR_RESTORER | FOR_DRY_RUN },
     { "data", run_data, 4, 4, FOR_RESTORER | FOR_DRY_RUN },
     { "end", run_end, 3, 3, FOR_RESTORER | FOR_DRY_RUN },
     { "seal", run_seal, 3, 3, FOR_RESTORER },

@@ -155,6 +155,7 @@ static bool load_whole(struct node *node, struct keyspace *keyspace)
     struct snapshot_reader_options options = reading_options(node, keyspace);
     /* Readers of the stream must see them go. */
     options.keeps_expired = node_is_replica(node) || backlog_is_started(node->backlog);
+    options.keeps_slots = true;
     struct snapshot_reader *reader = snapshot_reader_create(&options);
     enum err err = snapshot_load(node->options.disk, file_name(node), reader);
     const struct snapshot_result *result = snapshot_reader_result(reader);

@@ -16,6 +16,7 @@ struct aof_summary {
     int64_t written_s; /* the latest time annotated; 0: none */
     bool is_dated;     /* no record was written after that time */
     uint64_t commands;
+    struct database_set pinned; /* at the server that wrote the last records */
 };
 
 void aof_summary_set_time(struct aof_summary *summary, int64_t wall_s);

@@ -7,6 +7,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
+#include "persist/entry_commands.h"
 
 #define SECTOR_SIZE 512
 
@@ -221,6 +222,16 @@ static enum aof_step take_multi(struct aof_reader *reader)
     return AOF_READ_OTHER;
 }
 
+/* It is no part of the replication stream, so the offset stays. */
+static enum aof_step take_pinned(struct aof_reader *reader)
+{
+    struct bytes text = bytes_from(reader->record.argv[0], strlen(PINNED_RECORD));
+    if (!database_set_parse(text, &reader->summary->pinned))
+        return bad_record(reader, reader->at, AOF_BAD);
+    reader->at += reader->record.size;
+    return AOF_READ_OTHER;
+}
+
 static enum aof_step take_one(struct aof_reader *reader)
 {
     const struct aof_record *record = &reader->record;
@@ -230,6 +241,8 @@ static enum aof_step take_one(struct aof_reader *reader)
     if (shape == AOF_COMMENT) return take_comment(reader);
     if (shape != AOF_COMMAND) return bad_record(reader, reader->at, shape);
     if (record_is(record, "multi")) return take_multi(reader);
+    if (record->argc == 1 && bytes_starts_with(record->argv[0], BYTES(PINNED_RECORD)))
+        return take_pinned(reader);
 
     bool is_own = db >= 0 || record_is(record, "exec");
     pass_records(reader, record->size, is_own ? 0 : 1);
@@ -246,7 +259,7 @@ static enum aof_step take_one(struct aof_reader *reader)
     return AOF_READ_RUN;
 }
 
-/* MULTI and EXEC have no arguments, and SELECT has one. */
+/* MULTI, EXEC and PINNED_RECORD have no arguments, and SELECT has one. */
 static inline bool may_be_own(const struct bytes *argv, uint32_t argc)
 {
     return argc == 1 || (argv[0].size == 6 && bytes_is_word(argv[0], "select"));

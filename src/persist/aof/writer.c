@@ -22,6 +22,7 @@
 struct file_end {
     struct aof_tail tail;
     bool has_records; /* written by this process */
+    bool has_pinned;  /* likewise, PINNED_RECORD */
     char id[AOF_ID_SIZE];
     struct data_epoch epoch;
     bool is_of_redis; /* as last annotated by this process in this file */
@@ -41,7 +42,9 @@ struct syncing {
 struct aof_writer {
     struct aof_location location; /* its names are owned */
     long process_id;
-    struct file *lock; /* owned; NULL: closed */
+    struct database_set pinned;
+    bool must_name_pinned; /* in each file: there are some, or the AOF that was loaded had some */
+    struct file *lock;     /* owned; NULL: closed */
     struct aof_manifest manifest;
     struct aof_reserve reserve;
     int64_t reserve_filled_s;
@@ -82,6 +85,12 @@ struct aof_writer *aof_writer_create(const struct aof_location *location, long p
     list_init(&writer->waiting);
     list_init(&writer->syncing.batches);
     return writer;
+}
+
+void aof_writer_set_pinned(struct aof_writer *writer, const struct database_set *pinned)
+{
+    writer->pinned = *pinned;
+    writer->must_name_pinned = !database_set_is_empty(pinned);
 }
 
 static void batches_drop(struct aof_writer *writer, struct list *batches)
@@ -212,6 +221,7 @@ enum err aof_writer_resume(struct aof_writer *writer, struct aof_loaded *found)
     found->lock = NULL;
     found->manifest = (struct aof_manifest){ .parts = NULL };
     writer->is_listed = true;
+    writer->must_name_pinned |= found->has_pinned;
     writer->status.base_size = found->base_size;
     writer->size_before = found->size;
     const struct aof_location *location = &writer->location;
@@ -308,9 +318,19 @@ static void append_select(struct append *append, const struct aof_batch *batch)
     buffer_fini(&select);
 }
 
+static void append_pinned(struct append *append)
+{
+    struct buffer record = { 0 };
+    entry_commands_write_pinned(&append->writer->pinned, &record);
+    append_bytes(append, buffer_bytes(&record));
+    buffer_fini(&record);
+    append->end.has_pinned = true;
+}
+
 static void append_batch(struct append *append, const struct aof_batch *batch)
 {
     char line[AOF_ANNOTATION_MAX];
+    if (append->writer->must_name_pinned && !append->end.has_pinned) append_pinned(append);
     if (memcmp(append->end.id, batch->id, AOF_ID_SIZE) == 0)
         ensure(batch->offset_before == append->end.offset);
     else
@@ -661,6 +681,9 @@ static enum err advance(struct aof_writer *writer, const struct aof_flush *flush
 void aof_writer_put(struct aof_writer *writer, struct aof_batch *batch)
 {
     ensure(writer->lock != NULL);
+    /* Without pinned databases, a rewrite leaves files that Valkey can read. */
+    if (batch->begins_file && writer->end.has_pinned)
+        writer->must_name_pinned = !database_set_is_empty(&writer->pinned);
     writer->status.queued += batch->size;
     list_append(&writer->waiting, &batch->link);
 }

@@ -13,6 +13,7 @@
 #ifndef EIR_PERSIST_AOF_WRITER_H
 #define EIR_PERSIST_AOF_WRITER_H
 
+#include "base/database_set.h"
 #include "persist/aof/batch.h"
 #include "persist/aof/manifest.h"
 
@@ -24,7 +25,8 @@ struct aof_loaded {
     struct file *lock;
     struct aof_tail tail; /* of the last increment, if there is one */
     uint64_t base_size;
-    uint64_t size; /* of the base and all increments */
+    uint64_t size;   /* of the base and all increments */
+    bool has_pinned; /* its last records were written with pinned databases */
 };
 
 struct aof_flush {
@@ -59,6 +61,8 @@ struct aof_status {
 
 /* Touches no file. Names are copied. */
 struct aof_writer *aof_writer_create(const struct aof_location *location, long process_id);
+/* Before anything is written: the databases that are pinned in this process. */
+void aof_writer_set_pinned(struct aof_writer *writer, const struct database_set *pinned);
 void aof_writer_destroy(struct aof_writer *writer); /* writes nothing */
 /* Constant, so any thread may call this. */
 const struct aof_location *aof_writer_location(const struct aof_writer *writer);

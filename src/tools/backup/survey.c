@@ -79,7 +79,7 @@ static void see_record(struct part_survey *part, const struct snapshot_record *r
 {
     struct survey *survey = part->survey;
     if (record->unsupported_type != NULL) return;
-    unsigned slot = key_slot(record->key);
+    unsigned slot = record->slot;
     if (!slot_set_has(&part->entry->slots, slot) && !slot_set_has(&part->entry->importing, slot)) {
         survey->stray_count++;
         return;
@@ -109,8 +109,11 @@ static void see(void *context, const struct snapshot_sighting *sighting)
     if (sighting->sight == SNAPSHOT_SEES_KEY) part->key_offset = sighting->offset;
     if (sighting->is_relaxed) survey->later_version = (int)sighting->number;
     if (sighting->sight == SNAPSHOT_SEES_LIBRARY) see_library(survey, sighting->value);
-    if (sighting->sight == SNAPSHOT_SEES_DATABASE)
-        survey->last_database = MAX(survey->last_database, sighting->number);
+    if (sighting->sight != SNAPSHOT_SEES_DATABASE) return;
+    survey->last_database = MAX(survey->last_database, sighting->number);
+    if (sighting->number < DATABASE_SET_LIMIT)
+        database_set_add(sighting->is_pinned ? &survey->pinned : &survey->ordinary,
+                         (uint32_t)sighting->number);
 }
 
 static bool is_at_large_value(const struct part_survey *part)

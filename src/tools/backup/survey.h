@@ -4,6 +4,7 @@
 #ifndef EIR_TOOLS_BACKUP_SURVEY_H
 #define EIR_TOOLS_BACKUP_SURVEY_H
 
+#include "base/database_set.h"
 #include "tools/backup/manifest.h"
 
 struct survey;
@@ -35,6 +36,7 @@ struct survey {
     uint64_t key_count, expired_count; /* the first includes the second */
     uint64_t stray_count;              /* keys in a part that does not name their slot */
     uint64_t last_database;
+    struct database_set pinned, ordinary; /* the databases with keys, as far as a set has room */
     /* Estimated memory of each slot's keys. It lacks the overhead of elements, so it is low. */
     uint64_t slot_bytes[SLOT_COUNT];
     struct buffer *libraries; /* owned; the code of each, the first one of its name */

@@ -38,8 +38,8 @@ static void print_sighting(const struct snapshot_sighting *sighting)
         printf("'\n");
         break;
     case SNAPSHOT_SEES_DATABASE:
-        printf("[offset %" PRIu64 "] Selecting DB ID %" PRIu64 "\n", sighting->offset,
-               sighting->number);
+        printf("[offset %" PRIu64 "] Selecting DB ID %" PRIu64 "%s\n", sighting->offset,
+               sighting->number, sighting->is_pinned ? " (pinned)" : "");
         break;
     case SNAPSHOT_SEES_MODULE:
         printf("[offset %" PRIu64 "] MODULE AUX for: ", sighting->offset);

@@ -177,6 +177,40 @@ bool check_orphaned_keys(struct view *view, struct findings *findings)
     return false;
 }
 
+static bool tells_pinned(struct server *server)
+{
+    (void)server_pinned(server);
+    return !server->hides_pinned && (server->self.is_replica || server_can_own_slots(server));
+}
+
+bool check_pinned(struct view *view)
+{
+    struct server *first = NULL;
+    bool agree = true, has_any = false;
+    for (size_t i = 0; i < view->count; ++i)
+        has_any |= !database_set_is_empty(server_pinned(view->servers[i]));
+    for (size_t i = 0; has_any && i < view->count; ++i) {
+        struct server *server = view->servers[i];
+        if (!tells_pinned(server)) continue;
+        if (first == NULL) first = server;
+        agree = agree && database_set_equal(&first->pinned, &server->pinned);
+    }
+    if (agree) return true;
+    console_print(view->console, CONSOLE_BAD,
+                  "[ERR] Nodes differ in cluster-pinned-databases. Restart them with one value:\n");
+    for (size_t i = 0; i < view->count; ++i) {
+        struct server *server = view->servers[i];
+        if (!tells_pinned(server)) continue;
+        struct buffer text = { 0 };
+        database_set_print(&server->pinned, &text);
+        if (text.size == 0) buffer_append_text(&text, "none");
+        console_print(view->console, CONSOLE_PLAIN, "    %s: %.*s\n", server->address,
+                      (int)text.size, text.data);
+        buffer_fini(&text);
+    }
+    return false;
+}
+
 /* ---- whether it serves ---- */
 
 /* A node that has just joined, or a planned failover, makes a node refuse for a moment. */

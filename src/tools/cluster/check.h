@@ -23,6 +23,8 @@ bool check_coverage(struct view *view, struct findings *findings);
 bool check_owners(struct view *view, struct findings *findings);
 /* The part of check_owners that concerns keys. Prints nothing if there is no problem. */
 bool check_orphaned_keys(struct view *view, struct findings *findings);
+/* Do all nodes that may hold keys pin the same databases? Prints nothing if they do. */
+bool check_pinned(struct view *view);
 
 /* Prints the problems in the nodes' health verdict. False while slots are refused. */
 bool check_service(struct view *view, struct json *json);

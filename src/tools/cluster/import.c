@@ -69,7 +69,8 @@ static void find_owners(struct import *import)
 static bool import_key(struct import *import, struct bytes key)
 {
     const struct cluster_options *options = import->run->options;
-    struct server *owner = import->owners[key_slot(key)];
+    bool is_pinned = database_set_contains(server_pinned(import->run->view.servers[0]), 0);
+    struct server *owner = import->owners[is_pinned ? pinned_slot(0) : key_slot(key)];
     struct console *console = import->run->view.console;
     char port[NUMBER_TEXT_MAX];
     char timeout[NUMBER_TEXT_MAX];

@@ -345,19 +345,6 @@ static void print_slot_end(struct mover *mover, bool is_moved)
         console_print(mover->view->console, CONSOLE_PLAIN, mover->is_brief ? "#" : "\n");
 }
 
-static bool move_by_keys(struct mover *mover, struct server *from, struct server *to,
-                         const struct slot_set *slots)
-{
-    bool is_moved = true;
-    for (size_t slot = 0; slot < SLOT_COUNT && is_moved; ++slot) {
-        if (!slot_set_has(slots, slot)) continue;
-        print_slot_start(mover, from, to, slot);
-        is_moved = mover_move_slot(mover, from, to, slot);
-        print_slot_end(mover, is_moved);
-    }
-    return is_moved;
-}
-
 static enum atomic_result move_at_once(struct mover *mover, struct server *from, struct server *to,
                                        const struct slot_set *slots)
 {
@@ -388,6 +375,38 @@ static enum atomic_result move_at_once(struct mover *mover, struct server *from,
                       "moved.\n",
                       slots->count, from->address, to->address, mover->moved_count);
     return result;
+}
+
+/* The slot of a pinned database cannot move key by key. */
+static bool move_pinned(struct mover *mover, struct server *from, struct server *to, size_t slot)
+{
+    struct slot_set one = { 0 };
+    slot_set_add(&one, slot);
+    enum atomic_result result = move_at_once(mover, from, to, &one);
+    if (result == ATOMIC_REFUSED)
+        console_print(mover->view->console, CONSOLE_BAD,
+                      "[ERR] Slot %zu stays at %s: it holds pinned database %u, which moves only "
+                      "atomically, and to a node that pins it too. CLUSTER GETSLOTMIGRATIONS there "
+                      "says why that failed. %zu slots had already been moved.\n",
+                      slot, from->address, pinned_database_of((uint32_t)slot), mover->moved_count);
+    return result == ATOMIC_MOVED;
+}
+
+static bool move_by_keys(struct mover *mover, struct server *from, struct server *to,
+                         const struct slot_set *slots)
+{
+    bool is_moved = true;
+    for (size_t slot = 0; slot < SLOT_COUNT && is_moved; ++slot) {
+        if (!slot_set_has(slots, slot)) continue;
+        if (server_pins_slot(from, slot) || server_pins_slot(to, slot)) {
+            is_moved = move_pinned(mover, from, to, slot);
+            continue;
+        }
+        print_slot_start(mover, from, to, slot);
+        is_moved = mover_move_slot(mover, from, to, slot);
+        print_slot_end(mover, is_moved);
+    }
+    return is_moved;
 }
 
 bool mover_move_slots(struct mover *mover, struct server *from, struct server *to,

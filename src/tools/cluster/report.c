@@ -119,6 +119,9 @@ int subcommand_check(struct cluster_run *run)
     is_good = cluster_is_healthy(view, true, &findings) && is_good;
     if (!(run->options->searches_owners ? check_owners : check_orphaned_keys)(view, &findings))
         is_good = false;
+    bool pins_agree = check_pinned(view);
+    json_boolean(&json, "pinned_databases_agree", pins_agree);
+    is_good = is_good && pins_agree;
     if (!check_replicas(view, &json)) is_good = false;
     if (is_good && !serves) {
         console_print(view->console, CONSOLE_BAD, "[ERR] Not all %d slots are served.\n",

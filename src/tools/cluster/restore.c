@@ -6,6 +6,7 @@
  * clients may have written, so a later run only opens the rest (base/restore_mark.h). */
 #include "base/memory.h"
 #include "base/number.h"
+#include "tools/cluster/check.h"
 #include "tools/cluster/left_out.h"
 #include "tools/cluster/restore_room.h"
 #include "tools/cluster/restore_send.h"
@@ -69,17 +70,14 @@ static bool may_flush(struct restore *restore)
     return error == NULL;
 }
 
-static bool has_databases(struct restore *restore)
+static bool has_database(struct restore *restore, uint64_t database)
 {
-    const struct backup_manifest *manifest = restore->source.manifest;
     const struct view *view = &restore->run->view;
-    uint64_t last = restore->source.survey->last_database;
-    for (size_t i = 0; i < manifest->part_count; i++)
-        for (size_t j = 0; j < manifest->parts[i].database_count; j++)
-            last = MAX(last, manifest->parts[i].databases[j].number);
+    bool has_slots = restore->targets.is_cluster && !restore->targets.hides_cluster;
+    bool is_pinned = database_set_contains(&restore->source.survey->pinned, database);
     char number[NUMBER_TEXT_MAX];
-    number[number_print((int64_t)MIN(last, INT32_MAX), number)] = '\0';
-    for (size_t i = 0; last > 0 && i < view->count; i++) {
+    number[number_print((int64_t)MIN(database, INT32_MAX), number)] = '\0';
+    for (size_t i = 0; database > 0 && i < view->count; i++) {
         struct server *server = view->servers[i];
         if (restore->targets.is_cluster && !server->self.is_replica &&
             server->self.slots.count == 0)
@@ -88,13 +86,55 @@ static bool has_databases(struct restore *restore)
             server_command(server, "SELECT", "0", NULL))
             continue;
         console_print(restore->console, CONSOLE_BAD,
-                      "[ERR] The backup has database %s, which node %s lacks. Raise '%s'.\n",
-                      number, server->address,
-                      restore->targets.is_cluster && !restore->targets.hides_cluster
-                          ? "cluster-databases"
-                          : "databases");
+                      "[ERR] The backup has database %s, which node %s lacks. %s.\n", number,
+                      server->address,
+                      !has_slots  ? "Raise 'databases'"
+                      : is_pinned ? "Add it to 'cluster-pinned-databases'"
+                                  : "Raise 'cluster-databases'");
         return false;
     }
+    return true;
+}
+
+/* Numbers below a pinned database may be unused, so the highest does not vouch for the others. */
+static bool has_databases(struct restore *restore)
+{
+    const struct backup_manifest *manifest = restore->source.manifest;
+    const struct survey *survey = restore->source.survey;
+    struct database_set used = survey->ordinary;
+    database_set_add_all(&used, &survey->pinned);
+    uint64_t last = survey->last_database;
+    for (size_t i = 0; i < manifest->part_count; i++) {
+        for (size_t j = 0; j < manifest->parts[i].database_count; j++) {
+            const struct backup_database *database = &manifest->parts[i].databases[j];
+            last = MAX(last, database->number);
+            if (database->number < DATABASE_SET_LIMIT && database->key_count > 0)
+                database_set_add(&used, (uint32_t)database->number);
+        }
+    }
+    if (!has_database(restore, last)) return false;
+    for (uint64_t db = 1; db < MIN(last, DATABASE_SET_LIMIT); db++)
+        if (database_set_contains(&used, db) && !has_database(restore, db)) return false;
+    return true;
+}
+
+/* If a database is pinned on one side only, each primary picks its keys out of the whole backup.
+ * Among primaries that differ, none might pick a key. A pipe cannot be surveyed beforehand. */
+static bool plan_pinned(struct restore *restore)
+{
+    struct targets *targets = &restore->targets;
+    const struct survey *survey = restore->source.survey;
+    if (!targets->is_cluster || targets->hides_cluster) return true;
+    if (!check_pinned(&restore->run->view)) return false;
+    const struct database_set *pinned = server_pinned(targets->items[0].server);
+    struct database_set differing = database_set_differing(pinned, &survey->pinned);
+    targets->changes_slots = database_set_first_common(&differing, &survey->pinned) >= 0 ||
+                             database_set_first_common(pinned, &survey->ordinary) >= 0 ||
+                             (restore->source.is_pipe && !database_set_is_empty(pinned));
+    if (targets->changes_slots && !restore->source.is_pipe)
+        console_print(restore->console, CONSOLE_WARNING,
+                      "*** The backup and the cluster pin different databases: keys will change "
+                      "their slots, and every primary reads the whole backup.\n");
     return true;
 }
 
@@ -396,7 +436,7 @@ static bool run_restore(struct restore *restore)
     if (!restore_targets_load(&restore->targets, restore->run)) return false;
     if (targets_judge(&restore->targets) > RESTORE_MAY_REPEAT && options->flush == NULL)
         return finish_earlier(restore);
-    if (!may_flush(restore) || !has_databases(restore)) return false;
+    if (!may_flush(restore) || !has_databases(restore) || !plan_pinned(restore)) return false;
     if (!has_rights(restore) || !takes_libraries(restore) || !accepts_types(restore)) return false;
     if (!restore_room_check(&restore->targets, source)) return false;
 

@@ -12,13 +12,20 @@ struct sending {
     bool is_dry_run;
 };
 
+/* Of the slots that keys had in the backup, those whose keys may belong to the target: a byte of
+ * the bitmap. */
+static uint8_t wanted_by(const struct sending *sending, const struct target *target, size_t at)
+{
+    return sending->targets->changes_slots ? UINT8_MAX : target->slots.bits[at];
+}
+
 static bool has_share(const struct sending *sending, size_t part_index, const struct target *target)
 {
     const struct backup_part *part = &sending->source->manifest->parts[part_index];
     if (sending->is_dry_run && !target_needs_dry_run(target)) return false;
     uint8_t any = 0;
     for (size_t i = 0; i < SLOT_COUNT / 8; i++)
-        any |= (part->slots.bits[i] | part->importing.bits[i]) & target->slots.bits[i];
+        any |= (part->slots.bits[i] | part->importing.bits[i]) & wanted_by(sending, target, i);
     return any != 0;
 }
 
@@ -31,13 +38,18 @@ static bool begin_part(struct sending *sending, size_t part_index, struct target
     char index[NUMBER_TEXT_MAX];
     uint8_t slots[SLOT_COUNT / 8], open[SLOT_COUNT / 8];
     for (size_t i = 0; i < SLOT_COUNT / 8; i++) {
-        slots[i] = part->slots.bits[i] & target->slots.bits[i];
-        open[i] = (slots[i] & moving[i]) | (part->importing.bits[i] & target->slots.bits[i]);
+        slots[i] = part->slots.bits[i] & wanted_by(sending, target, i);
+        open[i] =
+            (slots[i] & moving[i]) | (part->importing.bits[i] & wanted_by(sending, target, i));
     }
-    struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("PART"),
+    struct bytes argv[] = { BYTES("LOADBACKUP"),
+                            BYTES("PART"),
                             bytes_of(index, number_print((int64_t)part_index, index)),
-                            bytes_of(slots, sizeof(slots)), bytes_of(open, sizeof(open)) };
-    return target_send(sending->targets, target, COUNT_OF(argv), argv);
+                            bytes_of(slots, sizeof(slots)),
+                            bytes_of(open, sizeof(open)),
+                            BYTES("WHOLE") };
+    size_t argc = COUNT_OF(argv) - !sending->targets->changes_slots;
+    return target_send(sending->targets, target, argc, argv);
 }
 
 static bool begin_parts(struct sending *sending)

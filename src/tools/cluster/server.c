@@ -212,8 +212,38 @@ struct resp_value *server_try_read(struct server *server, size_t argc, const str
     return server_try(server, argc, argv);
 }
 
-int64_t server_database_size(struct server *server)
+const struct database_set *server_pinned(struct server *server)
 {
+    if (server->has_asked_pinned) return &server->pinned;
+    server->has_asked_pinned = true;
+    struct bytes argv[] = { BYTES("INFO"), BYTES("cluster") }, line;
+    struct bytes field = BYTES("eir_pinned_databases:");
+    struct resp_value *value = server_try(server, COUNT_OF(argv), argv);
+    server->hides_pinned = value == NULL || value->type == RESP_ERROR;
+    struct bytes rest = server->hides_pinned ? BYTES_EMPTY : value->text;
+    while (rest.size > 0 && bytes_next_part(&rest, '\n', &line)) {
+        if (bytes_starts_with(line, BYTES("eir_client_mode:"))) server->hides_pinned = true;
+        if (bytes_starts_with(line, field) &&
+            !database_set_parse(bytes_trim(bytes_from(line, field.size)), &server->pinned))
+            server->hides_pinned = true;
+    }
+    resp_value_destroy(value);
+    return &server->pinned;
+}
+
+bool server_pins_slot(struct server *server, size_t slot)
+{
+    return database_set_contains(server_pinned(server), pinned_database_of((uint32_t)slot));
+}
+
+/* Of the selected database. DBSIZE of a pinned one is redirected to the owner of its slot. */
+static int64_t database_size(struct server *server, int64_t database)
+{
+    if (database_set_contains(server_pinned(server), (uint64_t)database)) {
+        char slot[NUMBER_TEXT_MAX];
+        snprintf(slot, sizeof(slot), "%u", pinned_slot((uint32_t)database));
+        return server_count(server, "CLUSTER", "COUNTKEYSINSLOT", slot, NULL);
+    }
     struct bytes request = BYTES("DBSIZE");
     struct resp_value *value = server_try_read(server, 1, &request);
     if (value == NULL) return -1;
@@ -221,6 +251,11 @@ int64_t server_database_size(struct server *server)
     if (value->type == RESP_ERROR) server_print_error(server, value);
     resp_value_destroy(value);
     return size;
+}
+
+int64_t server_database_size(struct server *server)
+{
+    return database_size(server, 0);
 }
 
 const char *field_text(const struct resp_value *map, const char *field)
@@ -351,12 +386,24 @@ static size_t write_select_next(struct buffer *requests, int64_t database, int64
     return 1;
 }
 
+/* The keys of the slot's pinned database, if that is above those that every slot has. */
+static int64_t count_pinned_above(struct server *server, size_t slot)
+{
+    uint32_t database = pinned_database_of((uint32_t)slot);
+    if (!server_pins_slot(server, slot) || database < server_database_count(server)) return 0;
+    char number[NUMBER_TEXT_MAX];
+    snprintf(number, sizeof(number), "%u", database);
+    if (!server_command(server, "SELECT", number, NULL)) return -1;
+    int64_t keys = database_size(server, database);
+    return server_command(server, "SELECT", "0", NULL) ? keys : -1;
+}
+
 int64_t server_count_keys(struct server *server, size_t slot)
 {
     int64_t databases = server_database_count(server);
     struct buffer requests = { 0 };
     int64_t counts[BATCH_MAX];
-    int64_t sum = 0;
+    int64_t sum = count_pinned_above(server, slot);
     for (int64_t database = 0; sum >= 0 && database < databases;) {
         size_t count = 0;
         buffer_clear(&requests);
@@ -400,13 +447,18 @@ bool server_count_keys_by_slot(struct server *server, const struct slot_set *slo
     struct buffer request = { 0 };
     bool is_good = true;
     for (int64_t database = 0; is_good && database < databases; ++database) {
-        int64_t keys = server_database_size(server);
+        int64_t keys = database_size(server, database);
         is_good = keys == 0 || (keys > 0 && count_keys_in_database(server, slots, counts));
         buffer_clear(&request);
         size_t count = write_select_next(&request, is_good ? database : -1, databases);
         is_good = ask_counts(server, buffer_bytes(&request), &keys, count) && is_good;
     }
     buffer_fini(&request);
+    for (size_t slot = 0; is_good && slot < SLOT_COUNT; ++slot) {
+        int64_t keys = slot_set_has(slots, slot) ? count_pinned_above(server, slot) : 0;
+        is_good = keys >= 0;
+        if (is_good) counts[slot] += (size_t)keys;
+    }
     return is_good;
 }
 

@@ -2,6 +2,7 @@
 #ifndef EIR_TOOLS_CLUSTER_SERVER_H
 #define EIR_TOOLS_CLUSTER_SERVER_H
 
+#include "base/database_set.h"
 #include "tools/client/link.h"
 #include "tools/client/members.h"
 #include "tools/cluster/console.h"
@@ -15,7 +16,9 @@ struct server {
     bool has_no_password; /* according to its reply to AUTH */
     bool is_quiet;        /* error replies are not printed */
     bool is_witness, has_told_witness;
-    int64_t database_count;         /* 0: not asked yet */
+    int64_t database_count;     /* 0: not asked yet */
+    struct database_set pinned; /* see server_pinned */
+    bool has_asked_pinned, hides_pinned;
     struct member self;             /* owned */
     char address[ADDRESS_TEXT_MAX]; /* as this tool reaches it */
     uint8_t digest[SHA1_SIZE];      /* of its view of slot ownership */
@@ -69,10 +72,14 @@ struct endpoint server_public_address(const struct server *server);
 
 /* CLUSTER SETSLOT slot state [id] */
 bool server_set_slot(struct server *server, size_t slot, const char *state, const char *id);
-/* The number of databases in which a slot can have keys. */
+/* Its pinned databases. `hides_pinned` is set if it would not say, or keeps no slots. */
+const struct database_set *server_pinned(struct server *server);
+/* Is a pinned database of this server in the slot? */
+bool server_pins_slot(struct server *server, size_t slot);
+/* The number of databases in which any slot can have keys; pinned ones may be above it. */
 int64_t server_database_count(struct server *server);
-/* DBSIZE, also where synchronous commands are the default and cannot run. On failure, prints an
- * error and returns -1. */
+/* DBSIZE of database 0, also where synchronous commands are the default and cannot run. On failure,
+ * prints an error and returns -1. */
 int64_t server_database_size(struct server *server);
 /* Can it own slots: is it a primary, and no witness (cluster-voter-only)? A witness appears as a
  * primary without slots, so such a node is asked. */

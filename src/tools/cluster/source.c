@@ -152,7 +152,7 @@ static void see_key(void *context, size_t index, const struct snapshot_sighting 
     if (sighting->sight != SNAPSHOT_SEES_RECORD) return;
     struct bytes key = sighting->record->key;
     time_ms expiry_ms = sighting->record->expiry_ms;
-    slot_set_add(&part->slots, key_slot(key));
+    slot_set_add(&part->slots, sighting->record->slot);
     /* No node would keep these. */
     if (sighting->record->unsupported_type != NULL ||
         (expiry_ms != EXPIRY_NONE && expiry_ms <= search->source->survey->wall_ms))

@@ -38,6 +38,7 @@ struct targets {
     size_t count;
     bool is_cluster;
     bool hides_cluster;          /* cluster-client-mode standalone */
+    bool changes_slots;          /* of keys, since the backup may pin other databases */
     char name[ADDRESS_TEXT_MAX]; /* for --cluster-flush: the cluster's id, or the given address */
     int64_t run_id;
 };

@@ -268,6 +268,8 @@ static void change_everything(void)
             buffer_printf(&text, "%s %s\n", row->name, row->preset[0] == 'y' ? "no" : "yes");
         else if (strcmp(row->name, "cluster-share") == 0)
             buffer_append_text(&text, "cluster-share users \"timeout MAXMEMORY\"\n");
+        else if (strstr(row->name, "-databases") != NULL)
+            buffer_printf(&text, "%s 1-15,20 22\n", row->name);
         else if (row->check == NULL && row->preset[0] == '\0')
             buffer_printf(&text, "%s a:1\n", row->name);
     }

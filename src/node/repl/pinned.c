@@ -1,0 +1,115 @@
+/* A database is disputed if only one of a primary and its replica has it pinned. The replica would
+ * put its keys into other slots, or has no such database, so it must never get them.
+ *
+ * The option is changed by restarting one node after the other, so a dispute alone is no reason to
+ * refuse a replica. It is served while the disputed databases are empty, and they take no writes
+ * meanwhile. If one has keys, the replica is refused. See docs/internals/pinned-databases.md. */
+#include "node/repl/pinned.h"
+
+#include "keyspace/pinned.h"
+#include "node/core/events.h"
+#include "node/core/state.h"
+#include "node/repl/follow.h"
+#include "repl/primary.h"
+#include "repl/refusal.h"
+#include "repl/replica.h"
+
+#define REFUSAL_LOG_PERIOD_MS 60000 /* a refused replica asks again every second */
+
+/* A node without slots never deletes keys by slot, and tells no replica to do so. */
+static struct database_set find_disputed(const struct node *node, const struct follower_view *view)
+{
+    const struct database_set *own = keyspace_pinned(node->keyspace);
+    struct database_set disputed = { 0 };
+    if (!keyspace_is_clustered(node->keyspace)) return disputed;
+    if (!view->is_slotless) return database_set_differing(own, view->pinned);
+    if (view->standalone_databases == 0) return disputed; /* no member: it is never elected */
+    for (uint32_t db = view->standalone_databases; db < DATABASE_SET_LIMIT; db++)
+        if (database_set_contains(own, db)) database_set_add(&disputed, db);
+    return disputed;
+}
+
+static void tell_refusal(struct node *node, const struct follower_view *view, int32_t db)
+{
+    if (node->clock.now_ms < node->follow->log_misfit_ms) return;
+    node->follow->log_misfit_ms = node->clock.now_ms + REFUSAL_LOG_PERIOD_MS;
+    node_emit(node, EVENT_PINNED_REPLICA_REFUSED, .node = { .host = view->ip, .port = view->port },
+              .count = db);
+}
+
+static void tell_dispute(struct node *node, const struct follower_view *view)
+{
+    struct buffer text = { 0 };
+    database_set_print(view->disputed, &text);
+    node_emit(node, EVENT_PINNED_DATABASES_DIFFER, .node = { .host = view->ip, .port = view->port },
+              .name = buffer_bytes(&text));
+    buffer_fini(&text);
+}
+
+bool pinned_admit_replica(struct call *call, struct follower *follower)
+{
+    struct node *node = node_of(call);
+    struct permit *permit = engine_permit(node->engine);
+    struct follower_view view;
+    follower_look(follower, node->clock.now_ms, &view);
+    struct database_set disputed = find_disputed(node, &view);
+    follower_set_disputed(follower, &disputed);
+    if (database_set_is_empty(&disputed)) return true;
+
+    int32_t db = keyspace_first_with_keys(node->keyspace, &disputed);
+    if (db < 0) {
+        database_set_add_all(&permit->closed_databases, &disputed);
+        permit->has_closed_databases = true;
+        engine_permit_changed(node->engine);
+        if (permit->not_serving == NULL) tell_dispute(node, &view);
+        return true;
+    }
+    /* The other refusal costs the replica its position. During a restart check it may have the
+     * better data, and must be able to take over. */
+    if (permit->not_serving != NULL) {
+        reply_error(call, "NOMASTERLINK Can't SYNC: this node does not serve yet");
+        return false;
+    }
+    tell_refusal(node, &view, db);
+    reply_error_format(call, REFUSAL_FOR_PINNED " %d, which has keys", db);
+    return false;
+}
+
+/* Keys can still arrive in a closed database: by MOVE, a restore, or this node's own primary. */
+static void review_replica(void *context, const struct follower_view *view)
+{
+    struct node *node = context;
+    int32_t db = keyspace_first_with_keys(node->keyspace, view->disputed);
+    if (db < 0) {
+        database_set_add_all(&engine_permit(node->engine)->closed_databases, view->disputed);
+        return;
+    }
+    struct link *link = node_link_find(node, view->link);
+    if (link != NULL) session_close(node->engine, link->session, SESSION_CLOSES_NOW);
+    tell_refusal(node, view, db);
+}
+
+void pinned_review_replicas(struct node *node)
+{
+    struct permit *permit = engine_permit(node->engine);
+    if (!permit->has_closed_databases) return;
+    permit->closed_databases = (struct database_set){ 0 };
+    primary_each(node->primary, node->clock.now_ms, review_replica, node);
+    permit->has_closed_databases = !database_set_is_empty(&permit->closed_databases);
+    if (!permit->has_closed_databases) engine_permit_changed(node->engine);
+}
+
+void pinned_describe(const struct node *node, struct replica_options *options)
+{
+    const struct keyspace *keyspace = node->keyspace;
+    options->is_slotless = !keyspace_is_clustered(keyspace);
+    options->pinned = *keyspace_pinned(keyspace);
+    for (uint32_t db = 0; db < database_set_end(&options->pinned); db++)
+        if (!keyspace_has_database(keyspace, db)) database_set_add(&options->unused, db);
+    /* Every primary has a database 0, and one that knows no pinned databases hashes its keys. */
+    bool conflicts = keyspace_is_pinned(keyspace, 0) ||
+                     keyspace_first_with_keys(keyspace, &options->pinned) >= 0;
+    options->caution = node->follow->is_from_source ? REPLICA_TRUSTS
+                       : conflicts                  ? REPLICA_REFUSES
+                                                    : REPLICA_CHECKS;
+}

@@ -1,0 +1,19 @@
+/* Replication between nodes that differ in cluster-pinned-databases. */
+#ifndef EIR_NODE_REPL_PINNED_H
+#define EIR_NODE_REPL_PINNED_H
+
+#include "base/units.h"
+
+struct call;
+struct follower;
+struct node;
+struct replica_options;
+
+/* At PSYNC. False: the replica cannot keep this node's keys, and the call is answered. */
+bool pinned_admit_replica(struct call *call, struct follower *follower);
+/* Before the stream is sent: opens and closes databases, and drops replicas that no longer fit. */
+void pinned_review_replicas(struct node *node);
+/* Fills in what the replica core must know of this node's databases. */
+void pinned_describe(const struct node *node, struct replica_options *options);
+
+#endif
