@@ -87,7 +87,7 @@ static void see_record(void *context, const struct snapshot_sighting *sighting)
     const struct ledger *ledger = check->deep->ledger;
     const struct snapshot_record *record = sighting->record;
     check->key_count++;
-    if (check->deep->backup_tool->named_by[key_slot(record->key)] != check->who + 1)
+    if (check->deep->backup_tool->named_by[record->slot] != check->who + 1)
         deep_violate(check->deep, "wrong snapshot: n%u has a key of another's slot", check->who);
     for (unsigned key = 0; key < KEY_COUNT; key++) {
         if (!bytes_equal(record->key, bytes_text(ledger->keys[key]))) continue;

@@ -148,6 +148,10 @@ static void send_request(struct deep *deep, struct client *client, struct wire *
     struct buffer text = { 0 };
     client->replies_due = client->is_asking;
     client->ask_count = 0;
+    if (deep->options.pins) {
+        buffer_printf(&text, "SELECT %u\r\n", ledger_database(deep->ledger->keys[client->key]));
+        client->replies_due++;
+    }
     if (client->is_asking) buffer_append_text(&text, "ASKING\r\n");
     if (deep->options.hides_cluster && writes == 0) { /* or a replica would serve older data */
         buffer_append_text(&text, "CLIENT CAPA redirect\r\n");

@@ -47,6 +47,7 @@ struct deep_options {
     bool shares;             /* cluster-share, and administrators who change the shared settings */
     bool has_credential;     /* links wait for a proof by key, as with a password */
     bool hides_cluster;      /* cluster-client-mode standalone */
+    bool pins;               /* every other group of keys is in a pinned database */
     bool restores;           /* backups are restored, and the clients stay paused */
     bool reads_when_down;    /* cluster-allow-reads-when-down: reads may be stale */
     bool has_sync_clients;   /* and the checker of their replies */

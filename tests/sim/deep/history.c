@@ -134,6 +134,7 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
         .snapshot_iterators_miss = plan->snapshot_iterators_miss,
         .shares = plan->shares,
         .hides_cluster = plan->hides_cluster,
+        .pins = plan->pins,
         .has_credential = plan->has_credential,
         .restores = plan->restores,
         .keeps_id = plan->keeps_id,

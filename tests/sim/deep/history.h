@@ -20,6 +20,7 @@ struct history_plan {
     bool reads_when_down; /* from here on: see deep_options */
     bool has_names;
     bool hides_cluster;
+    bool pins;
     bool has_credential;
     bool has_sync_clients;
     bool stays_asynchronous;

@@ -7,8 +7,9 @@
 #include "node/core/state.h"
 #include "trace.h"
 #include <stdio.h>
+#include <stdlib.h>
 
-struct ledger *ledger_create(void)
+struct ledger *ledger_create(bool pins)
 {
     struct ledger *ledger = memory_alloc_zero(sizeof(*ledger));
     ledger->forced_group = GROUP_COUNT;
@@ -24,7 +25,20 @@ struct ledger *ledger_create(void)
                      text, 'a' + i);
         group++;
     }
+    /* Databases 16 to 31 have the first slots of the odd parts. Their keys hash to other slots. */
+    for (unsigned group = 1; pins && group < GROUP_COUNT; group += 2) {
+        ledger->slots[group] = group * (SLOT_COUNT / GROUP_COUNT);
+        for (unsigned i = 0; i < KEYS_A_GROUP; i++)
+            snprintf(ledger->keys[group * KEYS_A_GROUP + i], sizeof(ledger->keys[0]), "@%u:%c",
+                     pinned_database_of(ledger->slots[group]), 'a' + i);
+    }
     return ledger;
+}
+
+unsigned ledger_database(const char *text)
+{
+    const char *at = strchr(text, '@');
+    return at == NULL ? 0 : (unsigned)strtoul(at + 1, NULL, 10);
 }
 
 void ledger_destroy(struct ledger *ledger)

@@ -80,7 +80,9 @@ struct ledger {
     struct ledger_counts counts;
 };
 
-struct ledger *ledger_create(void);
+struct ledger *ledger_create(bool pins);
+/* The database of the key that this text names. A key of pinned database 17 begins with "@17:". */
+unsigned ledger_database(const char *text);
 void ledger_destroy(struct ledger *ledger);
 unsigned ledger_write_count(const struct ledger *ledger);
 /* Borrowed until the next write is added. */

@@ -334,7 +334,7 @@ bool look_is_at_rest(struct deep *deep)
 static const struct entry *peek(struct deep *deep, unsigned who, const char *key)
 {
     struct keyspace *keyspace = deep->nodes[who].node->keyspace;
-    struct key found = keyspace_key(keyspace, 0, bytes_text(key));
+    struct key found = keyspace_key(keyspace, ledger_database(key), bytes_text(key));
     return keyspace_peek(keyspace, &(struct access){ 0 }, &found);
 }
 

@@ -40,7 +40,8 @@ bool look_is_healthy(struct deep *deep);
 /* Healthy, no keys wait to be dropped, and each replica has applied all that its primary wrote. */
 bool look_is_at_rest(struct deep *deep);
 
-/* A string of database 0; empty when absent. Borrowed until the node runs again. */
+/* A string, in the database that its name tells; empty when absent. Borrowed until the node runs
+ * again. */
 struct bytes look_value(struct deep *deep, unsigned who, const char *key);
 /* The length of a list of database 0; 0 when absent. */
 size_t look_list_length(struct deep *deep, unsigned who, const char *key);

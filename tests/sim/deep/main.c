@@ -34,6 +34,7 @@ static const char usage[] =
     "  --way-in          a standalone server's data move into one shard, with faults of its own\n"
     "  --from-redis      a replica of Redis takes over, with faults of its own\n"
     "  --standalone      one shard in consensus mode, with cluster-client-mode standalone\n"
+    "  --pinned          half of the keys are in pinned databases\n"
     "  --sync            in consensus mode, with synchronous clients: they must be linearizable\n"
     "  --repeat          run each history twice: the runs must be equal\n"
     "  --expect TEXT     succeed only if a violation with this text is found\n"
@@ -203,6 +204,8 @@ static bool settle_plan(struct run *run)
     run->plan.draws_outages = plan->kinds == UINT64_MAX && !plan->reshapes && !plan->shares &&
                               !plan->restores && !plan->takes_backups && !plan->has_sync_clients;
     if (plan->has_outage && !plan->draws_outages) return false;
+    if (plan->pins && (plan->hides_cluster || plan->restores || plan->has_sync_clients))
+        return false;
     if (run->plan.reshapes && run->plan.mode == HISTORY_CLASSIC) return false;
     if (run->plan.has_sync_clients && (run->plan.mode == HISTORY_CLASSIC || run->plan.restores))
         return false;
@@ -256,6 +259,8 @@ static bool parse(int count, char **words, struct run *run)
             run->plan.is_from_redis = true;
         else if (strcmp(words[i], "--standalone") == 0)
             run->plan.hides_cluster = true;
+        else if (strcmp(words[i], "--pinned") == 0)
+            run->plan.pins = true;
         else if (strcmp(words[i], "--sync") == 0)
             run->plan.has_sync_clients = true;
         else if (strcmp(words[i], "--repeat") == 0)
@@ -295,6 +300,8 @@ static void run_history(struct run *run, struct history_result *result)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --credential");
     if (run->plan.hides_cluster)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --standalone");
+    if (run->plan.pins)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --pinned");
     if (run->plan.has_sync_clients)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --sync");
     if (run->plan.restores)

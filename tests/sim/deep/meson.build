@@ -41,6 +41,8 @@ deep_runs = {
   'from Redis': ['--from-redis', '--histories', '40'],
   'a source and a torn AOF': ['--way-in', '--seed', '766'],
   'standalone client mode': ['--standalone', '--backup', '--histories', '12'],
+  'pinned databases': ['--pinned', '--backup', '--histories', '12'],
+  'pinned databases while the shape changes': ['--pinned', '--shape', '--histories', '4'],
   'restores': ['--restore', '--histories', '12'],
   'a founder that never shares': ['--shared', '--only', 'switch', '--seed', '31'],
   'lost voters and shards': ['--only', 'lost-voters,lost-shard', '--histories', '6'],

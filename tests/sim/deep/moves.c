@@ -184,6 +184,7 @@ static void play_move(struct deep *deep, struct episode *episode, struct move mo
 {
     move.group = episode->group;
     move.slot = episode->slot;
+    move.is_by_keys &= ledger_database(deep->ledger->keys[move.group * KEYS_A_GROUP]) == 0;
     move.nodes[SOURCE] = episode->primary;
     move.nodes[TARGET] = target;
     move.nodes[SOURCE_REPLICA] = harm_draw_node(deep, look_replicas(deep, episode->primary));

@@ -308,6 +308,7 @@ static struct config *node_shell_config(const struct deep *deep, const struct de
     if (options->has_names && shell->membership != FOREIGNER)
         buffer_printf(&text, "cluster-member-name pod-%td\n", shell - deep->nodes);
     if (options->hides_cluster) buffer_append_text(&text, "cluster-client-mode standalone\n");
+    if (options->pins) buffer_append_text(&text, "cluster-pinned-databases 16-31\n");
     if (options->has_credential)
         buffer_append_text(&text, "cluster-secret sesame\ncluster-secret-required no\n");
     if (options->shares) sharing_write_config(shell->number, &text);

@@ -7,6 +7,7 @@
 #include "cluster/state/position.h"
 #include "cluster/view.h"
 #include "commits.h"
+#include "ledger.h"
 #include "linear.h"
 #include "look.h"
 #include "node/core/state.h"
@@ -26,13 +27,18 @@ static void converse(struct deep *deep, unsigned who, const char *command, time_
     struct deep_node *shell = &deep->nodes[who];
     struct endpoint_names names = { .remote_ip = "127.0.0.1", .local_ip = "127.0.0.1" };
     uint32_t incarnation = shell->incarnation;
+    struct buffer request = { 0 };
+    unsigned db = deep->options.pins ? ledger_database(command) : 0;
+    if (db > 0) buffer_printf(&request, "CLIENT REPLY SKIP\r\nSELECT %u\r\n", db);
+    buffer_append_text(&request, command);
     struct node_input input = {
         .type = NODE_RECEIVED,
         .connection =
             node_accept(shell->node, CONNECTION_CLIENT, &names, node_shell_clock(deep, shell)),
-        .bytes = bytes_text(command),
+        .bytes = buffer_bytes(&request),
     };
     node_shell_turn(deep, shell, &input, 1);
+    buffer_fini(&request);
     for (time_ms waited_ms = 0;; waited_ms++) {
         if (shell->node == NULL || shell->incarnation != incarnation) return;
         const struct output *output = node_output(shell->node, input.connection);

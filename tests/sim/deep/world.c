@@ -58,7 +58,7 @@ struct deep *deep_create(const struct deep_options *options)
     heap_init(&deep->events);
     list_init(&deep->wires);
     trace_begin(deep);
-    deep->ledger = ledger_create();
+    deep->ledger = ledger_create(options->pins);
     deep->wants_consensus = options->has_consensus;
     commits_create(deep);
     clients_create(deep);
