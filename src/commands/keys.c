@@ -142,16 +142,33 @@ static void copy(struct call *call)
     reply_integer(call, is_possible);
 }
 
+/* Valkey 9.1 lacks REPLACE, so it is passed on as a transaction of DEL and MOVE. */
+static void propagate_replacement(struct call *call, const struct key *to)
+{
+    call_propagate_in(call, (int32_t)to->db, 2, (struct bytes[]){ BYTES("DEL"), to->bytes });
+    call_propagate(call, 3, (struct bytes[]){ BYTES("MOVE"), to->bytes, call_arg(call, 2) });
+}
+
 static void move(struct call *call)
 {
+    bool replaces = call->argc == 4 && call_arg_is(call, 3, "replace");
+    if (call->argc > 3 && !replaces) {
+        reply_wrong_arity(call);
+        return;
+    }
+    if (replaces) call_note_redis_write(call);
     struct key from = call_key(call, 1);
     uint32_t db;
     if (!call_database(call, 2, &db)) return;
     struct key to = keyspace_key_in(call->keyspace, &from, db);
     if (is_same_place(call, &from, &to) || crosses_slots(call, &from, &to)) return;
-    bool is_possible = keyspace_find_to_change(call->keyspace, call->access, &from) != NULL &&
-                       keyspace_find_to_change(call->keyspace, call->access, &to) == NULL;
+    bool has_source = keyspace_find_to_change(call->keyspace, call->access, &from) != NULL;
+    if (!has_source && replaces && unsupported_was_skipped(call)) unsupported_overwrite(call, &to);
+    bool is_possible =
+        has_source &&
+        (replaces || keyspace_find_to_change(call->keyspace, call->access, &to) == NULL);
     if (is_possible) move_value(call, &from, &to, "move_from", "move_to");
+    if (is_possible && replaces) propagate_replacement(call, &to);
     reply_integer(call, is_possible);
 }
 
@@ -224,11 +241,13 @@ const struct command key_commands[] = {
       .since = "6.2.0",
       .complexity = "O(N) worst case for collections, where N is the number of nested "
           "items. O(1) for string values.", .summary = "Copies the value of a key to a new key." },
-    { .name = "move", .run = move, .arity = 3, .flags = CMD_WRITE | CMD_FAST, .acl = ACL_KEYSPACE,
+    { .name = "move", .run = move, .arity = -3, .flags = CMD_WRITE | CMD_FAST, .acl = ACL_KEYSPACE,
       .databases = DATABASES_ARGUMENTS,
       .keys = KEY_AT(1), .key_flags = KEY_RW | KEY_ACCESS | KEY_UPDATE, .group = GROUP_GENERIC,
       .args = "key db:integer", .since = "1.0.0", .complexity = "O(1)",
-      .summary = "Moves a key to another database." },
+      .summary = "Moves a key to another database.",
+      .more = "`REPLACE` overwrites a key of that name there. It follows the description of "
+          "Valkey 9.2." },
     { .name = "randomkey", .run = randomkey, .arity = 1, .flags = CMD_READ | CMD_FINDS_KEYS,
       .acl = ACL_KEYSPACE,
       .group = GROUP_GENERIC, .since = "1.0.0", .complexity = "O(1)",

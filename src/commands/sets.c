@@ -126,8 +126,15 @@ static void smove(struct call *call)
 static void sismember(struct call *call)
 {
     const struct set *set;
+    if (call->argc > 3 && (call->argc > 4 || !call_arg_is(call, 3, "xx"))) {
+        reply_wrong_arity(call);
+        return;
+    }
     if (!find_set(call, 1, &set)) return;
-    reply_integer(call, set != NULL && set_has(set, call_arg(call, 2)));
+    if (set == NULL)
+        reply_integer(call, call->argc == 4 ? -1 : 0);
+    else
+        reply_integer(call, set_has(set, call_arg(call, 2)));
 }
 
 static void smismember(struct call *call)
@@ -400,10 +407,13 @@ const struct command set_commands[] = {
       .complexity = "O(N) where N is the number of members to be removed.",
       .summary = "Removes one or more members from a set. Deletes the set if the last "
           "member was removed.", .history = "2.4.0 Accepts multiple `member` arguments." },
-    { .name = "sismember", .run = sismember, .arity = 3, .member = 2, .flags = CMD_READ | CMD_FAST,
+    { .name = "sismember", .run = sismember, .arity = -3, .member = 2,
+      .flags = CMD_READ | CMD_FAST,
       .acl = ACL_SET, .keys = KEY_AT(1), .key_flags = KEY_RO, .group = GROUP_SET,
       .args = "key member", .since = "1.0.0", .complexity = "O(1)",
-      .summary = "Determines whether a member belongs to a set." },
+      .summary = "Determines whether a member belongs to a set.",
+      .more = "With `XX` it answers -1 if the key is absent. It follows the description of Valkey "
+          "9.2." },
     { .name = "smismember", .run = smismember, .arity = -3, .flags = CMD_READ | CMD_FAST,
       .acl = ACL_SET, .keys = KEY_AT(1), .group = GROUP_SET, .args = "key member...",
       .since = "6.2.0",

@@ -21,6 +21,7 @@ struct range {
     bool is_reverse;
     bool has_scores;
     bool has_limit;
+    bool needs_key;        /* XX: an absent key is null, not an empty range */
     int64_t start, stop;   /* of ranks */
     struct bounds bounds;  /* of the others */
     int64_t offset, limit; /* a negative limit is none */
@@ -153,6 +154,8 @@ static bool option_parse(struct call *call, const struct form *form, uint32_t *a
 {
     if (!form->is_store && call_arg_is(call, *at, "withscores")) {
         range->has_scores = true;
+    } else if (!form->is_store && call_arg_is(call, *at, "xx")) {
+        range->needs_key = true;
     } else if (call_arg_is(call, *at, "limit") && *at + 2 < call->argc) {
         if (!call_integer(call, *at + 1, &range->offset)) return false;
         if (!call_integer(call, *at + 2, &range->limit)) return false;
@@ -218,7 +221,9 @@ static void range_in(struct call *call, const struct form *form)
     struct zset *zset;
     if (!range_parse(call, form, 2, &range)) return;
     if (!call_zset_for_read(call, 1, &zset)) return;
-    if (zset == NULL)
+    if (zset == NULL && range.needs_key)
+        reply_null_array(call);
+    else if (zset == NULL)
         reply_array(call, 0);
     else
         reply_span(call, zset, span_of(zset, &range), &range);
@@ -346,7 +351,9 @@ const struct command zset_range_commands[] = {
       .complexity = "O(log(N)+M) with N being the number of elements in the sorted set "
           "and M the number of elements returned.",
       .summary = "Returns members in a sorted set within a range of indexes.",
-      .history = "6.2.0 Added the `REV`, `BYSCORE`, `BYLEX` and `LIMIT` options." },
+      .history = "6.2.0 Added the `REV`, `BYSCORE`, `BYLEX` and `LIMIT` options.",
+      .more = "With `XX` it answers null if the key is absent, and so do ZREVRANGE and the forms "
+          "BYSCORE and BYLEX of both. It follows the description of Valkey 9.2." },
     { .name = "zrangestore", .run = zrangestore, .arity = -5, .flags = CMD_WRITE | CMD_DENY_OOM,
       .acl = ACL_SORTED_SET,
       .keys = KEYS(SPEC_AT(1, .flags = KEY_OW | KEY_UPDATE),

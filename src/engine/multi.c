@@ -1,4 +1,4 @@
-/* MULTI, EXEC, DISCARD, WATCH, UNWATCH. */
+/* MULTI, EXEC with its conditions, DISCARD, WATCH, UNWATCH. */
 #include "engine/multi.h"
 #include "base/ensure.h"
 #include "base/memory.h"
@@ -117,9 +117,74 @@ static void run_queue(struct call *exec)
     if (session->deferred != NULL) deferred_reply_withhold(engine, session, start);
 }
 
+/* --- the conditions of EXEC -------------------------------------------------------------- */
+
+enum condition { IF_EQUAL, IF_UNEQUAL, IF_ABSENT, IF_PRESENT, IF_UNKNOWN };
+
+static enum condition condition_of(struct bytes word)
+{
+    static const char *const words[] = { "ifeq", "ifne", "nx", "xx" };
+    enum condition condition = IF_EQUAL;
+    while (condition < IF_UNKNOWN && !bytes_is_word(word, words[condition])) condition++;
+    return condition;
+}
+
+static bool compares(enum condition condition)
+{
+    return condition == IF_EQUAL || condition == IF_UNEQUAL;
+}
+
+static bool condition_keys(const struct bytes *argv, uint32_t argc, struct key_places *places)
+{
+    for (uint32_t at = 1; at < argc;) {
+        enum condition condition = condition_of(argv[at]);
+        uint32_t words = compares(condition) ? 3 : 2;
+        if (condition == IF_UNKNOWN || words > argc - at) return false;
+        key_places_add(places, at + 1, compares(condition) ? KEY_RO | KEY_ACCESS : KEY_RO);
+        at += words;
+    }
+    return true;
+}
+
+/* False: answered. */
+static bool conditions_are_valid(struct call *call)
+{
+    if (keys_find(call->entry, call->argv, call->argc, &call->engine->places)) return true;
+    bool is_meant = condition_of(call_arg(call, 1)) != IF_UNKNOWN;
+    reply_error_format(call, "EXECABORT Transaction discarded because of: %s",
+                       is_meant ? "syntax error" : "wrong number of arguments for 'exec' command");
+    return false;
+}
+
+/* False: answered. The keys are those of the database that was selected before MULTI. */
+static bool conditions_hold(struct call *call)
+{
+    for (uint32_t at = 1; at < call->argc;) {
+        enum condition condition = condition_of(call_arg(call, at));
+        struct key key = call_key(call, at + 1);
+        const struct entry *entry = keyspace_find_for_read(call->keyspace, call->access, &key);
+        bool is_met = entry != NULL;
+        if (compares(condition) && entry != NULL) {
+            struct scratch scratch;
+            if (!call_is_string(call, entry)) return false;
+            is_met = bytes_equal(entry_string(entry, &scratch), call_arg(call, at + 2));
+        }
+        if (is_met != (condition == IF_EQUAL || condition == IF_PRESENT)) {
+            reply_null_array(call);
+            return false;
+        }
+        at += compares(condition) ? 3 : 2;
+    }
+    return true;
+}
+
 static void exec(struct call *call)
 {
     struct session *session = call->session;
+    if (multi_has_conditions(call) && !conditions_are_valid(call)) {
+        multi_discard(call->engine, session);
+        return;
+    }
     if (!(session->flags & SESSION_MULTI)) {
         reply_error(call, "ERR EXEC without MULTI");
         return;
@@ -128,7 +193,7 @@ static void exec(struct call *call)
         reply_error(call, "EXECABORT Transaction discarded because of previous errors.");
     else if (keyspace_watcher_is_dirty(call->keyspace, call->access, &session->watcher))
         reply_null_array(call);
-    else
+    else if (conditions_hold(call))
         run_queue(call);
     multi_discard(call->engine, session);
 }
@@ -183,12 +248,15 @@ const struct command multi_commands[] = {
       .flags = CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE | CMD_FAST | CMD_NO_MULTI | CMD_ALLOW_BUSY,
       .acl = ACL_TRANSACTION, .group = GROUP_TRANSACTIONS, .since = "1.2.0", .complexity = "O(1)",
       .summary = "Starts a transaction." },
-    { .name = "exec", .run = exec, .arity = 1,
+    { .name = "exec", .run = exec, .arity = -1, .find_keys = condition_keys,
       .flags = CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE | CMD_SKIP_LOG | CMD_NOT_QUEUED |
           CMD_IS_EXEC, .acl = ACL_TRANSACTION,
       .group = GROUP_TRANSACTIONS, .since = "1.2.0",
       .complexity = "Depends on commands in the transaction",
-      .summary = "Executes all commands in a transaction." },
+      .summary = "Executes all commands in a transaction.",
+      .more = "Takes any number of conditions: `IFEQ key value`, `IFNE key value`, `NX key` and "
+          "`XX key`. Unless all hold, it answers null and runs nothing. It follows the description "
+          "of Valkey 9.2." },
     { .name = "discard", .run = discard, .arity = 1,
       .flags = CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE | CMD_FAST | CMD_ALLOW_BUSY |
           CMD_NOT_QUEUED,

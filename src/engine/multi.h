@@ -2,6 +2,7 @@
 #ifndef EIR_ENGINE_MULTI_H
 #define EIR_ENGINE_MULTI_H
 
+#include "engine/call.h"
 #include "engine/table.h"
 
 /* One allocation: this, the argv, and all bytes. */
@@ -21,6 +22,11 @@ void multi_fail(struct session *session);
 static inline bool multi_is_lost(const struct session *session)
 {
     return session->flags & SESSION_DIRTY_EXEC || session->watcher.is_dirty;
+}
+/* An EXEC that names keys itself. It reads them, beside what the queue does. */
+static inline bool multi_has_conditions(const struct call *call)
+{
+    return call->entry->flags & CMD_IS_EXEC && call->argc > 1;
 }
 /* Ends the transaction, if there is one, and forgets all watches. */
 void multi_discard(struct engine *engine, struct session *session);

@@ -127,6 +127,7 @@ static struct slot_keys slot_find(struct engine *engine, const struct call *call
         slot_add(&keys, call->first_key->slot);
         keys.is_closed = writes_to_closed(&engine->permit, db, call->entry->flags);
     } else if (call->command->flags & CMD_IS_EXEC) {
+        slot_of_request(engine, db, call->entry, call->argv, call->argc, &keys); /* conditions */
         for (struct queued_command *queued = call->session->queue_first; queued != NULL;
              queued = queued->next) {
             slot_of_request(engine, db, queued->entry, queued->argv, queued->argc, &keys);
@@ -156,9 +157,8 @@ static uint32_t missing_of_request(struct engine *engine, uint32_t db,
 static uint32_t count_missing(struct engine *engine, const struct call *call)
 {
     uint32_t db = database_of(call);
-    if (!(call->command->flags & CMD_IS_EXEC))
-        return missing_of_request(engine, db, call->entry, call->argv, call->argc);
-    uint32_t missing = 0;
+    uint32_t missing = missing_of_request(engine, db, call->entry, call->argv, call->argc);
+    if (!(call->command->flags & CMD_IS_EXEC)) return missing;
     for (struct queued_command *queued = call->session->queue_first; queued != NULL;
          queued = queued->next) {
         missing += missing_of_request(engine, db, queued->entry, queued->argv, queued->argc);
@@ -184,8 +184,8 @@ static bool request_has_other_key(struct engine *engine, const struct command_en
 static bool has_several_keys(struct engine *engine, const struct call *call)
 {
     struct bytes first = { 0 };
-    if (!(call->command->flags & CMD_IS_EXEC))
-        return request_has_other_key(engine, call->entry, call->argv, call->argc, &first);
+    if (request_has_other_key(engine, call->entry, call->argv, call->argc, &first)) return true;
+    if (!(call->command->flags & CMD_IS_EXEC)) return false;
     for (struct queued_command *queued = call->session->queue_first; queued != NULL;
          queued = queued->next)
         if (request_has_other_key(engine, queued->entry, queued->argv, queued->argc, &first))
@@ -207,7 +207,7 @@ static void redirect(const struct permit *permit, const struct session *session,
 static bool is_shard_pubsub(const struct call *call)
 {
     if (!(call->command->flags & CMD_IS_EXEC)) return names_channels(call->command);
-    if (call->session->queue_flags_any & CMD_WRITE) return false;
+    if (call->session->queue_flags_any & CMD_WRITE || multi_has_conditions(call)) return false;
     for (const struct queued_command *queued = call->session->queue_first; queued != NULL;
          queued = queued->next)
         if (queued->entry->key_shape != KEYS_ABSENT && !names_channels(queued->entry->command))
@@ -620,6 +620,8 @@ static uint32_t effective_flags(const struct call *call)
         if (flags & CMD_RUNS) return call->command->flags_of(call->engine, flags, call->argv[1]);
         queued = flags_of_queued_scripts(call);
     }
+    if (multi_has_conditions(call))
+        flags = (flags | CMD_READ) & ~(uint32_t)(CMD_STALE | CMD_LOADING);
     return flags | (queued & any);
 }
 

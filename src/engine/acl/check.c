@@ -17,8 +17,8 @@ static uint32_t foreign_database(const struct engine *engine, const struct acl_s
     const struct command_entry *entry = request->entry;
     uint32_t foreign = 0;
     for (uint32_t i = (uint32_t)entry->key_last + 1; i < request->argc; i++) {
+        if (bytes_is_word(request->argv[i], "replace")) continue;
         if (entry->command->databases == DATABASES_OPTION) {
-            if (bytes_is_word(request->argv[i], "replace")) continue;
             if (!bytes_is_word(request->argv[i], "db") || ++i == request->argc) return 0;
         }
         int64_t db;
@@ -29,9 +29,11 @@ static uint32_t foreign_database(const struct engine *engine, const struct acl_s
     return foreign;
 }
 
-static bool uses_selected_database(const struct command_entry *entry)
+static bool uses_selected_database(const struct acl_request *request)
 {
+    const struct command_entry *entry = request->entry;
     const struct command *row = entry->command;
+    if (entry->flags & CMD_IS_EXEC) return request->argc > 1; /* its conditions */
     if (row->keys != NULL && !(key_spec_flags(row, row->keys) & KEY_IS_CHANNEL)) return true;
     return row->databases == DATABASES_SELECTED &&
            entry->acl & (ACL_KEYSPACE | ACL_READ | ACL_WRITE);
@@ -46,7 +48,7 @@ static struct acl_verdict check_databases(const struct engine *engine,
     if (databases == DATABASES_ALL) return denied;
     if (databases != DATABASES_SELECTED) denied.index = foreign_database(engine, selector, request);
     if (denied.index > 0) return denied;
-    if (!uses_selected_database(request->entry)) return allowed;
+    if (!uses_selected_database(request)) return allowed;
     return acl_selector_has_database(selector, request->db) ? allowed : denied;
 }
 
@@ -174,7 +176,8 @@ static struct acl_request request_of(const struct call *call)
 {
     const struct session *session = call->session;
     bool has_queue = session->flags & SESSION_MULTI && session->queue_count > 0;
-    int32_t db = has_queue ? session->queue_db : session->db;
+    /* The conditions of EXEC come before any SELECT in its queue. */
+    int32_t db = has_queue && !(call->entry->flags & CMD_IS_EXEC) ? session->queue_db : session->db;
     return (struct acl_request){ call->entry, call->argv, call->argc, (uint32_t)db };
 }
 

@@ -373,7 +373,7 @@ static const struct key_places *find_keys(struct call *call)
     const struct command *command = entry->command;
     bool has_keys = command->find_keys != NULL ||
                     (command->keys != NULL && !(command->key_flags & KEY_IS_CHANNEL));
-    if (!has_keys) {
+    if (!has_keys || (command->flags & CMD_IS_EXEC && argc == 1)) {
         reply_error(call, "ERR The command has no key arguments");
         return NULL;
     }

@@ -47,6 +47,7 @@ static bool uses_data(const struct call *call)
     if (!(session->flags & SESSION_MULTI)) return flags & USES_DATA || is_listing(call->entry);
     if (!(flags & CMD_IS_EXEC) || session->flags & SESSION_DIRTY_EXEC) return false;
     if (session->queue_flags_any & USES_DATA || session->watch_count > 0) return true;
+    if (multi_has_conditions(call)) return true;
     for (const struct queued_command *queued = session->queue_first; queued != NULL;
          queued = queued->next)
         if (is_listing(queued->entry)) return true;

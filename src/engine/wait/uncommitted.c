@@ -7,6 +7,7 @@
 #include "base/ensure.h"
 #include "base/number_map.h"
 #include "engine/internal.h"
+#include "engine/multi.h"
 
 #define MAP_CELLS_KEPT 4096
 
@@ -148,7 +149,7 @@ static uint64_t last_write_seen(struct engine *engine, const struct call *call)
  * counts too: its reply (SETNX: 0) depends on earlier writes. */
 void uncommitted_note_call(struct engine *engine, const struct call *call, struct session *caller)
 {
-    uint32_t flags = call->entry->flags;
+    uint32_t flags = call->entry->flags | (multi_has_conditions(call) ? CMD_READ : 0);
     if (!(flags & (CMD_READ | CMD_WRITE)) || flags & CMD_RUNS || session_waits(call->session))
         return;
     bool writes = flags & CMD_WRITE && !call->is_failed;

@@ -27,6 +27,20 @@ class Users(eirtest.TestCase):
                 for entry in self.server.call("ACL", "LOG", 100)]
 
 
+class Conditions(Users):
+    def test_the_keys_and_the_database_of_a_condition_need_permission(self):
+        client = self.user("+@all ~a %W~w db=1")
+
+        def run(*conditions, queued=("PING",)):
+            return str(client.pipeline([("MULTI",), queued, ("EXEC", *conditions)])[-1])
+        self.assertIn("NOPERM", run("NX", "a", queued=("SELECT", 1)))
+        client.call("SELECT", 1)
+        self.assertEqual(run("NX", "a", "NX", "w"), "['PONG']")
+        self.assertIn("NOPERM", run("NX", "a", "NX", "b"))
+        self.assertIn("NOPERM", run("IFNE", "w", "guess"))
+        self.assertEqual(client.ask("MOVE", "a", 2, "REPLACE").code, "NOPERM")
+
+
 class LoggingIn(Users):
     def test_a_failure_keeps_the_user_and_reset_goes_back_to_default(self):
         client = self.user("+acl|whoami")

@@ -34,6 +34,7 @@ static const char *const write_forms[] = {
     "DELEX %s IFNE %n", "INCREX %s BYINT %n PX %n00",
 
     "COPY %k %K REPLACE", "COPY %k %K DB %d", "DEL %k", "EXPIRE %k %n", "EXPIREAT %k %t",
+    "MOVE %k %d REPLACE",
     "MOVE %k %d", "PERSIST %k", "PEXPIRE %k %n0", "PEXPIREAT %k %T", "RENAME %k %K",
     "RENAMENX %k %K", "RESTORE %k 0 %D REPLACE", "RESTORE-ASKING %s %n00 %D", "UNLINK %k",
     "SORT %k LIMIT 0 5 ALPHA STORE %l", "SELECT %d",
