@@ -93,6 +93,10 @@ CLUSTER_QUESTIONS = {"cluster|" + name for name in (
 SLOTS = [b"%d" % key_slot(b"{t}"), b"0", b"16383", b"100"]
 PAUSE = (None, [])  # here the driver waits until what ends soon has ended
 PAYLOADS_MAX = 300
+# Options of Valkey 9.2, which the peer refuses.
+NEWER_TOKENS = {"move": b"REPLACE", **dict.fromkeys((
+    "sismember", "zrange", "zrevrange", "zrangebyscore", "zrevrangebyscore", "zrangebylex",
+    "zrevrangebylex"), b"XX")}
 
 
 class Generator:
@@ -311,6 +315,8 @@ class Generator:
         if self.random.random() < 0.05 and name not in BLOCKING and \
                 (family is None or family.may_spoil(words)):
             self.spoil(words, first)
+        if name in NEWER_TOKENS:
+            words = [word for word in words if word.upper() != NEWER_TOKENS[name]]
         if name in STRING_EDITS:
             words = [b"k1" if word in REGISTERS else word for word in words]
         if name in ("commandlog|get", "slowlog|get"):

@@ -25,7 +25,8 @@ class OlderServers(eirtest.TestCase):
         eirtest.wait_replicated(primary, 2)
         primary.client().pipeline([
             ("SET", "k", "old"), ("MOVE", "k", 1), ("SET", "k", "new"),
-            ("MULTI",), ("SET", "ran", 1), ("MOVE", "k", 1, "REPLACE"), ("EXEC", "IFEQ", "k", "new"),
+            ("MULTI",), ("SET", "ran", 1), ("MOVE", "k", 1, "REPLACE"),
+            ("EXEC", "IFEQ", "k", "new"),
             ("MULTI",), ("SET", "skipped", 1), ("EXEC", "XX", "k")])
         eirtest.wait_replicated(primary, 2)
         loader = self.new_server(program=eirtest.peer("valkey-server"), appendonly="yes")
