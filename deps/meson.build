@@ -59,6 +59,7 @@ if get_option('static-libraries') and not meson.is_cross_build()
 endif
 
 lz4_dep = dependency('liblz4', version: '>=1.9')
+zstd_dep = dependency('libzstd', version: '>=1.4')
 threads_dep = dependency('threads')
 edit_dep = dependency('libedit', required: get_option('cli'))
 archive_dep = dependency('libarchive', version: '>=3.4', required: get_option('cli'), disabler: true)

@@ -1,5 +1,5 @@
-/* Compression: the only door of liblzf (strings in snapshots) and of liblz4 (whole snapshots and
- * streams). */
+/* Compression: the only door of liblzf (strings in snapshots), liblz4 (whole snapshots and streams)
+ * and libzstd (whole snapshots). */
 #ifndef EIR_BASE_COMPRESS_H
 #define EIR_BASE_COMPRESS_H
 
@@ -12,17 +12,20 @@ size_t lzf_pack(struct bytes bytes, char *into, size_t capacity);
 /* True when exactly `size` bytes came out. */
 bool lzf_unpack(struct bytes packed, char *into, size_t size);
 
-/* ---- LZ4, in the form of Valkey 9.2 ----
+/* ---- LZ4 and Zstandard, in the form of Valkey 9.2 ----
  *
- *   | "VCS" | version: 1 | codec: 1 | 0 | kind | one standard LZ4 frame ...
+ *   | "VCS" | version: 1 | codec | 0 | kind | one standard frame of that codec ...
  *
  * A snapshot's frame ends with it; a stream's goes on for as long as its connection. */
 
 enum packed_kind { PACKED_SNAPSHOT = 1, PACKED_STREAM = 2 };
+/* A reader of one codec also reads those before it. Streams are never in Zstandard, because Eir
+ * announces that to no peer. */
+enum codec { CODEC_NONE, CODEC_LZ4, CODEC_ZSTD };
 
 /* A sink that compresses into `to`, which it borrows. It keeps nothing back: the other side can
  * read all that was written so far, so write much at once. */
-struct sink *packer_create(enum packed_kind kind, struct sink *to);
+struct sink *packer_create(enum packed_kind kind, enum codec codec, struct sink *to);
 /* Writes the end of the frame. */
 NODISCARD enum err packer_end(struct sink *sink);
 void packer_destroy(struct sink *sink); /* NULL is allowed */

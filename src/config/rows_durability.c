@@ -20,6 +20,7 @@ static const struct config_word compression_words[] = {
     { "yes", CONFIG_COMPRESSION_YES },
     { "lzf", CONFIG_COMPRESSION_LZF },
     { "lz4", CONFIG_COMPRESSION_LZ4 },
+    { "zstd", CONFIG_COMPRESSION_ZSTD },
     { NULL, 0 },
 };
 
@@ -37,9 +38,10 @@ static const struct config_row rows[] = {
     { .name = "rdbcompression", .kind = &config_enum, CONFIG_FIELD(rdbcompression), .preset = "yes",
       .words = compression_words, .area = CONFIG_AREA_SNAPSHOT,
       .text = "Compresses snapshots: each long string separately (yes, lzf), or the whole file "
-              "(lz4).",
-      .more = "Valkey before 9.2 and Eir 0.1 cannot read lz4 snapshots. Before a downgrade, set it "
-              "to yes, then run SAVE and, if the AOF is enabled, BGREWRITEAOF." },
+              "(lz4, zstd).",
+      .more = "Valkey before 9.2 reads neither lz4 nor zstd; Eir reads lz4 since 0.2 and zstd "
+              "since 0.4. Before a downgrade, set it to yes, then run SAVE and, if the AOF is "
+              "enabled, BGREWRITEAOF." },
     { .name = "rdbchecksum", .kind = &config_bool, CONFIG_FIELD(rdbchecksum), .preset = "yes",
       .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_SNAPSHOT,
       .text = "Appends a checksum to snapshots, and verifies it on load." },

@@ -21,6 +21,7 @@ static const struct config_word compression_words[] = {
     { "no", CONFIG_COMPRESSION_NO },
     { "yes", CONFIG_COMPRESSION_YES },
     { "lz4", CONFIG_COMPRESSION_LZ4 },
+    { "zstd", CONFIG_COMPRESSION_ZSTD },
     { NULL, 0 },
 };
 
@@ -133,8 +134,8 @@ static const struct config_row rows[] = {
       .preset = "no", .words = compression_words, .area = CONFIG_AREA_REPLICATION,
       .text = "Compresses full syncs, the replication stream and slot migrations with LZ4 (yes, "
               "lz4), if it is set on both nodes.",
-      .more = "Open links are not affected. CLIENT KILL TYPE replica reconnects them without a "
-              "full sync." },
+      .more = "zstd is accepted, and also means LZ4. Open links are not affected. CLIENT KILL TYPE "
+              "replica reconnects them without a full sync." },
     { .name = "repl-diskless-load", .kind = &config_enum, CONFIG_FIELD(repl_diskless_load),
       .preset = "disabled", .words = load_words, .area = CONFIG_AREA_REPLICATION,
       .text = "How a replica loads a full sync: from a file, or directly from the socket.",

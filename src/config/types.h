@@ -22,6 +22,7 @@ enum config_compression {
     CONFIG_COMPRESSION_YES,
     CONFIG_COMPRESSION_LZF,
     CONFIG_COMPRESSION_LZ4,
+    CONFIG_COMPRESSION_ZSTD,
 };
 
 enum config_load {

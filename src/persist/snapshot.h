@@ -8,6 +8,7 @@
 #define EIR_PERSIST_SNAPSHOT_H
 
 #include "base/buffer.h"
+#include "base/compress.h"
 #include "base/data_epoch.h"
 #include "base/disk.h"
 #include "base/err.h"
@@ -66,7 +67,7 @@ static inline const struct snapshot_import *snapshot_next_import(struct bytes *l
 struct snapshot_options {
     int version;                /* one of the two above */
     bool is_compressed;         /* each long text by itself, with LZF */
-    bool is_packed;             /* the whole, with LZ4; is_compressed is not looked at then */
+    enum codec codec;           /* of the whole; with one, is_compressed is not looked at */
     bool has_checksum;          /* rdbchecksum */
     bool has_keys;              /* false: rdb-filter-only left the data out */
     bool has_idle_times;        /* an LRU policy rules: write how long keys were idle */

@@ -301,7 +301,7 @@ struct snapshot_encoder *snapshot_encoder_create(struct keyspace *keyspace,
         .ready = { .db = -1 },
         .deferred = { .db = -1 },
     };
-    rdb_writer_init(&encoder->out, NULL, options->is_compressed && !options->is_packed, false);
+    rdb_writer_init(&encoder->out, NULL, options->is_compressed && !options->codec, false);
     encoder->out.chunks = &encoder->ready.chunks;
     if (options->is_commands) {
         if (!database_set_is_empty(keyspace_pinned(keyspace)))

@@ -21,8 +21,8 @@ struct snapshot_writer *snapshot_writer_create(struct sink *sink,
 {
     struct snapshot_writer *writer = memory_alloc_zero(sizeof(*writer));
     writer->is_rdb = !options->is_commands;
-    if (writer->is_rdb && options->is_packed)
-        sink = writer->packer = packer_create(PACKED_SNAPSHOT, sink);
+    if (writer->is_rdb && options->codec != CODEC_NONE)
+        sink = writer->packer = packer_create(PACKED_SNAPSHOT, options->codec, sink);
     rdb_writer_init(&writer->out, sink, true, writer->is_rdb && options->has_checksum);
     return writer;
 }

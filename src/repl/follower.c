@@ -99,7 +99,7 @@ void follower_begin_packing(struct follower *follower)
 {
     ensure(follower->packer == NULL);
     follower->packed.write = write_packed;
-    follower->packer = packer_create(PACKED_STREAM, &follower->packed);
+    follower->packer = packer_create(PACKED_STREAM, CODEC_LZ4, &follower->packed);
 }
 
 bool follower_has_more_to_pack(const struct primary *primary, const struct follower *follower)

@@ -1,8 +1,10 @@
-/* Fuzzes LZ4 streams: the result does not depend on how the input is split, and compressed data
- * survives a round trip. */
+/* Fuzzes LZ4 and zstd frames: the result does not depend on how the input is split, and compressed
+ * data survives a round trip. */
 #include "base/buffer.h"
 #include "base/compress.h"
 #include "base/ensure.h"
+
+#define OUTPUT_MAX (16 * MIB) /* four bytes of zstd can stand for 128 KiB */
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -25,8 +27,10 @@ static enum err unpack(struct bytes all, size_t step, struct buffer *into)
     for (size_t at = 0; !err && at < all.size; at += step) {
         struct bytes input = bytes_of(all.data + at, MIN(step, all.size - at));
         struct bytes piece;
-        while (!(err = unpacker_next(unpacker, &input, &piece)) && piece.size > 0)
+        while (!err && !(err = unpacker_next(unpacker, &input, &piece)) && piece.size > 0) {
             buffer_append(into, piece);
+            if (into->size > OUTPUT_MAX) err = ERR_TOO_LARGE;
+        }
     }
     unpacker_destroy(unpacker);
     return err;
@@ -40,7 +44,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         ensure(bytes_equal(buffer_bytes(&whole), buffer_bytes(&cut)));
 
     struct collector packed = { .sink = { .write = collect } };
-    struct sink *packer = packer_create(PACKED_SNAPSHOT, &packed.sink);
+    enum codec codec = size / 11 % 2 == 0 ? CODEC_LZ4 : CODEC_ZSTD;
+    struct sink *packer = packer_create(PACKED_SNAPSHOT, codec, &packed.sink);
     ensure(!packer->write(packer, bytes_of(data, size / 2)));
     ensure(!packer->write(packer, bytes_from(input, size / 2)));
     ensure(!unpack(buffer_bytes(&packed.buffer), 1 + size % 11, &cut));

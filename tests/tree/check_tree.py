@@ -115,7 +115,7 @@ CALL_EXCEPTIONS = {
 INCLUDES = [
     (r"jemalloc/|malloc\.h", MEMORY_DOOR),
     (r"openssl/", ["src/os/tls_library.h"]),
-    (r"lzf\.h|lz4", ["src/base/compress.c"]),
+    (r"lzf\.h|lz4|zstd", ["src/base/compress.c"]),
     (r"lua|lauxlib|lualib", ["src/script/"]),
     (r"archive", ["src/tools/backup/archive.c"]),
     (r"histedit|editline|readline", ["src/tools/cli/prompt.c"]),

@@ -198,7 +198,7 @@ void backup_download_open(struct node *node, connection_number connection,
 
     struct snapshot_options options;
     snapshots_describe_streamed(node, &options);
-    options.is_packed = false; /* Valkey 9.1 could not load it */
+    options.codec = CODEC_NONE; /* Valkey 9.1 could not load it */
     options.has_checksum = true;
     /* Keys that are being imported, or that wait to be dropped, are another primary's. */
     if (keyspace_is_clustered(node->keyspace)) options.slots = slots->bits;

@@ -109,7 +109,7 @@ void slot_stream_init(struct slot_stream *stream, bool is_packed)
                                     .changes_db = -1 };
     output_init(&stream->front);
     output_init(&stream->changes);
-    if (is_packed) stream->packer = packer_create(PACKED_STREAM, &stream->sink);
+    if (is_packed) stream->packer = packer_create(PACKED_STREAM, CODEC_LZ4, &stream->sink);
 }
 
 void slot_stream_fini(struct slot_stream *stream)

@@ -105,16 +105,16 @@ static void file_saved(struct node *node, const char *name)
 
 static void file_begin(struct node *node)
 {
-    bool may_pack = true;
+    enum codec strongest = CODEC_LZ4;
     LIST_EACH(&syncs_of(node)->waiting, struct sync, sync, link)
     {
         if (!sync->wanted.is_sized) continue;
-        may_pack &= sync->wanted.is_packed;
+        if (!sync->wanted.is_packed) strongest = CODEC_NONE;
         list_remove(&sync->link);
         list_append(&syncs_of(node)->saving, &sync->link);
         report(node, sync, PRIMARY_SNAPSHOT_STARTED);
     }
-    snapshots_save_for_replicas(node, may_pack, file_saved);
+    snapshots_save_for_replicas(node, strongest, file_saved);
 }
 
 static void file_send_slice(struct node *node, struct sync *sync)
@@ -158,7 +158,7 @@ static void stream_begin(struct node *node, struct repl_snapshot wanted)
     snapshots_describe_streamed(node, &options);
     options.version = wanted.rdb_version;
     options.has_keys = wanted.has_keys;
-    options.is_packed = wanted.is_packed;
+    options.codec = wanted.is_packed ? CODEC_LZ4 : CODEC_NONE;
     options.has_checksum = options.has_checksum && !wanted.skips_checksum;
     if (!wanted.has_functions) options.library_count = 0;
     sync_stream_begin(node, &options, jobs, count);

@@ -40,7 +40,9 @@ static void describe(const struct node *node, bool is_streamed, struct snapshot_
     *options = (struct snapshot_options){
         .version = SNAPSHOT_VERSION,
         .is_compressed = config->rdbcompression != CONFIG_COMPRESSION_NO,
-        .is_packed = config->rdbcompression == CONFIG_COMPRESSION_LZ4,
+        .codec = config->rdbcompression == CONFIG_COMPRESSION_ZSTD  ? CODEC_ZSTD
+                 : config->rdbcompression == CONFIG_COMPRESSION_LZ4 ? CODEC_LZ4
+                                                                    : CODEC_NONE,
         .has_checksum = config->rdbchecksum,
         .has_keys = true,
         .has_idle_times =
@@ -237,14 +239,14 @@ static void save_ended(struct node *node, struct snapshot_job *snapshot, enum er
     snapshots->for_replicas = NULL;
 }
 
-static void save_begin(struct node *node, bool may_pack)
+static void save_begin(struct node *node, enum codec strongest)
 {
     struct snapshots *snapshots = node->snapshots;
     ensure(snapshots->file == NULL);
     struct snapshot_options options;
     struct snapshot_file file;
     snapshots_describe(node, &options);
-    options.is_packed &= may_pack;
+    options.codec = MIN(options.codec, strongest);
     snapshot_file_init(&file, node->options.disk, file_name(node), node->options.process_id);
     snapshots->file = snapshot_job_to_file(node, &file, &options, save_ended);
     snapshots->wants_save = snapshots->is_cancelled = false;
@@ -298,9 +300,9 @@ static bool has_unsaved_imports(const struct node *node)
            node->config->save.count > 0 && !node->config->appendonly;
 }
 
-void snapshots_save_for_replicas(struct node *node, bool may_pack, snapshots_saved then)
+void snapshots_save_for_replicas(struct node *node, enum codec strongest, snapshots_saved then)
 {
-    save_begin(node, may_pack);
+    save_begin(node, strongest);
     node->snapshots->for_replicas = then;
 }
 
@@ -383,7 +385,7 @@ static void follow_flush_all(struct node *node)
 static void snapshots_turn(struct node *node)
 {
     follow_flush_all(node);
-    if (node->snapshots->wants_save && may_begin(node)) save_begin(node, true);
+    if (node->snapshots->wants_save && may_begin(node)) save_begin(node, CODEC_ZSTD);
 }
 
 /* ---- bases of the append log -------------------------------------------------------------- */

@@ -67,7 +67,7 @@ void snapshots_data_replaced(struct node *node, uint64_t key_count);
 /* This shard has gained slots. With save points and no AOF, that counts as reaching one. */
 void snapshots_slots_imported(struct node *node);
 /* Starts at once; no other file may be in progress. */
-void snapshots_save_for_replicas(struct node *node, bool may_pack, snapshots_saved then);
+void snapshots_save_for_replicas(struct node *node, enum codec strongest, snapshots_saved then);
 bool snapshots_is_saving(const struct node *node);
 /* Cancels the file that is being written; its job ends in a later turn. */
 void snapshots_cancel(struct node *node);

@@ -1,4 +1,4 @@
-"""LZ4 for snapshots, full syncs and the replication stream: negotiation, and damaged data."""
+"""Compressed snapshots, full syncs and replication streams: negotiation, and damaged data."""
 import os
 import shutil
 import socket
@@ -10,7 +10,14 @@ from eirtest import wait_replicated, wait_until
 
 SNAPSHOT, STREAM = b"VCS\1\1\0\1", b"VCS\1\1\0\2"
 TEXT = "the order was packed, sent and paid for by customer number %d"
+ZSTD = b"VCS\1\2\0\1"
+needs_zstd = unittest.skipUnless(shutil.which("zstd"), "there is no zstd program")
 needs_lz4 = unittest.skipUnless(shutil.which("lz4"), "there is no lz4 program")
+
+
+def zstd(data, *options):
+    return subprocess.run(["zstd", "-c", *options], input=data, capture_output=True,
+                          check=True).stdout
 
 
 def lz4(data, *options):
@@ -67,6 +74,33 @@ class Files(eirtest.TestCase):
         for options in ([], ["-9", "-B4", "-BD", "-BX"], ["-B7", "--no-frame-crc"]):
             self.expect_loaded(SNAPSHOT + lz4(content, *options), expected)
 
+    @needs_zstd
+    def test_zstd_in_both_directions_and_within_bounds(self):
+        content, expected = self.saved("zstd")
+        self.assertEqual(content[:7], ZSTD)
+        self.expect_loaded(content, expected)
+        plain = zstd(content[7:], "-d")
+        self.expect_loaded(ZSTD + zstd(plain, "--long=25", "--no-check"), expected)
+        for damaged, why in ((content[:-1] + bytes([content[-1] ^ 1]), "corrupt zstd"),
+                             (content[:-1], "unexpected end of file"),
+                             (ZSTD + zstd(plain, "--long=26"), "window of more than 32 MiB")):
+            server = self.server_on(damaged)
+            self.refuse_to_start(server)
+            self.assertIn(why, server.log())
+
+    def test_the_base_of_an_aof_in_zstd(self):
+        server = self.start_server(rdbcompression="zstd", appendonly="yes", save="")
+        fill(server, "key")
+        server.call("BGREWRITEAOF")
+        base = os.path.join(server.folder, "appendonlydir", "appendonly.aof.2.base.rdb")
+        wait_until(lambda: os.path.exists(base) and
+                   b"aof_rewrite_in_progress:0" in server.call("INFO", "persistence"))
+        with open(base, "rb") as file:
+            self.assertEqual(file.read(7), ZSTD)
+        expected = digest(server)
+        server.restart()
+        self.assertEqual(digest(server), expected)
+
     def test_damage_is_refused(self):
         content, _ = self.saved("lz4")
         flipped = content[:-6] + bytes([content[-6] ^ 1]) + content[-5:]
@@ -77,11 +111,13 @@ class Files(eirtest.TestCase):
             self.assertIn(why, server.log())
 
     def test_the_released_sample_opens(self):
-        with open(os.path.join(eirtest.ROOT, "tests/data/released/lz4/dump.rdb"), "rb") as file:
-            server = self.server_on(file.read())
-        server.start()
-        self.assertEqual(server.call("MGET", *["key:%d" % at for at in range(3000)]),
-                         [(TEXT % at).encode() for at in range(3000)])
+        for codec in "lz4", "zstd":
+            path = os.path.join(eirtest.ROOT, "tests/data/released", codec, "dump.rdb")
+            with open(path, "rb") as file:
+                server = self.server_on(file.read())
+            server.start()
+            self.assertEqual(server.call("MGET", *["key:%d" % at for at in range(3000)]),
+                             [(TEXT % at).encode() for at in range(3000)])
 
 
 class Replicas(eirtest.TestCase):
@@ -95,6 +131,14 @@ class Replicas(eirtest.TestCase):
         wait_replicated(primary, len(replicas))
         for replica in replicas:
             self.assertEqual(digest(replica), digest(primary))
+
+    def test_no_replica_is_sent_zstd(self):
+        primary = self.start_server(rdbcompression="zstd", repl_compression="zstd",
+                                    repl_diskless_sync="no")
+        for compression, magic in ("no", b"VALKEY0"), ("zstd", SNAPSHOT):
+            self.expect_equal(primary, self.follow(primary, repl_compression=compression))
+            with open(os.path.join(primary.folder, "dump.rdb"), "rb") as file:
+                self.assertEqual(file.read(7), magic)
 
     def traffic(self, of_primary, of_replica):
         """Bytes of a full sync, and of a stream."""

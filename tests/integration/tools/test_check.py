@@ -155,7 +155,8 @@ class Beside(Files):
 
     def test_valid_files(self):
         samples = glob.glob(os.path.join(SAMPLES, "**", "*.rdb"), recursive=True)
-        samples.remove(os.path.join(SAMPLES, "released", "lz4", "dump.rdb"))  # Valkey 9.2's form
+        for codec in "lz4", "zstd":  # Valkey 9.2's forms
+            samples.remove(os.path.join(SAMPLES, "released", codec, "dump.rdb"))
         foreign = (os.path.join(SAMPLES, "redis"), os.path.join(SAMPLES, "released", "pinned"))
         samples = [path for path in samples if not path.startswith(foreign)]
         self.assertGreater(len(samples), 10)

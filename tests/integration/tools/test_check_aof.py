@@ -73,7 +73,7 @@ class Repair(aof_files.TestCase):
 
     def test_a_snapshot_keeps_the_keys_before_its_damage(self):
         self.server.options["appendonly"] = "no"
-        for compression in ("yes", "lz4"):
+        for compression in ("yes", "lz4", "zstd"):
             self.server.options["rdbcompression"] = compression
             self.server.start().call("DEBUG", "POPULATE", 30000)
             self.server.call("SAVE")

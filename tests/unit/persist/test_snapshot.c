@@ -352,7 +352,7 @@ START_TEST(a_snapshot_of_the_next_valkey_is_read_but_for_path_hashes)
     expect_string(0, BYTES("k"), BYTES("v"), EXPIRY_NONE);
     empty_keyspace();
     expect_refused(BYTES("VALKEY081\x17\x04path"), ERR_UNSUPPORTED, "key path is a path hash");
-    expect_refused(BYTES("VCS\x01\x02\x00\x01xxxx"), ERR_UNSUPPORTED, "rdbcompression yes");
+    expect_refused(BYTES("VCS\x01\x03\x00\x01xxxx"), ERR_UNSUPPORTED, "unknown codec");
 }
 END_TEST
 
