@@ -20,20 +20,12 @@ static const struct acl_users *users_of(const struct call *call)
 
 /* --- changing users ---------------------------------------------------------------------- */
 
-static void run_setuser(struct call *call)
+static void apply_rules(struct call *call, acl_creator *create, const struct acl_user *before)
 {
-    call_hide_from(call, 2);
-    struct bytes name = call_arg(call, 2);
-    if (!acl_is_one_word(name)) {
-        reply_error(call, "ERR Usernames can't contain spaces or null characters");
-        return;
-    }
-    if (share_takes_setuser(call)) return;
     struct acl_terms terms = acl_terms_of(call->engine);
     struct acl_rules rules = { call->argv + 3, call->argc - 3 };
     struct acl_error error;
-    struct acl_user *user =
-        acl_user_create(name, acl_users_find(users_of(call), name), rules, &terms, &error);
+    struct acl_user *user = create(call_arg(call, 2), before, rules, &terms, &error);
     if (user != NULL) {
         reply_ok(call);
         acl_put(call->engine, user);
@@ -45,6 +37,36 @@ static void run_setuser(struct call *call)
         buffer_fini(&text);
     }
     buffer_fini(&error.rule);
+}
+
+static void run_setuser(struct call *call)
+{
+    call_hide_from(call, 2);
+    struct bytes name = call_arg(call, 2);
+    if (!acl_is_one_word(name))
+        reply_error(call, "ERR Usernames can't contain spaces or null characters");
+    else if (!share_takes_setuser(call))
+        apply_rules(call, acl_user_create, acl_users_find(users_of(call), name));
+}
+
+static void run_setrole(struct call *call)
+{
+    call_hide_from(call, 2); /* a password is refused, but may still be one */
+    struct bytes name = call_arg(call, 2);
+    if (!acl_is_role_name(name))
+        reply_error(call, "ERR " ACL_ROLE_NAME_INVALID);
+    else if (!share_takes_setrole(call))
+        apply_rules(call, acl_role_create, acl_roles_find(users_of(call), name));
+}
+
+static void run_delrole(struct call *call)
+{
+    if (share_takes_delrole(call)) return;
+    const struct bytes *held = acl_roles_find_held(users_of(call), call->argv + 2, call->argc - 2);
+    if (held != NULL)
+        reply_error_format(call, ACL_ROLE_IS_HELD, SHOWN(*held));
+    else
+        reply_integer(call, (int64_t)acl_delete_roles(call->engine, call->argv + 2, call->argc - 2));
 }
 
 static void run_deluser(struct call *call)
@@ -120,6 +142,18 @@ static void reply_selector(struct call *call, const struct acl_selector *selecto
     buffer_fini(&text);
 }
 
+/* Five pairs of a map. */
+static void reply_selectors(struct call *call, const struct acl_user *user)
+{
+    reply_selector(call, &user->selectors[0]);
+    reply_text(call, "selectors");
+    reply_array(call, user->selector_count - 1);
+    for (uint32_t i = 1; i < user->selector_count; i++) {
+        reply_map(call, 4);
+        reply_selector(call, &user->selectors[i]);
+    }
+}
+
 static void run_getuser(struct call *call)
 {
     call_hide(call, 2);
@@ -128,7 +162,8 @@ static void run_getuser(struct call *call)
         reply_null(call);
         return;
     }
-    reply_map(call, 7);
+    /* A user without roles has the reply of Valkey 9.1 and of earlier releases. */
+    reply_map(call, user->roles.count > 0 ? 8 : 7);
     reply_text(call, "flags");
     reply_set(call, user->takes_any_password ? 2 : 1);
     reply_text(call, user->is_on ? "on" : "off");
@@ -141,37 +176,73 @@ static void run_getuser(struct call *call)
         reply_bytes(call, buffer_bytes(&hex));
         buffer_fini(&hex);
     }
-    reply_selector(call, &user->selectors[0]);
-    reply_text(call, "selectors");
-    reply_array(call, user->selector_count - 1);
-    for (uint32_t i = 1; i < user->selector_count; i++) {
-        reply_map(call, 4);
-        reply_selector(call, &user->selectors[i]);
-    }
+    reply_selectors(call, user);
+    if (user->roles.count == 0) return;
+    reply_text(call, "roles");
+    reply_array(call, user->roles.count);
+    for (uint32_t i = 0; i < user->roles.count; i++)
+        reply_bytes(call, acl_word_at(&user->roles, i));
 }
 
-static void reply_users(struct call *call, bool with_rules)
+/* Frees the array, which ends with NULL. */
+static void reply_users(struct call *call, const struct acl_user **users, bool with_rules)
 {
-    const struct acl_user **sorted = acl_users_sorted(users_of(call));
     struct buffer line = { 0 };
-    reply_array(call, acl_users_count(users_of(call)));
-    for (size_t i = 0; sorted[i] != NULL; i++) {
+    size_t count = 0;
+    while (users[count] != NULL) count++;
+    reply_array(call, count);
+    for (size_t i = 0; i < count; i++) {
         buffer_clear(&line);
-        if (with_rules) acl_user_print(sorted[i], &line);
-        reply_bytes(call, with_rules ? buffer_bytes(&line) : bytes_text(sorted[i]->name));
+        if (with_rules) acl_user_print(users[i], &line);
+        reply_bytes(call, with_rules ? buffer_bytes(&line) : bytes_text(users[i]->name));
     }
     buffer_fini(&line);
-    memory_free(sorted);
+    memory_free((void *)users);
+}
+
+static void run_getrole(struct call *call)
+{
+    const struct acl_user *role = acl_roles_find(users_of(call), call_arg(call, 2));
+    if (role == NULL) {
+        reply_null(call);
+        return;
+    }
+    reply_map(call, 6);
+    reply_selectors(call, role);
+    const struct acl_user **holders = acl_users_sorted(users_of(call));
+    size_t count = 0;
+    for (size_t i = 0; holders[i] != NULL; i++)
+        if (acl_user_holds(holders[i], call_arg(call, 2))) holders[count++] = holders[i];
+    holders[count] = NULL;
+    reply_text(call, "users");
+    reply_users(call, holders, false);
 }
 
 static void run_list(struct call *call)
 {
-    reply_users(call, true);
+    reply_users(call, acl_users_listed(users_of(call)), true);
 }
 
 static void run_users(struct call *call)
 {
-    reply_users(call, false);
+    reply_users(call, acl_users_sorted(users_of(call)), false);
+}
+
+static void run_roles(struct call *call)
+{
+    reply_users(call, acl_roles_sorted(users_of(call)), false);
+}
+
+static void run_digest(struct call *call)
+{
+    struct buffer text = { 0 };
+    uint8_t digest[SHA256_SIZE];
+    char hex[2 * SHA256_SIZE];
+    acl_users_print(users_of(call), &text);
+    sha256(buffer_bytes(&text), digest);
+    digest_hex(digest, sizeof(digest), hex);
+    reply_bytes(call, bytes_of(hex, sizeof(hex)));
+    buffer_fini(&text);
 }
 
 static void run_whoami(struct call *call)
@@ -304,10 +375,16 @@ static void run_help(struct call *call)
         "CAT [<category>]",
         "    List all commands that belong to <category>, or all command categories",
         "    when no category is specified.",
+        "DELROLE <role> [<role> ...]",
+        "    Delete roles that no user holds.",
         "DELUSER <username> [<username> ...]",
         "    Delete a list of users.",
+        "DIGEST",
+        "    Return a hash of all roles and users.",
         "DRYRUN <username> <command> [<arg> ...]",
         "    Returns whether the user can execute the given command without executing the command.",
+        "GETROLE <role>",
+        "    Get the role's rules and users.",
         "GETUSER <username>",
         "    Get the user's details.",
         "GENPASS [<bits>]",
@@ -319,8 +396,12 @@ static void run_help(struct call *call)
         "    Reload users from the ACL file.",
         "LOG [<count> | RESET]",
         "    Show the ACL log entries.",
+        "ROLES",
+        "    List the names of all roles.",
         "SAVE",
         "    Save the current config to the ACL file.",
+        "SETROLE <role> [<rule> ...]",
+        "    Create or modify a role. The rule role=<role>[,<role>...] gives it to a user.",
         "SETUSER <username> <rule> [<rule> ...]",
         "    Create or modify a user with the specified rules.",
         "USERS",
@@ -338,12 +419,26 @@ static const struct command acl_subcommands[] = {
       .group = GROUP_SERVER, .args = "[category]", .since = "6.0.0",
       .complexity = "O(1) since the categories and commands are a fixed set.",
       .summary = "Lists the ACL categories, or the commands inside a category." },
+    { .name = "delrole", .run = run_delrole, .arity = -3, .is_ours = true,
+      .flags = CMD_ADMIN | CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE, .group = GROUP_SERVER,
+      .args = "rolename...", .since = "9.2.0",
+      .complexity = "O(N). Where N is the number of configured users.",
+      .summary = "Deletes ACL roles, unless a user holds one of them.",
+      .tips = "request_policy:all_nodes response_policy:all_succeeded",
+      .more = "It follows the description of Valkey 9.2." },
     { .name = "deluser", .run = run_deluser, .arity = -3,
       .flags = CMD_ADMIN | CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE, .group = GROUP_SERVER,
       .args = "username...", .since = "6.0.0",
       .complexity = "O(1) amortized time considering the typical user.",
       .summary = "Deletes ACL users, and terminates their connections.",
       .tips = "request_policy:all_nodes response_policy:all_succeeded" },
+    { .name = "digest", .run = run_digest, .arity = 2, .is_ours = true,
+      .flags = CMD_ADMIN | CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE, .group = GROUP_SERVER,
+      .since = "9.2.0",
+      .complexity = "O(N). Where N is the number of configured users.",
+      .summary = "Returns a hash of all ACL roles and users.",
+      .more = "Nodes with the same ACL LIST have the same hash. "
+          "It follows the description of Valkey 9.2." },
     { .name = "dryrun", .run = run_dryrun, .arity = -4,
       .flags = CMD_ADMIN | CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE, .group = GROUP_SERVER,
       .args = "username command [arg...]", .since = "7.0.0", .complexity = "O(1).",
@@ -354,6 +449,12 @@ static const struct command acl_subcommands[] = {
       .args = "[bits:integer]", .since = "6.0.0", .complexity = "O(1)",
       .summary = "Generates a pseudorandom, secure password that can be used to identify "
           "ACL users." },
+    { .name = "getrole", .run = run_getrole, .arity = 3, .is_ours = true,
+      .flags = CMD_ADMIN | CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE, .group = GROUP_SERVER,
+      .args = "rolename", .since = "9.2.0",
+      .complexity = "O(N). Where N is the number of configured users.",
+      .summary = "Lists the rules of an ACL role, and the users that hold it.",
+      .more = "It follows the description of Valkey 9.2." },
     { .name = "getuser", .run = run_getuser, .arity = 3,
       .flags = CMD_ADMIN | CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE, .group = GROUP_SERVER,
       .args = "username", .since = "6.0.0",
@@ -379,11 +480,26 @@ static const struct command acl_subcommands[] = {
       .complexity = "O(N) with N being the number of entries shown.",
       .summary = "Lists recent security events generated due to ACL rules.",
       .history = "7.2.0 Added entry ID, timestamp created, and timestamp last updated." },
+    { .name = "roles", .run = run_roles, .arity = 2, .is_ours = true,
+      .flags = CMD_ADMIN | CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE, .group = GROUP_SERVER,
+      .since = "9.2.0",
+      .complexity = "O(N). Where N is the number of configured roles.",
+      .summary = "Lists all ACL roles.",
+      .more = "It follows the description of Valkey 9.2." },
     { .name = "save", .run = run_save, .arity = 2,
       .flags = CMD_ADMIN | CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE, .group = GROUP_SERVER,
       .since = "6.0.0", .complexity = "O(N). Where N is the number of configured users.",
       .summary = "Saves the effective ACL rules in the configured ACL file.",
       .tips = "request_policy:all_nodes response_policy:all_succeeded" },
+    { .name = "setrole", .run = run_setrole, .arity = -3, .is_ours = true,
+      .flags = CMD_ADMIN | CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE, .group = GROUP_SERVER,
+      .args = "rolename [rule...]", .since = "9.2.0",
+      .complexity = "O(N). Where N is the number of rules, users and clients.",
+      .summary = "Creates and modifies an ACL role and its rules.",
+      .tips = "request_policy:all_nodes response_policy:all_succeeded",
+      .more = "It takes the rules of ACL SETUSER for commands, keys, channels, databases and "
+          "selectors. "
+          "It follows the description of Valkey 9.2." },
     { .name = "setuser", .run = run_setuser, .arity = -3,
       .flags = CMD_ADMIN | CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE, .group = GROUP_SERVER,
       .args = "username [rule...]", .since = "6.0.0",
@@ -391,7 +507,9 @@ static const struct command acl_subcommands[] = {
       .summary = "Creates and modifies an ACL user and its rules.",
       .tips = "request_policy:all_nodes response_policy:all_succeeded",
       .history = "6.2.0 Added Pub/Sub channel patterns.\n7.0.0 Added selectors and key "
-          "based permissions.\n9.1.0 Added database permission rules." },
+          "based permissions.\n9.1.0 Added database permission rules.",
+      .more = "`role=name,...` replaces the user's roles, and `resetroles` removes them. It "
+          "follows the description of Valkey 9.2." },
     { .name = "users", .run = run_users, .arity = 2,
       .flags = CMD_ADMIN | CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE, .group = GROUP_SERVER,
       .since = "6.0.0", .complexity = "O(N). Where N is the number of configured users.",

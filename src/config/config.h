@@ -67,6 +67,10 @@ void config_error_rename(struct config_error *error, const struct config_rename 
 
 /* Adds a line as ACL LIST prints it, behind those with lesser names. */
 struct config_user *config_users_add_line(struct config_users *users, struct bytes text);
+static inline const char *config_user_keyword(const struct config_user *user)
+{
+    return user->is_role ? "role" : "user";
+}
 void config_users_clear(struct config_users *users);
 /* For an error: without its rules, among which are passwords. */
 void config_user_print_redacted(const struct config_user *user, struct buffer *into);

@@ -208,6 +208,14 @@ static bool user_read(struct parser *parser, const struct bytes *words, size_t c
     return true;
 }
 
+static bool role_read(struct parser *parser, const struct bytes *words, size_t count)
+{
+    struct config_users *users = &parser->config->users;
+    if (!user_read(parser, words, count)) return false;
+    users->items[users->count - 1].is_role = true;
+    return true;
+}
+
 static bool module_read(struct parser *parser, const struct bytes *words, size_t count)
 {
     if (count == 0) return refuse_directive(parser);
@@ -238,6 +246,7 @@ static const struct {
     { "include", include_read },
     { "rename-command", rename_read },
     { "user", user_read },
+    { "role", role_read },
     { "loadmodule", module_read },
     { "sentinel", sentinel_read },
     { "dynamic-hz", retired_read },
@@ -350,10 +359,11 @@ static bool users_check(struct config *config, struct config_error *error)
     error->kind = CONFIG_ERROR_LINE;
     error->line = twice->line;
     config_user_print_redacted(twice, &error->text);
+    const char *kind = config_user_keyword(twice);
     buffer_printf(&error->reason,
-                  "Error in user declaration '%.*s': Duplicate user found. A user can only be "
+                  "Error in %s declaration '%.*s': Duplicate %s found. A %s can only be "
                   "defined once in config files",
-                  (int)twice->words[0].size, twice->words[0].data);
+                  kind, (int)twice->words[0].size, twice->words[0].data, kind, kind);
     return false;
 }
 

@@ -47,9 +47,10 @@ static bool option_rewrite(struct rewrite *rewrite, const struct config_line *li
 /* A user keeps its place, and so the comment above it; the line of one that is gone goes. */
 static bool user_rewrite(struct rewrite *rewrite, const struct config_line *line)
 {
-    if (line->count < 2 || !bytes_is_word(line->words[0], "user")) return false;
+    bool is_role = bytes_is_word(line->words[0], "role");
+    if (line->count < 2 || !(is_role || bytes_is_word(line->words[0], "user"))) return false;
     const struct config_users *users = &rewrite->config->users;
-    const struct config_user *user = config_users_find(users, line->words[1]);
+    const struct config_user *user = config_users_find(users, line->words[1], is_role);
     if (user == NULL) return true;
     bool *written = &rewrite->written_users[user - users->items];
     if (!*written) config_user_print(user, rewrite->into);

@@ -162,17 +162,18 @@ enum config_origin {
     CONFIG_FROM_ARGUMENTS,
 };
 
-/* A line `user NAME RULE...`. */
+/* A line `user NAME RULE...` or `role NAME RULE...`. */
 struct config_user {
     const struct bytes *words; /* owned, in one block with their text; the name first */
     size_t count;
     int64_t line;
     enum config_origin origin;
+    bool is_role;
     bool is_implied; /* by requirepass: written only in place of an older line */
 };
 
 struct config_users {
-    struct config_user *items; /* owned; in the order of their names */
+    struct config_user *items; /* owned; roles, then users, each in the order of their names */
     size_t count;
     size_t capacity;
 };

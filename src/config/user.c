@@ -1,5 +1,6 @@
-/* `user` lines, as words. What they mean depends on the table of commands, which is not known
- * here: node/clients/acl_store.c reads them at start, and hands new ones in for CONFIG REWRITE. */
+/* `user` and `role` lines, as words. What they mean depends on the table of commands, which is not
+ * known here: node/clients/acl_store.c reads them at start, and hands new ones in for CONFIG
+ * REWRITE. */
 #include "base/digest.h"
 #include "base/ensure.h"
 #include "base/memory.h"
@@ -35,6 +36,7 @@ struct config_user *config_users_add_line(struct config_users *users, struct byt
     for (size_t i = 0; i < count; i++) bytes_next_part(&text, ' ', &words[i]);
     struct config_user *user =
         config_users_add(users, (struct config_user){ .words = words + 1, .count = count - 1 });
+    user->is_role = bytes_equal(words[0], BYTES("role"));
     memory_free(words);
     return user;
 }
@@ -49,6 +51,7 @@ void config_users_clear(struct config_users *users)
 static int by_name(const void *a, const void *b)
 {
     const struct config_user *left = a, *right = b;
+    if (left->is_role != right->is_role) return left->is_role ? -1 : 1;
     return bytes_compare(left->words[0], right->words[0]);
 }
 
@@ -99,7 +102,7 @@ static bool says_nothing(const struct config *config, const struct config_user *
         if (need == 0 && !bytes_is_word(rule, "sanitize-payload")) return false;
         seen |= need;
     }
-    return seen == 2 * password - 1 && bytes_equal(line->words[0], BYTES("default"));
+    return seen == 2 * password - 1 && !line->is_role && bytes_equal(line->words[0], BYTES("default"));
 }
 
 const struct config_user *config_users_sort(struct config *config)
@@ -121,9 +124,9 @@ const struct config_user *config_users_sort(struct config *config)
     return NULL;
 }
 
-const struct config_user *config_users_find(const struct config_users *users, struct bytes name)
+const struct config_user *config_users_find(const struct config_users *users, struct bytes name, bool is_role)
 {
-    struct config_user key = { .words = &name };
+    struct config_user key = { .words = &name, .is_role = is_role };
     return users->count > 0 ? bsearch(&key, users->items, users->count, sizeof(key), by_name)
                             : NULL;
 }
@@ -138,7 +141,7 @@ static bool needs_quotes(struct bytes word)
 
 void config_user_print(const struct config_user *user, struct buffer *into)
 {
-    buffer_append_text(into, "user");
+    buffer_append_text(into, config_user_keyword(user));
     for (size_t i = 0; i < user->count; i++) {
         buffer_append_byte(into, ' ');
         if (needs_quotes(user->words[i]))
@@ -154,5 +157,5 @@ void config_user_print_redacted(const struct config_user *user, struct buffer *i
     struct bytes name = user->words[0];
     /* A name with spaces is a whole declaration in quotes. */
     if (!config_is_plain(name)) name = BYTES("...");
-    buffer_printf(into, "user %.*s " CONFIG_REDACTED, (int)MIN(name.size, 128), name.data);
+    buffer_printf(into, "%s %.*s " CONFIG_REDACTED, config_user_keyword(user), (int)MIN(name.size, 128), name.data);
 }

@@ -30,7 +30,7 @@ static void expect_same_permissions(const struct acl_user *a, const struct acl_u
     ensure(b != NULL);
     ensure(a->is_on == b->is_on && a->takes_any_password == b->takes_any_password);
     ensure(bytes_equal(buffer_bytes(&a->passwords.text), buffer_bytes(&b->passwords.text)));
-    ensure(a->selector_count == b->selector_count);
+    ensure(a->selector_count == b->selector_count && a->granted_count == b->granted_count);
     const struct command_table *table = acl_terms_of(the_engine()).table;
     const struct bytes words[] = { BYTES("k"),    BYTES("a"), BYTES("app:1"), BYTES("2"),
                                    BYTES("odd)"), BYTES("b"), BYTES("db"),    BYTES("1") };

@@ -14,6 +14,7 @@ const struct acl *engine_acl(const struct engine *engine)
 struct acl_terms acl_terms_of(const struct engine *engine)
 {
     return (struct acl_terms){ .table = &engine->table,
+                               .roles = &engine->acl.users,
                                .opens_channels = engine->settings.acl_opens_channels };
 }
 
@@ -135,9 +136,39 @@ static void sessions_update(struct engine *engine, const struct acl_user *only)
 
 /* --- changes ----------------------------------------------------------------------------- */
 
+/* Its holders point to its selectors, so they are replaced with it. */
+static void role_put(struct engine *engine, struct acl_user *role)
+{
+    struct acl *acl = &engine->acl;
+    struct acl_user *old = acl_roles_take(&acl->users, bytes_text(role->name));
+    acl_users_put(&acl->users, role);
+    acl->unsaved ^= acl_user_fingerprint(old) ^ acl_user_fingerprint(role);
+    if (old == NULL) return;
+
+    struct acl_users replaced = { 0 };
+    struct acl_terms terms = acl_terms_of(engine);
+    const struct acl_user **users = acl_users_sorted(&acl->users);
+    for (size_t i = 0; users[i] != NULL; i++) {
+        if (!acl_user_holds(users[i], bytes_text(role->name))) continue;
+        struct bytes name = bytes_text(users[i]->name);
+        struct acl_error error;
+        acl_users_put(&replaced, acl_users_take(&acl->users, name));
+        acl_users_put(&acl->users,
+                      acl_user_create(name, users[i], (struct acl_rules){ 0 }, &terms, &error));
+    }
+    memory_free((void *)users);
+    sessions_update(engine, NULL);
+    acl_users_fini(&replaced);
+    acl_user_destroy(old);
+}
+
 void acl_put(struct engine *engine, struct acl_user *user)
 {
     struct acl *acl = &engine->acl;
+    if (user->is_role) {
+        role_put(engine, user);
+        return;
+    }
     struct acl_user *old = acl_users_take(&acl->users, bytes_text(user->name));
     acl_users_put(&acl->users, user);
     acl->unsaved ^= acl_user_fingerprint(old) ^ acl_user_fingerprint(user);
@@ -160,13 +191,46 @@ size_t acl_delete(struct engine *engine, const struct bytes *names, size_t count
     return deleted;
 }
 
-void acl_adopt(struct engine *engine, struct acl_users *users)
+size_t acl_delete_roles(struct engine *engine, const struct bytes *names, size_t count)
+{
+    ensure(acl_roles_find_held(&engine->acl.users, names, count) == NULL);
+    size_t deleted = 0;
+    for (size_t i = 0; i < count; i++) {
+        struct acl_user *role = acl_roles_take(&engine->acl.users, names[i]);
+        engine->acl.unsaved ^= acl_user_fingerprint(role);
+        deleted += role != NULL;
+        acl_user_destroy(role);
+    }
+    return deleted;
+}
+
+static uint64_t fingerprint_of_all(const struct acl_users *users)
+{
+    uint64_t fingerprint = 0;
+    const struct acl_user **listed = acl_users_listed(users);
+    for (size_t i = 0; listed[i] != NULL; i++) fingerprint ^= acl_user_fingerprint(listed[i]);
+    memory_free((void *)listed);
+    return fingerprint;
+}
+
+static void users_swap(struct engine *engine, struct acl_users *users)
 {
     struct acl_users old = engine->acl.users;
     engine->acl.users = *users;
     *users = (struct acl_users){ 0 };
     sessions_update(engine, NULL);
     acl_users_fini(&old);
+}
+
+void acl_replace(struct engine *engine, struct acl_users *users)
+{
+    engine->acl.unsaved ^= fingerprint_of_all(&engine->acl.users) ^ fingerprint_of_all(users);
+    users_swap(engine, users);
+}
+
+void acl_adopt(struct engine *engine, struct acl_users *users)
+{
+    users_swap(engine, users);
     acl_saved(engine);
 }
 

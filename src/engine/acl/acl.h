@@ -1,7 +1,7 @@
 /* Access control lists: the active users, the user of each session, and the log of denials.
  *
  *   words, commands, selector, user    rules, compiled when they are set
- *   users, file                        the table of users, and the ACL file
+ *   users, file                        the tables of users and roles, and the ACL file
  *   check                              whether a user may run a request
  *   log                                denials: the error, the counters and ACL LOG
  *   acl                                the active users and their sessions
@@ -51,13 +51,17 @@ void acl_fini(struct engine *engine);
 const struct acl *engine_acl(const struct engine *engine);
 struct acl_terms acl_terms_of(const struct engine *engine);
 
-/* Adds or replaces a user. This and the following changes apply to connected clients at once. A
- * client is closed if its user is deleted, or if it is subscribed to a channel that it may no
- * longer access. */
+/* Adds or replaces a user or a role. This and the following changes apply to connected clients at
+ * once. A client is closed if its user is deleted, or if it is subscribed to a channel that it may
+ * no longer access. */
 void acl_put(struct engine *engine, struct acl_user *user);
 /* Returns how many users were deleted. The names must not include the default user. */
 size_t acl_delete(struct engine *engine, const struct bytes *names, size_t count);
-/* Replaces all users with these, which must include the default user. They count as saved. */
+/* Likewise for roles, none of which a user may hold. */
+size_t acl_delete_roles(struct engine *engine, const struct bytes *names, size_t count);
+/* Replaces all users and roles with these, which must include the default user. */
+void acl_replace(struct engine *engine, struct acl_users *users);
+/* The same, and they count as saved. */
 void acl_adopt(struct engine *engine, struct acl_users *users);
 /* Sets the default user's only password; an empty one means nopass. */
 void acl_require_password(struct engine *engine, struct bytes password);

@@ -104,8 +104,8 @@ static struct acl_verdict check_channels(const struct acl_selector *selector,
 
 static bool user_has_channel(const struct acl_user *user, struct bytes name, bool is_pattern)
 {
-    for (uint32_t i = 0; i < user->selector_count; i++)
-        if (has_channel(&user->selectors[i], name, is_pattern)) return true;
+    for (uint32_t i = 0; i < user->granted_count; i++)
+        if (has_channel(user->granted[i], name, is_pattern)) return true;
     return false;
 }
 
@@ -155,8 +155,8 @@ struct acl_verdict acl_check(struct engine *engine, const struct acl_user *user,
                              const struct acl_request *request)
 {
     struct acl_verdict furthest = { ACL_DENIED_DATABASE, 0 };
-    for (uint32_t i = 0; i < user->selector_count; i++) {
-        struct acl_verdict verdict = check_selector(engine, &user->selectors[i], request);
+    for (uint32_t i = 0; i < user->granted_count; i++) {
+        struct acl_verdict verdict = check_selector(engine, user->granted[i], request);
         if (verdict.reason == ACL_ALLOWED) return verdict;
         if (verdict.reason > furthest.reason ||
             (verdict.reason == furthest.reason && verdict.index > furthest.index))
@@ -204,8 +204,8 @@ bool acl_call_reads_any_key(const struct call *call)
     const struct session *caller = acl_caller(call);
     if (!(caller->flags & SESSION_RESTRICTED)) return true;
     struct acl_request request = request_of(call);
-    for (uint32_t i = 0; i < caller->user->selector_count; i++) {
-        const struct acl_selector *selector = &caller->user->selectors[i];
+    for (uint32_t i = 0; i < caller->user->granted_count; i++) {
+        const struct acl_selector *selector = caller->user->granted[i];
         bool reads_any =
             selector->has_all_keys || acl_words_marks(&selector->keys, BYTES("*")) & ACL_READS;
         if (reads_any && !check_selector(call->engine, selector, &request).reason) return true;

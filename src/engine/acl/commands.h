@@ -18,6 +18,8 @@ enum acl_fault {
     ACL_FAULT_HASH,
     ACL_FAULT_PARENTHESIS,
     ACL_FAULT_TOO_LARGE,
+    ACL_FAULT_NO_SUCH_ROLE,
+    ACL_FAULT_NOT_FOR_ROLES,
 };
 
 /* All zero is -@all. */

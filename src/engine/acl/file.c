@@ -1,7 +1,8 @@
-/* The ACL file: one line `user NAME RULE...` for each user.
+/* The ACL file: one line `user NAME RULE...` for each user, and `role NAME RULE...` for each role.
  *
  * Spaces and tabs separate words, and there are no quotes. Only a whole line can be a comment,
- * because # within a line begins a password hash. Valkey can load what ACL SAVE writes. */
+ * because # within a line begins a password hash. Valkey can load what ACL SAVE writes, and since
+ * 9.2 also with roles. */
 #include "base/memory.h"
 #include "base/text.h"
 #include "engine/acl/users.h"
@@ -15,6 +16,7 @@ struct reader {
     const struct acl_terms *terms;
     const char *path;
     struct buffer *errors;
+    size_t invalid;      /* lines so far */
     size_t number;       /* of the current line */
     struct bytes *words; /* owned; of that line */
     size_t count;
@@ -91,61 +93,83 @@ static bool has_tab_in_password(struct reader *reader, struct bytes line)
     return true;
 }
 
+static bool is_role_line(struct bytes line)
+{
+    return bytes_starts_with(line, BYTES("role ")) || bytes_starts_with(line, BYTES("role\t"));
+}
+
+static bool name_is_valid(struct reader *reader, struct bytes name, bool is_role)
+{
+    /* Not quoted: a password may follow a tab. */
+    if (is_role ? !acl_is_role_name(name) : !acl_is_one_word(name)) {
+        buffer_printf(reader->errors, "%s:%zu: %s contains invalid characters. ", reader->path,
+                      reader->number, is_role ? "role name" : "username");
+        return false;
+    }
+    if ((is_role ? acl_roles_find : acl_users_find)(reader->users, name) == NULL) return true;
+    buffer_printf(reader->errors, "WARNING: Duplicate %s '", is_role ? "role" : "user");
+    append_shown(reader->errors, name);
+    buffer_printf(reader->errors, "' found on line %zu. ", reader->number);
+    return false;
+}
+
 static bool line_read(struct reader *reader, struct bytes line)
 {
+    bool is_role = is_role_line(line);
     if (!line_split(reader, line, has_tab_in_password(reader, line) ? ' ' : '\t'))
         return refuse_rule(reader, &(struct acl_error){ .fault = ACL_FAULT_TOO_LARGE });
-    if (reader->count < 2 || !bytes_equal(reader->words[0], BYTES("user"))) {
+    if (reader->count < 2 || !bytes_equal(reader->words[0], bytes_text(is_role ? "role" : "user"))) {
         buffer_printf(reader->errors,
                       "%s:%zu should start with user keyword followed by the username. ",
                       reader->path, reader->number);
         return false;
     }
     struct bytes name = reader->words[1];
-    if (!acl_is_one_word(name)) { /* not quoted: a password may follow a tab */
-        buffer_printf(reader->errors, "%s:%zu: username contains invalid characters. ",
-                      reader->path, reader->number);
-        return false;
-    }
-    if (acl_users_find(reader->users, name) != NULL) {
-        buffer_append_text(reader->errors, "WARNING: Duplicate user '");
-        append_shown(reader->errors, name);
-        buffer_printf(reader->errors, "' found on line %zu. ", reader->number);
-        return false;
-    }
+    if (!name_is_valid(reader, name, is_role)) return false;
     struct acl_error error;
     struct acl_rules rules = { reader->words + 2, reader->count - 2 };
-    struct acl_user *user = acl_user_create(name, NULL, rules, reader->terms, &error);
+    acl_creator *create = is_role ? acl_role_create : acl_user_create;
+    struct acl_user *user = create(name, NULL, rules, reader->terms, &error);
     bool is_read = user != NULL || refuse_rule(reader, &error);
     /* The name of an invalid line is still registered, so that a duplicate is reported too. */
-    if (!is_read)
-        user = acl_user_create(name, NULL, (struct acl_rules){ 0 }, reader->terms, &error);
+    if (!is_read) user = create(name, NULL, (struct acl_rules){ 0 }, reader->terms, &error);
     acl_users_put(reader->users, user);
     return is_read;
+}
+
+/* Reads either the roles or all other lines. */
+static void lines_read(struct reader *reader, struct bytes text, bool of_roles)
+{
+    reader->number = 0;
+    for (struct bytes line; reader->invalid < INVALID_LINES_MAX && text_next_line(&text, &line);) {
+        reader->number++;
+        line = bytes_trim(text_skip_bom(line)); /* on any line: files are joined with cat */
+        if (line.size == 0 || text_is_comment(line) || is_role_line(line) != of_roles) continue;
+        reader->invalid += !line_read(reader, line);
+    }
 }
 
 bool acl_users_read(struct acl_users *users, const struct acl_terms *terms, const char *path,
                     struct bytes text, struct buffer *errors)
 {
-    struct reader reader = { .users = users, .terms = terms, .path = path, .errors = errors };
-    size_t invalid = 0;
+    struct acl_terms own = *terms;
+    own.roles = users;
+    struct reader reader = { .users = users, .terms = &own, .path = path, .errors = errors };
     if (text_is_utf16(text)) {
         buffer_printf(errors, "%s " TEXT_IS_UTF16 ". ", path);
         return false;
     }
-    for (struct bytes line; invalid < INVALID_LINES_MAX && text_next_line(&text, &line);) {
-        reader.number++;
-        line = bytes_trim(text_skip_bom(line)); /* on any line: files are joined with cat */
-        if (line.size > 0 && !text_is_comment(line) && !line_read(&reader, line)) invalid++;
-    }
-    if (invalid == INVALID_LINES_MAX) buffer_append_text(errors, "Further lines were not read. ");
+    lines_read(&reader, text, true); /* a user may name a role that stands below it */
+    lines_read(&reader, text, false);
+    if (reader.invalid == INVALID_LINES_MAX)
+        buffer_append_text(errors, "Further lines were not read. ");
     memory_free(reader.words);
-    return invalid == 0;
+    return reader.invalid == 0;
 }
 
 void acl_users_print(const struct acl_users *users, struct buffer *into)
 {
-    const struct acl_user **sorted = acl_users_sorted(users);
+    const struct acl_user **sorted = acl_users_listed(users);
     for (size_t i = 0; sorted[i] != NULL; i++) {
         acl_user_print(sorted[i], into);
         buffer_append_byte(into, '\n');

@@ -6,6 +6,8 @@
 
 #include "engine/acl/commands.h"
 
+struct acl_users;
+
 /* Marks of key patterns. */
 enum acl_access { ACL_READS = 1, ACL_WRITES = 2, ACL_READS_AND_WRITES = 3 };
 
@@ -23,6 +25,7 @@ struct acl_selector {
 /* The context in which rules are parsed. */
 struct acl_terms {
     const struct command_table *table;
+    const struct acl_users *roles;  /* has those that role= may name; they must outlive the user */
     bool opens_channels;            /* acl-pubsub-default allchannels */
     bool ignores_missing_passwords; /* to remove one that the user lacks is no error */
     /* Collects the rules that name what only Redis has, which are then left out: a file that kept

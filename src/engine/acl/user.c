@@ -1,10 +1,11 @@
-/* ACL rules that apply to a user as a whole: on and off, passwords, selectors. */
+/* ACL rules that apply to a user as a whole: on and off, passwords, selectors, roles. */
 #include "engine/acl/user.h"
 
 #include "base/digest.h"
 #include "base/ensure.h"
 #include "base/hash.h"
 #include "base/memory.h"
+#include "engine/acl/users.h"
 
 const char *acl_fault_text(enum acl_fault fault)
 {
@@ -29,6 +30,8 @@ const char *acl_fault_text(enum acl_fault fault)
                "hexadecimal characters";
     case ACL_FAULT_PARENTHESIS: return "Unmatched parenthesis in acl selector";
     case ACL_FAULT_TOO_LARGE: return "The rules of one user must not exceed 64 MiB";
+    case ACL_FAULT_NO_SUCH_ROLE: return "The specified role does not exist";
+    case ACL_FAULT_NOT_FOR_ROLES: return "A role has no passwords, on, off, reset or roles";
     }
     ensure_unreachable();
 }
@@ -40,8 +43,8 @@ void acl_error_print(const struct acl_error *error, struct buffer *into)
     if (error->fault == ACL_FAULT_PARENTHESIS)
         buffer_printf(into, "ERR %s starting at '%.*s'.", fault, shown, error->rule.data);
     else
-        buffer_printf(into, "ERR Error in ACL SETUSER modifier '%.*s': %s", shown, error->rule.data,
-                      fault);
+        buffer_printf(into, "ERR Error in ACL %s modifier '%.*s': %s",
+                      error->is_of_role ? "SETROLE" : "SETUSER", shown, error->rule.data, fault);
 }
 
 static bool is_password_sign(char c)
@@ -55,7 +58,7 @@ bool acl_error_may_be_quoted(const struct acl_error *error)
 {
     for (size_t i = 0; i < error->rule.size; i++)
         if (is_password_sign(error->rule.data[i])) return false;
-    return error->fault == ACL_FAULT_UNKNOWN_NAME;
+    return error->fault == ACL_FAULT_UNKNOWN_NAME || error->fault == ACL_FAULT_NO_SUCH_ROLE;
 }
 
 /* --- passwords --------------------------------------------------------------------------- */
@@ -132,6 +135,7 @@ static void user_reset(struct acl_user *user, const struct acl_terms *terms)
 {
     user->is_on = false;
     passwords_reset(user, false);
+    acl_words_fini(&user->roles);
     selectors_cut(user, 0);
     acl_selector_init(selector_append(user), terms);
 }
@@ -152,6 +156,31 @@ static enum acl_fault selector_rule(struct acl_user *user, const struct acl_term
     return fault;
 }
 
+/* role=a,b replaces the user's roles, as db= does its databases. */
+static enum acl_fault roles_rule(struct acl_user *user, const struct acl_terms *terms,
+                                 struct bytes list)
+{
+    acl_words_fini(&user->roles);
+    for (struct bytes name; bytes_next_part(&list, ',', &name);) {
+        if (acl_roles_find(terms->roles, name) == NULL) return ACL_FAULT_NO_SUCH_ROLE;
+        acl_words_add(&user->roles, name, ACL_WORD_PRESENT);
+    }
+    return ACL_FAULT_NONE;
+}
+
+static bool names_roles(struct bytes rule)
+{
+    return bytes_is_word(bytes_of(rule.data, MIN(rule.size, 5)), "role=");
+}
+
+static bool is_for_users_only(struct bytes rule)
+{
+    static const char *const words[] = { "on", "off", "nopass", "resetpass", "reset", "resetroles" };
+    for (size_t i = 0; i < COUNT_OF(words); i++)
+        if (bytes_is_word(rule, words[i])) return true;
+    return is_password_sign(rule.data[0]) || names_roles(rule);
+}
+
 /* Returns false if the rule is not a keyword that applies to the whole user. */
 static bool word_rule(struct acl_user *user, const struct acl_terms *terms, struct bytes rule)
 {
@@ -165,6 +194,8 @@ static bool word_rule(struct acl_user *user, const struct acl_terms *terms, stru
         passwords_reset(user, false);
     else if (bytes_is_word(rule, "clearselectors"))
         selectors_cut(user, 1);
+    else if (bytes_is_word(rule, "resetroles"))
+        acl_words_fini(&user->roles);
     else if (bytes_is_word(rule, "reset"))
         user_reset(user, terms);
     else /* files of older servers have these; payloads are always checked */
@@ -177,6 +208,8 @@ static enum acl_fault rule_apply(struct acl_user *user, const struct acl_terms *
                                  struct bytes rule)
 {
     if (rule.size == 0) return ACL_FAULT_NONE;
+    if (user->is_role && is_for_users_only(rule)) return ACL_FAULT_NOT_FOR_ROLES;
+    if (names_roles(rule)) return roles_rule(user, terms, bytes_from(rule, 5));
     char first = rule.data[0];
     if (is_password_sign(first)) {
         enum acl_fault fault = password_rule(user, first, bytes_from(rule, 1));
@@ -202,7 +235,7 @@ static size_t rule_length(struct acl_rules rules, size_t at)
 
 static size_t user_size(const struct acl_user *user)
 {
-    size_t size = user->passwords.text.size;
+    size_t size = user->passwords.text.size + user->roles.text.size;
     for (uint32_t i = 0; i < user->selector_count; i++)
         size += sizeof(struct acl_selector) + acl_selector_size(&user->selectors[i]);
     return size;
@@ -264,33 +297,69 @@ static struct acl_user *user_copy(struct bytes name, const struct acl_user *befo
     user->is_on = before->is_on;
     user->takes_any_password = before->takes_any_password;
     user->passwords = acl_words_copy(&before->passwords);
+    user->roles = acl_words_copy(&before->roles);
     for (uint32_t i = 0; i < before->selector_count; i++)
         *selector_append(user) = acl_selector_copy(&before->selectors[i]);
     return user;
 }
 
+static void grant_selectors(struct acl_user *user, const struct acl_user *of)
+{
+    size_t count = (size_t)user->granted_count + of->selector_count;
+    user->granted = memory_realloc((void *)user->granted, count * sizeof(void *));
+    for (uint32_t i = 0; i < of->selector_count; i++) {
+        user->granted[user->granted_count++] = &of->selectors[i];
+        user->may_do_all |= acl_selector_allows_all(&of->selectors[i]);
+    }
+}
+
 static struct acl_user *user_compile(struct acl_user *user, const struct acl_terms *terms)
 {
     acl_words_pack(&user->passwords);
+    acl_words_pack(&user->roles);
     user->selectors =
         memory_realloc(user->selectors, user->selector_count * sizeof(*user->selectors));
-    for (uint32_t i = 0; i < user->selector_count; i++) {
+    for (uint32_t i = 0; i < user->selector_count; i++)
         acl_selector_compile(&user->selectors[i], terms);
-        user->may_do_all |= acl_selector_allows_all(&user->selectors[i]);
+    grant_selectors(user, user);
+    for (uint32_t i = 0; i < user->roles.count; i++) {
+        const struct acl_user *role = acl_roles_find(terms->roles, acl_word_at(&user->roles, i));
+        ensure(role != NULL); /* one that is held is never deleted */
+        grant_selectors(user, role);
     }
     return user;
+}
+
+static struct acl_user *user_change(struct acl_user *user, struct acl_rules rules,
+                                    const struct acl_terms *terms, struct acl_error *error)
+{
+    *error = (struct acl_error){ .fault = ACL_FAULT_NONE, .is_of_role = user->is_role };
+    if (rules_are_well_formed(user, rules, error) && rules_apply(user, rules, terms, error))
+        return user_compile(user, terms);
+    acl_user_destroy(user);
+    return NULL;
 }
 
 struct acl_user *acl_user_create(struct bytes name, const struct acl_user *before,
                                  struct acl_rules rules, const struct acl_terms *terms,
                                  struct acl_error *error)
 {
-    *error = (struct acl_error){ .fault = ACL_FAULT_NONE };
-    struct acl_user *user = user_copy(name, before, terms);
-    if (rules_are_well_formed(user, rules, error) && rules_apply(user, rules, terms, error))
-        return user_compile(user, terms);
-    acl_user_destroy(user);
-    return NULL;
+    return user_change(user_copy(name, before, terms), rules, terms, error);
+}
+
+bool acl_is_role_name(struct bytes name)
+{
+    return name.size > 0 && acl_is_one_word(name) && bytes_index_of(name, ',') < 0;
+}
+
+struct acl_user *acl_role_create(struct bytes name, const struct acl_user *before,
+                                 struct acl_rules rules, const struct acl_terms *terms,
+                                 struct acl_error *error)
+{
+    ensure(acl_is_role_name(name));
+    struct acl_user *role = user_copy(name, before, terms);
+    role->is_role = true;
+    return user_change(role, rules, terms, error);
 }
 
 struct acl_user *acl_user_create_default(const struct acl_user *before, struct bytes requirepass,
@@ -310,7 +379,9 @@ void acl_user_destroy(struct acl_user *user)
     if (user == NULL) return;
     selectors_cut(user, 0);
     memory_free(user->selectors);
+    memory_free((void *)user->granted);
     acl_words_fini(&user->passwords);
+    acl_words_fini(&user->roles);
     memory_free(user);
 }
 
@@ -332,9 +403,9 @@ static void parts_print(const struct acl_selector *selector, enum acl_style styl
 
 void acl_user_print(const struct acl_user *user, struct buffer *into)
 {
-    buffer_append_text(into, "user ");
+    buffer_append_text(into, user->is_role ? "role " : "user ");
     buffer_append_text(into, user->name);
-    buffer_append_text(into, user->is_on ? " on" : " off");
+    if (!user->is_role) buffer_append_text(into, user->is_on ? " on" : " off");
     if (user->takes_any_password) buffer_append_text(into, " nopass");
     for (uint32_t i = 0; i < user->passwords.count; i++) {
         buffer_append_text(into, " #");
@@ -347,6 +418,10 @@ void acl_user_print(const struct acl_user *user, struct buffer *into)
         parts_print(&user->selectors[i], ACL_AS_ENCLOSED, into);
         into->data[start] = '('; /* in place of the space before its first word */
         buffer_append_byte(into, ')');
+    }
+    for (uint32_t i = 0; i < user->roles.count; i++) {
+        buffer_append_text(into, i == 0 ? " role=" : ",");
+        buffer_append(into, acl_word_at(&user->roles, i));
     }
 }
 

@@ -1,4 +1,5 @@
-/* An ACL user: its passwords and its selectors.
+/* An ACL user: its passwords, its selectors and its roles. A role is the same struct with only
+ * selectors, which count as further selectors of each user that holds it.
  *
  * A user is immutable. Applying rules creates a new one, so an invalid rule changes nothing. */
 #ifndef EIR_ENGINE_ACL_USER_H
@@ -7,11 +8,17 @@
 #include "engine/acl/selector.h"
 
 #define ACL_DEFAULT_USER   BYTES("default")
+#define ACL_ROLE_NAME_INVALID "Role names can't be empty, or contain spaces, commas or null characters"
+#define ACL_ROLE_IS_HELD "ERR Role '%.*s' is assigned to a user, and cannot be deleted"
 #define ACL_USER_BYTES_MAX (64 * MIB) /* of the rules of one user */
 
 struct acl_user {
     struct acl_selector *selectors; /* owned; the first holds the top-level rules */
     uint32_t selector_count;
+    uint32_t granted_count;
+    const struct acl_selector **granted; /* the array is owned: its selectors, then its roles' */
+    struct acl_words roles;              /* their names */
+    bool is_role;
     bool is_on;
     bool takes_any_password;    /* nopass */
     bool may_do_all;            /* its requests need no check */
@@ -26,10 +33,11 @@ struct acl_rules {
 
 struct acl_error {
     enum acl_fault fault;
+    bool is_of_role;
     struct buffer rule; /* the caller frees it */
 };
 const char *acl_fault_text(enum acl_fault fault);
-/* The error reply of ACL SETUSER. */
+/* The error reply of ACL SETUSER or SETROLE. */
 void acl_error_print(const struct acl_error *error, struct buffer *into);
 /* False if the rule may contain a password, and so must not be logged. */
 bool acl_error_may_be_quoted(const struct acl_error *error);
@@ -39,6 +47,18 @@ bool acl_error_may_be_quoted(const struct acl_error *error);
 struct acl_user *acl_user_create(struct bytes name, const struct acl_user *before,
                                  struct acl_rules rules, const struct acl_terms *terms,
                                  struct acl_error *error);
+/* The same for a role. The name must satisfy acl_is_role_name. */
+struct acl_user *acl_role_create(struct bytes name, const struct acl_user *before,
+                                 struct acl_rules rules, const struct acl_terms *terms,
+                                 struct acl_error *error);
+typedef struct acl_user *acl_creator(struct bytes name, const struct acl_user *before,
+                                     struct acl_rules rules, const struct acl_terms *terms,
+                                     struct acl_error *error); /* either of the two */
+bool acl_is_role_name(struct bytes name);
+static inline bool acl_user_holds(const struct acl_user *user, struct bytes role)
+{
+    return acl_words_marks(&user->roles, role) != 0;
+}
 /* Returns a copy of `before` (NULL: a default user with all permissions) with requirepass
  * applied. */
 struct acl_user *acl_user_create_default(const struct acl_user *before, struct bytes requirepass,
@@ -52,7 +72,7 @@ static inline bool acl_user_is_open(const struct acl_user *user)
     return user->is_on && user->takes_any_password;
 }
 
-/* Prints the user's line of ACL LIST, with single spaces and without a line end. */
+/* Prints its line of ACL LIST, with single spaces and without a line end. */
 void acl_user_print(const struct acl_user *user, struct buffer *into);
 void acl_user_print_password(const struct acl_user *user, uint32_t index, struct buffer *into);
 /* A hash of that line; 0 for NULL. */

@@ -1,4 +1,4 @@
-/* The table of ACL users, and reading and printing an ACL file. */
+/* The tables of ACL users and roles, and reading and printing an ACL file. */
 #ifndef EIR_ENGINE_ACL_USERS_H
 #define EIR_ENGINE_ACL_USERS_H
 
@@ -7,6 +7,7 @@
 /* All zero is a valid empty table. */
 struct acl_users {
     struct table *table; /* owned, with its users */
+    struct table *roles; /* likewise */
 };
 
 void acl_users_fini(struct acl_users *users);
@@ -14,13 +15,23 @@ size_t acl_users_count(const struct acl_users *users);
 /* These two return NULL if there is no such user. */
 const struct acl_user *acl_users_find(const struct acl_users *users, struct bytes name);
 struct acl_user *acl_users_take(struct acl_users *users, struct bytes name);
-/* The name must not be in the table yet. */
+/* Takes a user or a role. Its name must not be among those yet. */
 void acl_users_put(struct acl_users *users, struct acl_user *user);
 /* Returns the users sorted by name, terminated by NULL. The caller frees the array. */
 const struct acl_user **acl_users_sorted(const struct acl_users *users);
 
-/* Adds the users of an ACL file. On failure `errors` has one sentence for each invalid line, each
- * followed by a space. It never contains a password. */
+/* The same for roles, whose names are apart from those of users. */
+const struct acl_user *acl_roles_find(const struct acl_users *users, struct bytes name);
+struct acl_user *acl_roles_take(struct acl_users *users, struct bytes name);
+const struct acl_user **acl_roles_sorted(const struct acl_users *users);
+/* The sorted roles and then the sorted users, as in ACL LIST. */
+const struct acl_user **acl_users_listed(const struct acl_users *users);
+/* The first of these roles that a user holds; NULL if there is none. */
+const struct bytes *acl_roles_find_held(const struct acl_users *users, const struct bytes *names,
+                                        size_t count);
+
+/* Adds the roles and users of an ACL file. On failure `errors` has one sentence for each invalid
+ * line, each followed by a space. It never contains a password. */
 bool acl_users_read(struct acl_users *users, const struct acl_terms *terms, const char *path,
                     struct bytes text, struct buffer *errors);
 void acl_users_print(const struct acl_users *users, struct buffer *into);

@@ -161,7 +161,7 @@ enum err acl_store_save(struct node *node)
 static struct acl_user *create_unrestricted_default(const struct config_user *line,
                                                     struct acl_terms terms)
 {
-    if (!bytes_equal(line->words[0], ACL_DEFAULT_USER)) return NULL;
+    if (line->is_role || !bytes_equal(line->words[0], ACL_DEFAULT_USER)) return NULL;
     struct bytes *words = memory_alloc(line->count * sizeof(*words));
     for (size_t i = 0; i < line->count; i++)
         words[i] = bytes_is_word(line->words[i], "%rw~*") ? BYTES("~*") : line->words[i];
@@ -171,7 +171,7 @@ static struct acl_user *create_unrestricted_default(const struct config_user *li
     struct acl_user *user = acl_user_create(ACL_DEFAULT_USER, NULL, rules, &terms, &error);
     buffer_fini(&error.rule);
     memory_free(words);
-    if (user != NULL && user->is_on && user->may_do_all && user->selector_count == 1) return user;
+    if (user != NULL && user->is_on && user->may_do_all && user->granted_count == 1) return user;
     acl_user_destroy(user);
     return NULL;
 }
@@ -180,6 +180,10 @@ static struct acl_user *create_declared(const struct config_user *line,
                                         const struct acl_terms *terms, struct buffer *reason)
 {
     struct bytes name = line->words[0];
+    if (line->is_role && !acl_is_role_name(name)) {
+        buffer_append_text(reason, ACL_ROLE_NAME_INVALID);
+        return NULL;
+    }
     if (!acl_is_one_word(name)) {
         buffer_append_text(reason, "Spaces not allowed in ACL usernames");
         return NULL;
@@ -187,14 +191,15 @@ static struct acl_user *create_declared(const struct config_user *line,
     struct acl_rules rules = { line->words + 1, line->count - 1 };
     struct acl_error error;
     struct acl_user *user = create_unrestricted_default(line, *terms);
-    if (user == NULL) user = acl_user_create(name, NULL, rules, terms, &error);
+    acl_creator *create = line->is_role ? acl_role_create : acl_user_create;
+    if (user == NULL) user = create(name, NULL, rules, terms, &error);
     if (user != NULL) return user;
 
     if (acl_error_may_be_quoted(&error))
-        buffer_printf(reason, "Error loading ACL rule '%.*s' for the user named",
-                      (int)MIN(error.rule.size, 128), error.rule.data);
+        buffer_printf(reason, "Error loading ACL rule '%.*s' for the %s named",
+                      (int)MIN(error.rule.size, 128), error.rule.data, config_user_keyword(line));
     else
-        buffer_append_text(reason, "Error in user declaration");
+        buffer_printf(reason, "Error in %s declaration", config_user_keyword(line));
     buffer_printf(reason, " '%.*s': %s", (int)MIN(name.size, 128), name.data,
                   acl_fault_text(error.fault));
     buffer_fini(&error.rule);
@@ -236,6 +241,7 @@ static bool lines_load(struct node *node)
     struct acl_words redis_rules = { 0 };
     struct acl_terms terms = acl_terms_of(node->engine);
     terms.redis_rules = &redis_rules;
+    terms.roles = &users; /* their lines are sorted first */
     bool is_read = true;
     for (size_t i = 0; i < lines->count && is_read; i++)
         is_read = line_read(node, &lines->items[i], &terms, &users);
@@ -270,7 +276,7 @@ static void lines_of_users(const struct node *node, struct config *config)
     /* A rule has removed the password. The next start would refuse a file with both lines. */
     if (contradicts_requirepass(node, acl->default_user)) config->requirepass.size = 0;
 
-    const struct acl_user **sorted = acl_users_sorted(&acl->users);
+    const struct acl_user **sorted = acl_users_listed(&acl->users);
     struct buffer text = { 0 };
     for (size_t i = 0; sorted[i] != NULL; i++) {
         buffer_clear(&text);

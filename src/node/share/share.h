@@ -16,6 +16,8 @@ struct node;
 bool share_takes_config_set(struct call *call, bool is_local_client);
 bool share_takes_setuser(struct call *call);
 bool share_takes_deluser(struct call *call);
+bool share_takes_setrole(struct call *call);
+bool share_takes_delrole(struct call *call);
 bool share_takes_acl_load(struct call *call);
 
 /* CLUSTER SOURCE and CLUSTER CUTOVER (node/repl/source.h). */

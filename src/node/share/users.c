@@ -1,4 +1,8 @@
-/* Shared users. Each is an item that holds its line of ACL LIST.
+/* Shared users and roles. Each is an item that holds its line of ACL LIST.
+ *
+ * The item of a role has the kind of a user and the name "role NAME", which no user can have.
+ * Releases before 0.4 would reject a new kind, but keep and ignore such a name. They switch off a
+ * user that holds a role, as they do for every rule that they cannot read, and log it.
  *
  * Commands are computed from the engine's users, which are those of the metadata by then. */
 #include "base/memory.h"
@@ -12,17 +16,21 @@ static const struct acl_users *users_of(const struct node *node)
     return &engine_acl(node->engine)->users;
 }
 
+#define ROLE_PREFIX BYTES("role ")
+
 static void put_user(struct shared_items *items, const struct acl_user *user)
 {
     struct buffer line = { 0 };
     acl_user_print(user, &line);
-    shared_items_put(items, SHARED_USER, bytes_text(user->name), buffer_bytes(&line));
+    struct bytes name = bytes_text(user->name);
+    if (user->is_role) name = bytes_of(line.data, ROLE_PREFIX.size + name.size);
+    shared_items_put(items, SHARED_USER, name, buffer_bytes(&line));
     buffer_fini(&line);
 }
 
 static void put_users(struct shared_items *items, const struct acl_users *users)
 {
-    const struct acl_user **sorted = acl_users_sorted(users);
+    const struct acl_user **sorted = acl_users_listed(users);
     for (size_t i = 0; sorted[i] != NULL; i++) put_user(items, sorted[i]);
     memory_free((void *)sorted);
 }
@@ -34,43 +42,65 @@ void shared_users_collect(const struct node *node, struct shared_items *into)
 
 /* --- following the metadata --- */
 
-/* A line may name a command that this node lacks or has renamed. The user is then switched off,
- * because its former rules may allow more than the new ones. */
-static struct acl_user *create_user(struct node *node, const struct shared_item *item)
+/* The line must declare just what its item is named after. */
+static bool declares(const struct shared_item *item, bool is_role)
 {
-    struct acl_terms terms = acl_terms_of(node->engine);
-    struct acl_users read = { 0 };
-    struct buffer errors = { 0 };
-    bool is_read = acl_users_read(&read, &terms, "", item->value, &errors);
-    struct acl_user *user = is_read ? acl_users_take(&read, item->name) : NULL;
-    acl_users_fini(&read);
-    buffer_fini(&errors);
-    if (user != NULL) return user;
-    node_emit(node, EVENT_SHARED_NOT_APPLIED, .quote = item->name,
-              .cause = "this user has a rule that is invalid here, and is switched off");
-    struct acl_error error;
-    return acl_user_create(item->name, NULL, (struct acl_rules){ 0 }, &terms, &error);
+    struct bytes rest = item->value;
+    if (!is_role && !bytes_starts_with(rest, BYTES("user "))) return false;
+    if (!is_role) rest = bytes_from(rest, strlen("user "));
+    return bytes_starts_with(rest, item->name) &&
+           bytes_starts_with(bytes_from(rest, item->name.size), BYTES(" ")) &&
+           bytes_index_of(rest, '\n') < 0;
 }
 
+/* A line may name a command that this node lacks or has renamed. The user is then switched off, and
+ * the role grants nothing, because their former rules may allow more than the new ones. */
+static void read_item(struct node *node, const struct shared_item *item, bool is_role,
+                      struct acl_users *into)
+{
+    struct bytes name = is_role ? bytes_from(item->name, ROLE_PREFIX.size) : item->name;
+    if (is_role ? !acl_is_role_name(name) : !acl_is_one_word(name)) return;
+    struct acl_terms terms = acl_terms_of(node->engine);
+    struct buffer errors = { 0 };
+    bool is_read = declares(item, is_role) && acl_users_read(into, &terms, "", item->value, &errors);
+    buffer_fini(&errors);
+    if (is_read && (is_role ? acl_roles_find : acl_users_find)(into, name) != NULL) return;
+    node_emit(node, EVENT_SHARED_NOT_APPLIED, .quote = item->name,
+              .cause = is_role ? "this role has a rule that is invalid here, and grants nothing"
+                               : "this user has a rule that is invalid here, and is switched off");
+    struct acl_error error;
+    acl_creator *create = is_role ? acl_role_create : acl_user_create;
+    acl_user_destroy((is_role ? acl_roles_take : acl_users_take)(into, name));
+    acl_users_put(into, create(name, NULL, (struct acl_rules){ 0 }, &terms, &error));
+}
+
+static bool are_in_force(const struct node *node, const struct shared_items *items)
+{
+    struct shared_items own = { 0 };
+    shared_users_collect(node, &own);
+    bool are_same = shared_items_size(&own, SHARED_USER) == shared_items_size(items, SHARED_USER);
+    SHARED_EACH(items, SHARED_USER, item)
+    {
+        are_same = are_same && shared_items_have(&own, SHARED_USER, item->name, item->value);
+    }
+    shared_items_fini(&own);
+    return are_same;
+}
+
+/* All at once, so that no client meets a new role with an old user. */
 void shared_users_apply(struct node *node, const struct shared_items *items)
 {
     if (shared_items_find(items, SHARED_USER, ACL_DEFAULT_USER) == NULL) return;
-    struct shared_items own = { 0 };
-    shared_users_collect(node, &own);
-    SHARED_EACH(items, SHARED_USER, item)
-    {
-        if (shared_items_have(&own, SHARED_USER, item->name, item->value)) continue;
-        if (acl_is_one_word(item->name)) acl_put(node->engine, create_user(node, item));
+    if (are_in_force(node, items)) return;
+    struct acl_users users = { 0 };
+    for (int is_role = 1; is_role >= 0; is_role--) {
+        SHARED_EACH(items, SHARED_USER, item)
+        {
+            if (bytes_starts_with(item->name, ROLE_PREFIX) == is_role)
+                read_item(node, item, is_role, &users);
+        }
     }
-    struct bytes *gone = memory_alloc(own.count * sizeof(*gone));
-    size_t count = 0;
-    SHARED_EACH(&own, SHARED_USER, item)
-    {
-        if (shared_items_find(items, SHARED_USER, item->name) == NULL) gone[count++] = item->name;
-    }
-    acl_delete(node->engine, gone, count);
-    memory_free(gone);
-    shared_items_fini(&own);
+    acl_replace(node->engine, &users);
     acl_store_check_exposure(node);
 }
 
@@ -119,44 +149,95 @@ static struct acl_user *create_changed(struct node *node, const struct share_com
     return acl_user_create(name, acl_users_find(users_of(node), name), rules, &terms, error);
 }
 
-static void compute_setuser(struct node *node, const struct share_command *command,
-                            struct proposal *proposal)
+static void propose_changed(struct proposal *proposal, struct acl_user *user,
+                            struct acl_error *error)
 {
-    struct acl_error error;
-    struct acl_user *user = create_changed(node, command, &error);
     if (user != NULL) {
         put_user(&proposal->change, user);
     } else {
         buffer_append_byte(&proposal->reply, '-');
-        acl_error_print(&error, &proposal->reply);
+        acl_error_print(error, &proposal->reply);
     }
     acl_user_destroy(user);
-    buffer_fini(&error.rule);
+    buffer_fini(&error->rule);
 }
 
-bool share_takes_setuser(struct call *call)
+static void compute_setuser(struct node *node, const struct share_command *command,
+                            struct proposal *proposal)
 {
-    return share_take(call, &(struct share_command){ .compute = compute_setuser,
-                                                     .setting = SHARED_USERS,
-                                                     .words = call->argv + 2,
-                                                     .word_count = call->argc - 2 });
+    struct acl_error error;
+    propose_changed(proposal, create_changed(node, command, &error), &error);
+}
+
+static void compute_setrole(struct node *node, const struct share_command *command,
+                            struct proposal *proposal)
+{
+    struct bytes name = command->words[0];
+    struct acl_terms terms = acl_terms_of(node->engine);
+    struct acl_rules rules = { command->words + 1, command->word_count - 1 };
+    struct acl_error error;
+    const struct acl_user *before = acl_roles_find(users_of(node), name);
+    propose_changed(proposal, acl_role_create(name, before, rules, &terms, &error), &error);
 }
 
 static void compute_deluser(struct node *node, const struct share_command *command,
                             struct proposal *proposal)
 {
-    for (size_t i = 0; i < command->word_count; i++)
-        if (shared_items_find(proposal->base, SHARED_USER, command->words[i]) != NULL)
-            shared_change_remove(&proposal->change, SHARED_USER, command->words[i]);
+    for (size_t i = 0; i < command->word_count; i++) {
+        struct bytes name = command->words[i];
+        if (acl_is_one_word(name) && shared_items_find(proposal->base, SHARED_USER, name) != NULL)
+            shared_change_remove(&proposal->change, SHARED_USER, name);
+    }
     buffer_printf(&proposal->reply, ":%zu", proposal->change.count);
+}
+
+static void compute_delrole(struct node *node, const struct share_command *command,
+                            struct proposal *proposal)
+{
+    const struct bytes *held =
+        acl_roles_find_held(users_of(node), command->words, command->word_count);
+    if (held != NULL) {
+        buffer_printf(&proposal->reply, "-" ACL_ROLE_IS_HELD, (int)MIN(held->size, KIB), held->data);
+        return;
+    }
+    struct buffer name = { 0 };
+    for (size_t i = 0; i < command->word_count; i++) {
+        buffer_clear(&name);
+        buffer_append(&name, ROLE_PREFIX);
+        buffer_append(&name, command->words[i]);
+        if (shared_items_find(proposal->base, SHARED_USER, buffer_bytes(&name)) != NULL)
+            shared_change_remove(&proposal->change, SHARED_USER, buffer_bytes(&name));
+    }
+    buffer_fini(&name);
+    buffer_printf(&proposal->reply, ":%zu", proposal->change.count);
+}
+
+static bool take_words(struct call *call, struct share_command model)
+{
+    model.setting = SHARED_USERS;
+    model.words = call->argv + 2;
+    model.word_count = call->argc - 2;
+    return share_take(call, &model);
+}
+
+bool share_takes_setuser(struct call *call)
+{
+    return take_words(call, (struct share_command){ .compute = compute_setuser });
 }
 
 bool share_takes_deluser(struct call *call)
 {
-    return share_take(call, &(struct share_command){ .compute = compute_deluser,
-                                                     .setting = SHARED_USERS,
-                                                     .words = call->argv + 2,
-                                                     .word_count = call->argc - 2 });
+    return take_words(call, (struct share_command){ .compute = compute_deluser });
+}
+
+bool share_takes_setrole(struct call *call)
+{
+    return take_words(call, (struct share_command){ .compute = compute_setrole });
+}
+
+bool share_takes_delrole(struct call *call)
+{
+    return take_words(call, (struct share_command){ .compute = compute_delrole });
 }
 
 static void compute_load(struct node *node, const struct share_command *command,
