@@ -677,6 +677,8 @@ static const struct command cluster_commands[] = {
       .flags = ORDER_FLAGS, .group = GROUP_CLUSTER,
       .args = "migration-group{slotsrange-token:SLOTSRANGE "
           "range{start-slot:integer end-slot:integer}... node-token:NODE node-id}...",
+      .more = "`AUTH username password` after a node's id logs in there as that user. It follows "
+          "the description of Valkey 9.2.",
       .since = "9.0.0",
       .complexity = "O(N) where N is the total number of the slots between all start slot and "
           "end slot arguments.",

@@ -86,6 +86,7 @@ static bool may_take_part(struct call *call)
 struct group {
     struct slot_ranges ranges;
     struct node_id target;
+    const struct bytes *login; /* borrowed: user and password; NULL: the node's own */
 };
 
 static bool read_target(struct call *call, uint32_t *at, struct node_id *target)
@@ -119,12 +120,19 @@ static bool read_group(struct call *call, uint32_t *at, struct slot_set *named, 
         if (slot_set_has(named, slot)) return refuse(call, "ERR Slot ranges in migrations overlap");
         slot_set_add(named, slot);
     }
-    return read_target(call, at, &group->target);
+    if (!read_target(call, at, &group->target)) return false;
+    if (!call_arg_is(call, *at, "auth")) return true;
+    if (*at + 2 >= call->argc) return refuse(call, "ERR syntax error");
+    group->login = call->argv + *at + 1;
+    *at += 3;
+    return true;
 }
 
 /* Starts a migration for every group, or for none. */
 void cluster_migrateslots(struct call *call)
 {
+    for (uint32_t at = 2; at < call->argc; at++)
+        if (call_arg_is(call, at, "auth")) call_hide_from(call, at + 1);
     if (!may_take_part(call)) return;
     /* A valid group has at least five arguments, and at least one slot of its own. */
     struct group *groups =
@@ -135,8 +143,12 @@ void cluster_migrateslots(struct call *call)
     for (uint32_t at = 2; is_valid && at < call->argc;)
         is_valid = read_group(call, &at, &named, &groups[count++]);
     for (size_t i = 0; i < count; i++) {
-        if (is_valid) slot_export_start(node_of(call), &groups[i].target, &groups[i].ranges);
-        memory_free(groups[i].ranges.items);
+        struct group *group = &groups[i];
+        struct slot_job *job =
+            is_valid ? slot_export_start(node_of(call), &group->target, &group->ranges) : NULL;
+        if (job != NULL && group->login != NULL)
+            slot_export_log_in_as(job, group->login[0], group->login[1]);
+        memory_free(group->ranges.items);
     }
     memory_free(groups);
     if (is_valid) reply_ok(call);

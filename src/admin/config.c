@@ -1,6 +1,7 @@
-/* CONFIG: GET, SET, REWRITE, RESETSTAT. What the options mean stands in config_rows_*.c. */
+/* CONFIG: GET, INFO, SET, REWRITE, RESETSTAT. What the options mean stands in config_rows_*.c. */
 #include "admin/rows.h"
 #include "base/log.h"
+#include "base/number.h"
 #include "base/text.h"
 #include "cluster/group/sync_settings.h"
 #include "node/aof/aof.h"
@@ -36,6 +37,71 @@ static void run_get(struct call *call)
     struct output_mark mark = resp_begin(call->writer);
     config_get(node_of(call)->config, call->argv + 2, call->argc - 2, reply_option, &reply);
     resp_end_map(call->writer, mark, reply.count);
+}
+
+static void reply_flags(struct call *call, const struct config_row *row, bool is_alias)
+{
+    static const struct config_word words[] = { { "immutable", CONFIG_IMMUTABLE },
+                                                { "sensitive", CONFIG_SECRET },
+                                                { "hidden", CONFIG_HIDDEN },
+                                                { "protected", CONFIG_PROTECTED } };
+    struct output_mark mark = resp_begin(call->writer);
+    size_t count = is_alias;
+    for (size_t i = 0; i < COUNT_OF(words); i++) {
+        if (!(row->flags & (uint32_t)words[i].value)) continue;
+        reply_text(call, words[i].name);
+        count++;
+    }
+    if (is_alias) reply_text(call, "alias");
+    resp_end_array(call->writer, mark, count);
+}
+
+static void reply_number_as_text(struct call *call, int64_t number)
+{
+    char text[NUMBER_TEXT_MAX];
+    reply_bytes(call, bytes_of(text, number_print(number, text)));
+}
+
+static void describe_option(void *context, struct bytes name, struct bytes value)
+{
+    struct config_reply *reply = context;
+    struct call *call = reply->call;
+    const struct config_row *row = config_row_find(name);
+    const char *type = config_row_type(row);
+    bool is_alias = !bytes_is_word(name, row->name);
+    bool is_enum = strcmp(type, "enum") == 0, is_numeric = strcmp(type, "numeric") == 0;
+    reply->count++;
+    reply_map(call, 3 + (size_t)(row->alias != NULL) + (is_enum || is_numeric));
+    reply_text(call, "name");
+    reply_text(call, is_alias ? row->alias : row->name);
+    reply_text(call, "type");
+    reply_text(call, type);
+    reply_text(call, "flags");
+    reply_flags(call, row, is_alias);
+    if (row->alias != NULL) {
+        reply_text(call, "alias");
+        reply_text(call, is_alias ? row->name : row->alias);
+    }
+    if (is_enum) {
+        size_t count = 0;
+        while (row->words[count].name != NULL) count++;
+        reply_text(call, "values");
+        reply_array(call, count);
+        for (size_t i = 0; i < count; i++) reply_text(call, row->words[i].name);
+    } else if (is_numeric) {
+        reply_text(call, "range");
+        reply_array(call, 2);
+        reply_number_as_text(call, row->min);
+        reply_number_as_text(call, row->max);
+    }
+}
+
+static void run_info(struct call *call)
+{
+    struct config_reply reply = { .call = call };
+    struct output_mark mark = resp_begin(call->writer);
+    config_get(node_of(call)->config, call->argv + 2, call->argc - 2, describe_option, &reply);
+    resp_end_array(call->writer, mark, reply.count);
 }
 
 static void log_unused(void *context, bool is_grave, const char *message)
@@ -224,6 +290,8 @@ static void run_help(struct call *call)
     static const char *const lines[] = {
         "GET <pattern>",
         "    Return parameters matching the glob-like <pattern> and their values.",
+        "INFO <pattern> [<pattern> ...]",
+        "    Return the type, flags and valid values of the matching parameters.",
         "SET <directive> <value>",
         "    Set the configuration <directive> to <value>.",
         "RESETSTAT",
@@ -246,6 +314,12 @@ static const struct command config_commands[] = {
     { .name = "help", .run = run_help, .arity = 2, .flags = CMD_LOADING | CMD_STALE,
       .group = GROUP_SERVER, .since = "5.0.0", .complexity = "O(1)",
       .summary = "Returns helpful text about the different subcommands." },
+    { .name = "info", .run = run_info, .arity = -3, .is_ours = true,
+      .flags = CMD_ADMIN | CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE, .group = GROUP_SERVER,
+      .args = "pattern...", .since = "9.2.0",
+      .complexity = "O(N) when N is the number of configuration parameters provided",
+      .summary = "Returns the type, flags and valid values of configuration parameters.",
+      .more = "It follows the description of Valkey 9.2." },
     { .name = "resetstat", .run = run_resetstat, .arity = 2,
       .flags = CMD_ADMIN | CMD_NO_SCRIPT | CMD_LOADING | CMD_STALE, .group = GROUP_SERVER,
       .since = "2.0.0", .complexity = "O(1)", .summary = "Resets the server's statistics.",

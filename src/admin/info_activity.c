@@ -4,6 +4,7 @@
 #include "keyspace/hidden.h"
 #include "node/backup/last.h"
 #include "node/clients/client_memory.h"
+#include "node/clients/limits.h"
 #include "node/core/data.h"
 #include "node/core/defrag.h"
 #include "node/core/state.h"
@@ -87,6 +88,8 @@ void info_clients(struct node *node, struct info_sink *sink)
     const struct info_row rows[] = {
         { "connected_clients", INT((int64_t)node->clients.count - replicas),
           GAUGE("connected_clients", "Connected clients, excluding replicas") },
+        { "connected_priority_clients", INT(node->limits->priority_count),
+          GAUGE("connected_priority_clients", "Connected clients from priority-subnets") },
         { "cluster_connections", INT(node->links.bus_count),
           GAUGE("cluster_connections", "Connections of the cluster bus") },
         { "maxclients", INT(node->config->maxclients),
@@ -158,6 +161,10 @@ static void print_snapshots(struct node *node, struct info_sink *sink)
           GAUGE("rdb_last_bgsave_duration_sec", "Duration of the last snapshot; -1: none yet") },
         { "rdb_current_bgsave_time_sec", INT(is_saving ? running_ms / 1000 : -1),
           GAUGE("rdb_current_bgsave_duration_sec", "Age of the running snapshot; -1: none") },
+        { "rdb_current_bgsave_type", TEXT(is_saving ? "forkless" : "none"),
+          ABOUT("forkless while a snapshot is being saved, else none") },
+        { "rdb_last_bgsave_type", TEXT(last_ms >= 0 ? "forkless" : "none"),
+          ABOUT("forkless, or none before the first snapshot") },
         { "rdb_saves", INT(snapshots->saves), COUNTER("rdb_saves_total", "Snapshots saved") },
         { "rdb_last_cow_size", INT(snapshots->last_memory),
           GAUGE("rdb_last_cow_size_bytes", "Memory copied for the last snapshot") },

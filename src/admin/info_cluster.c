@@ -184,6 +184,10 @@ static void print_traffic(const struct node *node, struct info_sink *sink)
         { "total_cluster_links_buffer_limit_exceeded", INT(node->traffic.bus_links_over_output),
           GAUGE("total_cluster_links_buffer_limit_exceeded",
                 "Cluster bus links closed by cluster-link-sendbuf-limit") },
+        { "total_cluster_links_established_inbound", INT(node->traffic.bus_links_accepted),
+          COUNTER("cluster_links_established_inbound_total", "Cluster bus links accepted") },
+        { "total_cluster_links_established_outbound", INT(node->traffic.bus_links_connected),
+          COUNTER("cluster_links_established_outbound_total", "Cluster bus links opened") },
     };
     info_add(sink, rows, COUNT_OF(rows));
 }

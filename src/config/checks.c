@@ -1,4 +1,5 @@
 /* Checks of texts: names of files, hosts, addresses, templates. */
+#include "base/subnet.h"
 #include "config/internal.h"
 #include <arpa/inet.h>
 #include <locale.h>
@@ -125,6 +126,14 @@ const char *config_check_ipv4(struct bytes text)
 const char *config_check_ipv6(struct bytes text)
 {
     return is_address(text, AF_INET6) ? NULL : "Invalid IPv6 address";
+}
+
+#define SUBNETS_SIZE_MAX (16 * KIB) /* the list is read for every new connection */
+
+const char *config_check_subnets(struct bytes text)
+{
+    if (text.size > SUBNETS_SIZE_MAX) return "the list must not exceed 16 KiB";
+    return subnets_are_valid(text) ? NULL : "expected subnets such as 10.0.0.0/8 or fd00::/8";
 }
 
 const char *config_check_locale(struct bytes text)

@@ -54,6 +54,17 @@ const struct config_row *config_row_find(struct bytes name)
     return NULL;
 }
 
+const char *config_row_type(const struct config_row *row)
+{
+    const struct config_kind *kind = row->kind;
+    if (kind == &config_bool) return "bool";
+    if (kind == &config_enum) return "enum";
+    if (kind == &config_text || kind == &config_any_bytes) return "string";
+    bool is_numeric = kind == &config_int || kind == &config_octal || kind == &config_memory ||
+                      kind == &config_memory_signed || kind == &config_memory_or_percent;
+    return is_numeric ? "numeric" : "special";
+}
+
 void *config_field(struct config *config, const struct config_row *row)
 {
     return (char *)config + row->offset;

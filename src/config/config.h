@@ -208,6 +208,9 @@ const struct config_row *config_row_at(size_t index);
 /* By name or alias, case ignored; NULL when there is none. */
 const struct config_row *config_row_find(struct bytes name);
 
+/* For CONFIG INFO: "bool", "numeric", "string", "enum" or "special". */
+const char *config_row_type(const struct config_row *row);
+
 /* NULL if cluster-share may name the option; else the reason, as a clause. */
 const char *config_why_not_shared(const struct config_row *row);
 

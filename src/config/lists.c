@@ -101,10 +101,14 @@ static bool names_read(const struct config_row *row, const struct bytes *words, 
         separate(&text, i);
         buffer_append(&text, words[i]);
     }
-    names_fini(field);
-    *(char **)field = bytes_copy_text(text.size > 0 ? buffer_bytes(&text) : BYTES(""));
+    struct bytes names = text.size > 0 ? buffer_bytes(&text) : BYTES("");
+    const char *fault = row->check != NULL ? row->check(names) : NULL;
+    if (fault == NULL) {
+        names_fini(field);
+        *(char **)field = bytes_copy_text(names);
+    }
     buffer_fini(&text);
-    return true;
+    return fault == NULL || config_refuse(reason, fault);
 }
 
 static void names_print(const struct config_row *row, const void *field, struct buffer *into)

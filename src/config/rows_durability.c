@@ -24,6 +24,12 @@ static const struct config_word compression_words[] = {
     { NULL, 0 },
 };
 
+static const struct config_word forkless_words[] = {
+    { "require-fork", CONFIG_FORKLESS_NEVER },
+    { "prefer-forkless", CONFIG_FORKLESS_PREFERRED },
+    { NULL, 0 },
+};
+
 static const struct config_row rows[] = {
     { .name = "save", .kind = &config_save_list, CONFIG_FIELD(save),
       .preset = "3600 1 300 100 60 10000", .area = CONFIG_AREA_SNAPSHOT,
@@ -53,6 +59,15 @@ static const struct config_row rows[] = {
       CONFIG_FIELD(rdb_save_incremental_fsync), .preset = "yes", .area = CONFIG_AREA_SNAPSHOT,
       .text = "Syncs a snapshot to disk incrementally while it is written.",
       .unused = "a snapshot is synced once, when it is complete" },
+    { .name = "forkless-infrastructure-enabled", .kind = &config_bool,
+      CONFIG_FIELD(unused.forkless_infrastructure_enabled), .preset = "no",
+      .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_SNAPSHOT,
+      .text = "Makes snapshots without a fork possible.",
+      .unused = "no snapshot forks" },
+    { .name = "forkless-policy", .kind = &config_enum, CONFIG_FIELD(unused.forkless_policy),
+      .preset = "require-fork", .words = forkless_words, .area = CONFIG_AREA_SNAPSHOT,
+      .text = "Whether snapshots are made without a fork where that is possible.",
+      .unused = "no snapshot forks" },
     { .name = "rdb-version-check", .kind = &config_enum, CONFIG_FIELD(rdb_version_check),
       .preset = "strict", .words = version_words, .area = CONFIG_AREA_SNAPSHOT,
       .text = "Whether a snapshot of an unknown RDB version is rejected (strict) or loaded if "

@@ -96,6 +96,23 @@ static const struct config_row rows[] = {
               "closed.",
       .more = "Each client uses one file descriptor. The cluster bus uses two for every other "
               "node." },
+    { .name = "maxclients-reserved", .kind = &config_int, CONFIG_FIELD(maxclients_reserved),
+      .preset = "0", .max = UINT32_MAX, .area = CONFIG_AREA_CLIENTS,
+      .text = "How many of maxclients are kept for clients from priority-subnets, so that an "
+              "operator can still connect when applications have used up the rest.",
+      .more = "Nothing is kept while priority-subnets is empty, and one connection is always left "
+              "to the others. Connect to the node's own port: primary-port and sentinel-port have "
+              "no reserve." },
+    { .name = "priority-subnets", .kind = &config_name_list, CONFIG_FIELD(priority_subnets),
+      .preset = "", .check = config_check_subnets, .area = CONFIG_AREA_CLIENTS,
+      .text = "Subnets, such as 10.1.0.0/16, whose clients may use maxclients-reserved. CLIENT LIST "
+              "shows them with the flag H.",
+      .more = "Their commands are not run before those of other clients." },
+    { .name = "priority-preemptive-poll-interval-us", .kind = &config_int,
+      CONFIG_FIELD(unused.priority_preemptive_poll_interval_us), .preset = "2000", .max = INT32_MAX,
+      .area = CONFIG_AREA_CLIENTS,
+      .text = "Microseconds after which a busy server looks at its priority connections.",
+      .unused = "the cluster bus and replication come first in each iteration, which is short" },
     { .name = "max-new-connections-per-cycle", .kind = &config_int,
       CONFIG_FIELD(max_new_connections_per_cycle), .preset = "10", .min = 1, .max = 1000,
       .area = CONFIG_AREA_CLIENTS,

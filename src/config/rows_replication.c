@@ -136,6 +136,10 @@ static const struct config_row rows[] = {
               "lz4), if it is set on both nodes.",
       .more = "zstd is accepted, and also means LZ4. Open links are not affected. CLIENT KILL TYPE "
               "replica reconnects them without a full sync." },
+    { .name = "repl-throttling-enabled", .kind = &config_bool,
+      CONFIG_FIELD(unused.repl_throttling_enabled), .preset = "no", .area = CONFIG_AREA_REPLICATION,
+      .text = "Slows writers down when a replica nears its output buffer limit.",
+      .unused = "a replica that falls too far behind is disconnected, and writers go on" },
     { .name = "repl-diskless-load", .kind = &config_enum, CONFIG_FIELD(repl_diskless_load),
       .preset = "disabled", .words = load_words, .area = CONFIG_AREA_REPLICATION,
       .text = "How a replica loads a full sync: from a file, or directly from the socket.",

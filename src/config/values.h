@@ -11,6 +11,7 @@
 #include "config/values_http.h"
 #include "config/values_standalone.h"
 #include "config/values_synchronous.h"
+#include "config/values_unused.h"
 
 /* Texts are owned, terminated and never NULL: empty means not set. */
 struct config {
@@ -29,6 +30,8 @@ struct config {
     char *unixsocketgroup;
     int64_t unixsocketperm; /* 0: as the umask says */
     int64_t maxclients;
+    int64_t maxclients_reserved;
+    char *priority_subnets;
     int64_t max_new_connections_per_cycle;
     int64_t max_new_tls_connections_per_cycle;
     int64_t client_query_buffer_limit_bytes;
@@ -163,6 +166,7 @@ struct config {
     int64_t commandlog_reply_larger_than_bytes;
     int64_t commandlog_large_reply_max_len;
     int64_t latency_monitor_threshold_ms;
+    int64_t hotkeys_top_k, hotkeys_sampling_percentage, hotkeys_window_s;
     bool latency_tracking;
     struct config_percentiles latency_tracking_info_percentiles;
 
@@ -270,6 +274,7 @@ struct config {
 
     struct config_standalone standalone;
     struct config_synchronous synchronous;
+    struct config_unused unused;
 
     /* what Valkey does not show: help for tests */
     int64_t cluster_ping_interval_ms; /* 0: a second */

@@ -199,6 +199,7 @@ struct session {
     char local_address[64];
     bool is_relayed;     /* by another node: the addresses are those that it has seen */
     bool has_remote_hop; /* that node is on another host */
+    bool is_priority;    /* from priority-subnets */
     int fd;
     uint8_t fault;      /* enum session_fault */
     time_ms created_ms; /* monotonic */

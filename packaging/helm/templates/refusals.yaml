@@ -34,7 +34,7 @@
 {{- $volumes = append $volumes .name }}
 {{- end }}
 {{- range list "port" "tls-port" "primary-port" "http-port" "cluster-port" "dir" "daemonize" "maxmemory"
-  "requirepass" "primaryauth" "masterauth" "aclfile" "user" "availability-zone" "cluster-enabled"
+  "requirepass" "primaryauth" "masterauth" "aclfile" "user" "role" "availability-zone" "cluster-enabled"
   "cluster-client-mode" "cluster-consensus" "cluster-config-file" "cluster-seeds" "cluster-shards"
   "cluster-replicas-per-shard" "cluster-name" "cluster-member-name" "cluster-voter-only" "cluster-announce-ip"
   "cluster-announce-hostname" "cluster-secret" "cluster-secret-file" "cluster-secret-required"

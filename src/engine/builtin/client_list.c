@@ -101,6 +101,11 @@ static bool exports(const struct session *session)
     return session->flags & SESSION_EXPORTS;
 }
 
+static bool is_priority(const struct session *session)
+{
+    return session->is_priority;
+}
+
 /* In the order of CLIENT LIST. Letters of things that do not exist here may be asked for. */
 static const struct flag_letter flag_letters[] = {
     { 'O', is_monitor },     { 'S', is_replica },
@@ -113,7 +118,7 @@ static const struct flag_letter flag_letters[] = {
     { 'r', is_readonly },    { 'e', is_no_evict },
     { 'T', is_no_touch },    { 'I', is_import_source },
     { 'i', imports },        { 'E', exports },
-    { 'y', is_synchronous },
+    { 'y', is_synchronous }, { 'H', is_priority },
 };
 
 static void print_flags(const struct session *session, struct buffer *into)

@@ -365,6 +365,7 @@ static void bus_accept(struct node *node, struct link *link)
     node->bus->next_inbound += 2;
     number_map_put(&node->bus->bus_links, link->bus_link, link);
     number_list_add(&node->bus->accepted, link->number);
+    node->traffic.bus_links_accepted++;
 }
 
 /* ACL commands change the default user without a change of the configuration. */
@@ -394,6 +395,7 @@ static bool bus_catch_up(struct node *node, struct link *link);
 static void bus_connected(struct node *node, struct link *link)
 {
     link->is_up = true;
+    node->traffic.bus_links_connected++;
     (void)secret_check_link(node, link); /* nothing is overdue yet */
     admission_on_connected(node, link);
     if (bus_link_find(node, link->bus_link) == NULL) return; /* admission's own */

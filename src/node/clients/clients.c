@@ -66,11 +66,16 @@ static bool drop_oldest_ended(struct node *node)
     return true;
 }
 
-bool clients_exceed_limit(const struct node *node, unsigned more)
+static int64_t free_places(const struct node *node)
 {
     int64_t links = (int64_t)node->links.bus_count + node->links.relay_count;
     links += node->links.sentinel_count;
-    return node->clients.count + links + more > node->config->maxclients;
+    return node->config->maxclients - node->clients.count - links;
+}
+
+bool clients_exceed_limit(const struct node *node, unsigned more)
+{
+    return free_places(node) - limits_free_reserve(node) < more;
 }
 
 static void create_session(struct node *node, struct link *link)
@@ -100,13 +105,16 @@ static void create_session(struct node *node, struct link *link)
     link->stalled_since_ms = node->clock.now_ms; /* never before it came */
     node->traffic.connections_received++;
     node->clients.count++;
+    limits_add_client(node, link);
     list_link_init(&link->ended_link);
 }
 
 static void admit(struct node *node, struct link *link)
 {
     const struct endpoint_names *names = &link->names;
-    if (clients_exceed_limit(node, 0) && !drop_oldest_ended(node)) {
+    bool is_full =
+        link->session->is_priority ? free_places(node) < 0 : clients_exceed_limit(node, 0);
+    if (is_full && !drop_oldest_ended(node)) {
         refuse_client(node, link,
                       config_has_slots(node->config)
                           ? "-ERR max number of clients + cluster connections reached\r\n"
@@ -152,6 +160,7 @@ static void client_forget(struct node *node, struct link *link)
     client_memory_forget(node, link);
     if (list_link_is_in(&link->ended_link)) list_remove(&link->ended_link);
     struct session *session = link->session;
+    limits_remove_client(node, session);
     link->session = NULL; /* first: a crash report walks the links */
     session_destroy(node->engine, session);
     node->clients.count--;

@@ -30,7 +30,7 @@ struct primary_client {
 };
 /* Serves a CONNECTION_RELAYED as a new client with the addresses in link->names. */
 void clients_adopt(struct node *node, struct link *link, const struct primary_client *client);
-/* More connections are open than maxclients allows, if `more` are added. */
+/* More connections are open than maxclients allows beside its reserve, if `more` are added. */
 bool clients_exceed_limit(const struct node *node, unsigned more);
 
 void clients_fini(struct node *node);

@@ -8,6 +8,7 @@
 #include "node/clients/limits.h"
 
 #include "base/log.h"
+#include "base/subnet.h"
 #include "engine/wait/uncommitted.h"
 #include "node/clients/client_memory.h"
 #include "node/core/events.h"
@@ -154,6 +155,42 @@ static void check_idle(struct node *node)
     }
 }
 
+/* --- maxclients-reserved ----------------------------------------------------------------- */
+
+void limits_add_client(struct node *node, struct link *link)
+{
+    struct bytes subnets = bytes_text(node->config->priority_subnets);
+    link->session->is_priority = subnets_contain(subnets, link->names.remote_ip);
+    node->limits->priority_count += link->session->is_priority;
+}
+
+void limits_remove_client(struct node *node, struct session *session)
+{
+    ensure(node->limits->priority_count >= session->is_priority);
+    node->limits->priority_count -= session->is_priority;
+    session->is_priority = false;
+}
+
+/* maxclients may have been lowered at startup, for lack of descriptors, so one place is left. */
+int64_t limits_free_reserve(const struct node *node)
+{
+    const struct config *config = node->config;
+    if (config->priority_subnets[0] == '\0') return 0;
+    int64_t reserved = MIN(config->maxclients_reserved, config->maxclients - 1);
+    return MAX(reserved - node->limits->priority_count, 0);
+}
+
+static void limits_configure(struct node *node, enum config_stage stage, uint32_t areas)
+{
+    if (stage != CONFIG_STAGE_FINAL || !(areas & CONFIG_AREA_CLIENTS)) return;
+    for (uint32_t place = 0; place < node->links.count; place++) {
+        struct link *link = node->links.items[place];
+        if (link->kind != CONNECTION_CLIENT || link->session == NULL) continue;
+        limits_remove_client(node, link->session);
+        limits_add_client(node, link);
+    }
+}
+
 static void limits_cron(struct node *node)
 {
     check_soft(node);
@@ -169,5 +206,6 @@ const struct service limits_service = {
     .name = "limits",
     SERVICE_FIELD(limits),
     .destroy = limits_fini,
+    .configure = limits_configure,
     .turn[PHASE_CRON] = limits_cron,
 };

@@ -1,4 +1,4 @@
-/* Client limits: output buffer limits and the idle timeout. */
+/* Client limits: output buffer limits, the idle timeout, and maxclients-reserved. */
 #ifndef EIR_NODE_CLIENTS_LIMITS_H
 #define EIR_NODE_CLIENTS_LIMITS_H
 
@@ -10,6 +10,7 @@ struct session;
 
 struct limits {
     struct number_list over_soft; /* clients over the soft limit of their output */
+    uint32_t priority_count;      /* clients from priority-subnets */
     time_ms idle_checked_ms;
     time_ms browser_told_ms; /* when an HTTP request was last logged; 0: never */
 };
@@ -18,6 +19,12 @@ struct limits {
 bool limits_are_passed(struct node *node, struct link *link);
 /* Logs, once, why the engine closed this client. */
 void limits_tell_fault(struct node *node, struct session *session);
+
+/* Marks a new client that comes from priority-subnets; forgets a client that is gone. */
+void limits_add_client(struct node *node, struct link *link);
+void limits_remove_client(struct node *node, struct session *session);
+/* The places that are kept for priority clients and are still free. */
+int64_t limits_free_reserve(const struct node *node);
 
 extern const struct service limits_service;
 

@@ -96,6 +96,7 @@ struct traffic {
     uint64_t connections_rejected;
     uint64_t clients_over_output;   /* closed for client-output-buffer-limit */
     uint64_t bus_links_over_output; /* closed for cluster-link-sendbuf-limit */
+    uint64_t bus_links_accepted, bus_links_connected;
     uint64_t relay_connections;     /* that the primary has taken from this node */
     uint64_t relay_failures;        /* clients of primary-port that got an error instead */
     uint64_t relay_refusals;        /* of other nodes' relays, by this one */

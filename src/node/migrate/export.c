@@ -49,6 +49,7 @@ struct slot_export {
     uint64_t applied_size;  /* of the stream, as far as is known */
     uint64_t libraries_digest;
     struct login login;
+    struct buffer given_auth; /* the AUTH command, if MIGRATESLOTS named a login */
     struct slot_stream stream;
     struct slot_throttle throttle;
     enum slot_lock lock;
@@ -78,6 +79,12 @@ struct slot_job *slot_export_start(struct node *node, const struct node_id *targ
     slot_stream_init(&export->stream,
                      peer.is_eir && node->config->repl_compression != CONFIG_COMPRESSION_NO);
     return job;
+}
+
+void slot_export_log_in_as(struct slot_job *job, struct bytes user, struct bytes password)
+{
+    resp_write_command(&job->export->given_auth, 3,
+                       (struct bytes[]){ BYTES("AUTH"), user, password });
 }
 
 static void send_syncslots(struct slot_export *export, const char *subcommand, int64_t number)
@@ -126,6 +133,13 @@ static void create_listed_session(struct node *node, struct slot_export *export,
 
 static void authenticate(struct node *node, struct slot_job *job, struct link *link)
 {
+    if (job->export->given_auth.size > 0) {
+        create_listed_session(node, job->export, link);
+        output_append(&link->output, buffer_bytes(&job->export->given_auth));
+        node_link_wants_send(node, link);
+        slot_job_move(node, job, EXPORT_AUTHENTICATING);
+        return;
+    }
     if (!login_prepare(node, &job->export->login, &job->target, LOGIN_EXPORTS)) return;
     struct credentials credentials = login_credentials(node, &job->export->login);
     create_listed_session(node, job->export, link);
@@ -430,6 +444,7 @@ static void export_destroy(struct node *node, struct slot_job *job)
     outbound_disconnect(node, job->export->connection);
     if (job->export->listed != NULL) session_destroy(node->engine, job->export->listed);
     slot_stream_fini(&job->export->stream);
+    buffer_fini(&job->export->given_auth);
     memory_free(job->export);
     job->export = NULL;
     job->listener = NULL;

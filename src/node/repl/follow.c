@@ -382,6 +382,7 @@ void follow_load_begin(struct node *node)
     options.keeps_expired = true;
     node->follow->incoming_reader = snapshot_reader_create(&options);
     node->follow->incoming_failed = false;
+    node->follow->incoming_since_ms = node->clock.now_ms;
 }
 
 static void destroy_keyspace(void *keyspace)
@@ -474,6 +475,7 @@ void follow_load_end(struct node *node)
         memcpy(event.epoch.shard_id, myself.shard_id.hex, NODE_ID_SIZE);
     }
     node_emit(node, EVENT_FULL_SYNC_LOADED, .count = (int64_t)result->keys_loaded);
+    node->follow->last_sync_ms = MAX(node->clock.now_ms - node->follow->incoming_since_ms, 1);
     data_note_load(node, result);
     reading_log_skipped(node, result);
     long_script_forget(node);

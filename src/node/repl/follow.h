@@ -25,6 +25,8 @@ struct follow {
     struct snapshot_reader *incoming_reader; /* owned */
     bool incoming_waits; /* it is complete, but a script or CLIENT PAUSE delays the swap */
     bool incoming_failed;
+    time_ms incoming_since_ms;
+    time_ms last_sync_ms;  /* how long the last successful full sync took; 0: there was none */
     bool has_pending_aux;  /* a service has yet to act on the auxiliary fields of the full sync */
     bool has_been_primary; /* this process has accepted writes as a cluster primary */
     time_ms log_error_ms;  /* stream_errors.c: earliest time of the next log line */

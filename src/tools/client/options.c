@@ -420,7 +420,7 @@ static const struct option_row rows[] = {
     { "-s", set_socket, "<path>", "Unix socket, instead of hostname and port." },
     { "-a", set_password, "<password>",
       "Password. The variable VALKEYCLI_AUTH is safer." },
-    { "--user", set_user, "<name>", "ACL user name for AUTH." },
+    { "--user", set_user, "<name>", "ACL user name for AUTH (or VALKEYCLI_USER)." },
     { "--pass", set_password, "<password>", "Alias of -a." },
     { "--askpass", set_asks_password, NULL, "Prompt for the password." },
     { "--no-auth-warning", set_no_warning, NULL,
@@ -549,12 +549,27 @@ void cli_options_print_help(void)
            "\nWithout a command, eir-cli starts an interactive prompt; type 'help' there.\n");
 }
 
-static void read_environment(struct cli_options *options)
+static bool read_environment(struct cli_options *options)
 {
+    static const struct {
+        const char *name;
+        bool (*apply)(struct reading *at);
+    } variables[] = { { "VALKEYCLI_HOST", set_host },
+                      { "VALKEYCLI_PORT", set_port },
+                      { "VALKEYCLI_USER", set_user } };
+    for (size_t i = 0; i < COUNT_OF(variables); i++) {
+        const char *name = variables[i].name;
+        struct reading at = { .options = options, .name = name, .value = getenv(name) };
+        if (at.value != NULL && *at.value != '\0' && !variables[i].apply(&at))
+            return refuse(options, "Invalid value in the variable %s.", name);
+    }
+    /* A forgotten variable must not choose the cluster that --cluster changes. */
+    options->names_server = false;
     const char *password = getenv("VALKEYCLI_AUTH");
     if (password == NULL) password = getenv("REDISCLI_AUTH");
     if (password != NULL && *password != '\0')
         replace_text(&options->password, bytes_text(password));
+    return true;
 }
 
 /* What each option alone cannot know. */
@@ -589,7 +604,7 @@ bool cli_options_read(struct cli_options *options, int argc, char **argv)
                                      .pipe_timeout_ms = 30000 };
     cluster_options_init(&options->cluster);
     options->cluster.program = argv[0];
-    read_environment(options);
+    if (!read_environment(options)) return false;
     int index = 1;
     for (; index < argc && argv[index][0] == '-'; ++index) {
         struct reading at = { .options = options, .name = argv[index] };
