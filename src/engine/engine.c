@@ -2,6 +2,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "engine/engine.h"
+#include "engine/builtin/hot_keys.h"
 #include "engine/internal.h"
 #include "engine/wait/uncommitted.h"
 #include "types/set.h"
@@ -70,6 +71,7 @@ struct engine *engine_create(const struct engine_options *options)
     OWN_ROWS(client_rows);
     OWN_ROWS(command_rows);
     OWN_ROWS(commandlog_commands);
+    OWN_ROWS(hot_key_commands);
     OWN_ROWS(latency_commands);
     OWN_ROWS(monitor_commands);
     OWN_ROWS(multi_commands);
@@ -105,6 +107,7 @@ void engine_destroy(struct engine *engine)
     latency_fini(engine);
     uncommitted_destroy(engine->uncommitted);
     slot_counts_fini(&engine->slot_counts);
+    hot_keys_configure(engine, (struct hot_keys_options){ 0 });
     heap_fini(&engine->deadlines);
     output_fini(&engine->nowhere);
     output_fini(&engine->after);

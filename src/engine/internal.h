@@ -41,6 +41,7 @@ enum observer {
     OBSERVER_MONITOR = 1 << 0,
     OBSERVER_SLOTS = 1 << 1,  /* slot_counts.c */
     OBSERVER_UNCOMMITTED = 1 << 2, /* wait/uncommitted.c */
+    OBSERVER_HOT_KEYS = 1 << 3,    /* builtin/hot_keys.c */
 };
 
 struct propagation_list {
@@ -157,6 +158,7 @@ struct engine {
     struct permit permit;
     struct wait_statistics wait_statistics;
     struct migration_locks migration_locks;
+    struct hot_keys *hot_keys; /* owned; NULL: off */
 };
 
 /* execute.c, run.c */

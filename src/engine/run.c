@@ -1,5 +1,6 @@
 /* One call: its row found, run, measured, and its effects propagated. Nothing is checked here. */
 #include "base/ensure.h"
+#include "engine/builtin/hot_keys.h"
 #include "engine/internal.h"
 #include "engine/wait/uncommitted.h"
 
@@ -66,6 +67,7 @@ static void tell_observers(struct engine *engine, const struct call *call)
         tracking_remember(engine, caller, call);
     }
     if (engine->observers & OBSERVER_UNCOMMITTED) uncommitted_note_call(engine, call, caller);
+    if (engine->observers & OBSERVER_HOT_KEYS) hot_keys_note(engine, call);
     bool was_shown = engine->waiting.served != NULL;
     if (!was_shown && !(call->entry->flags & (CMD_ADMIN | CMD_SKIP_MONITOR)))
         monitor_tell(engine, call);

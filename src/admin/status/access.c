@@ -6,6 +6,7 @@
  * shows in the Host field. A proxy may rewrite that field, but most add others. */
 #include "admin/status/access.h"
 
+#include "engine/acl/acl.h"
 #include "node/core/options.h"
 #include "node/core/state.h"
 #include <arpa/inet.h>
@@ -17,6 +18,19 @@ enum status_audience status_audience_of(const struct node *node)
     if (config->http.status == CONFIG_STATUS_PUBLIC) return AUDIENCE_EVERYBODY;
     bool is_protected = config->protected_mode || options_has_password(node);
     return is_protected ? AUDIENCE_LOOPBACK : AUDIENCE_EVERYBODY;
+}
+
+/* Names of keys are data. The page knows no user, so it has the rights of a client that does not
+ * log in, and has no certificate. */
+bool status_may_show_keys(const struct node *node)
+{
+    const struct config *config = node->config;
+    if (options_has_password(node) || config->port == 0) return false;
+    if (engine_permit(node->engine)->not_admitting != NULL) return false;
+    const struct acl_user *user = engine_acl(node->engine)->default_user;
+    if (!acl_allows_subcommand(node->engine, user, "hotkeys", "get")) return false;
+    if (status_audience_of(node) == AUDIENCE_LOOPBACK) return true;
+    return config_is_exposed(config) && config->http.bind.count == 0;
 }
 
 /* Parsed, since 127.0.0.1.example.com is a name. */

@@ -2,11 +2,13 @@
  */
 #include "admin/status/internal.h"
 
+#include "admin/status/access.h"
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "cluster/health_view.h"
 #include "cluster/plan_view.h"
 #include "cluster/view.h"
+#include "engine/builtin/hot_keys.h"
 #include "node/bus/health_watch.h"
 #include "node/bus/own_stats.h"
 #include "node/bus/peer_stats.h"
@@ -236,6 +238,21 @@ static void take_events(struct status *status, const struct events *events)
         status->events[i] = event_record_copy(events_at(events, count - status->event_count + i));
 }
 
+static void take_hot_keys(struct status *status, struct node *node)
+{
+    status->shows_hot_keys = node->config->hotkeys_top_k > 0 && status_may_show_keys(node);
+    if (!status->shows_hot_keys) return;
+    const struct hot_key *keys;
+    size_t count = hot_keys_look(node->engine, node->clock.now_ms, &keys);
+    status->hot_key_count = MIN(count, (size_t)STATUS_HOT_KEYS_MAX);
+    for (size_t i = 0; i < status->hot_key_count; i++) {
+        status->hot_keys[i] =
+            (struct status_hot_key){ (status_text)status->texts.size, keys[i].db, keys[i].per_s };
+        buffer_append_quoted(&status->texts, keys[i].name);
+        buffer_append_byte(&status->texts, 0);
+    }
+}
+
 bool status_is_ready(struct node *node)
 {
     return peer_stats_are_ready(node);
@@ -257,6 +274,7 @@ struct status *status_capture(struct node *node)
     if (node_describe_loading(node, loading, sizeof(loading)))
         status->loading = keep(status, loading);
     take_events(status, node->events);
+    take_hot_keys(status, node);
     peer_stats_refresh(node);
     return status;
 }

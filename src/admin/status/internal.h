@@ -73,6 +73,14 @@ struct status_cluster {
     int16_t owners[SLOT_COUNT]; /* indexes of nodes; -1: none */
 };
 
+#define STATUS_HOT_KEYS_MAX 10
+
+struct status_hot_key {
+    status_text name; /* printable ASCII, with escapes */
+    uint32_t db;
+    uint64_t per_s;
+};
+
 struct status {
     time_ms wall_ms;
     struct buffer texts;
@@ -82,6 +90,9 @@ struct status {
     status_text loading;                            /* how far it is */
     struct event_record *events[STATUS_EVENTS_MAX]; /* owned; oldest first */
     size_t event_count;
+    bool shows_hot_keys;
+    struct status_hot_key hot_keys[STATUS_HOT_KEYS_MAX];
+    size_t hot_key_count;
 };
 
 static inline const char *status_text_at(const struct status *status, status_text text)

@@ -289,6 +289,23 @@ static void print_cluster(struct json *json, const struct status *status)
 
 /* ---- the whole ---- */
 
+static void print_hot_keys(struct json *json, const struct status *status)
+{
+    if (!status->shows_hot_keys) {
+        json_null(json, "hot_keys");
+        return;
+    }
+    json_open(json, "hot_keys", '[');
+    for (size_t i = 0; i < status->hot_key_count; i++) {
+        json_open(json, NULL, '{');
+        json_text(json, "key", status_text_at(status, status->hot_keys[i].name));
+        json_integer(json, "db", status->hot_keys[i].db);
+        json_integer(json, "commands_per_s", (int64_t)status->hot_keys[i].per_s);
+        json_close(json, '}');
+    }
+    json_close(json, ']');
+}
+
 void status_print(const struct status *status, struct buffer *into)
 {
     struct json json = { .text = *into };
@@ -305,6 +322,7 @@ void status_print(const struct status *status, struct buffer *into)
     for (size_t i = 0; i < status->event_count; i++)
         print_event(&json, status->events[i], &status->nodes[0].id);
     json_close(&json, ']');
+    print_hot_keys(&json, status);
     json_close(&json, '}');
     buffer_append_byte(&json.text, '\n');
     *into = json.text;

@@ -15,8 +15,8 @@ static const char *const names[] = {
     "vadd", "vcard", "vdim", "vemb", "vgetattr", "vinfo", "vismember", "vlinks", "vrandmember",
     "vrange", "vrem", "vsetattr", "vsim",
 
-    "cluster|migration", "digest", "hotkeys", "hotkeys|get", "hotkeys|help", "hotkeys|reset",
-    "hotkeys|start", "hotkeys|stop", "trimslots", "xcfgset", "xidmprecord", "xnack",
+    "cluster|migration", "digest", "hotkeys|start", "hotkeys|stop", "trimslots", "xcfgset",
+    "xidmprecord", "xnack",
 };
 
 /* Of the modules' commands. A dot alone is not enough: -config.set is a misspelt -config|set. */

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "engine/acl/acl.h"
+#include "engine/builtin/hot_keys.h"
 #include "engine/builtin/slot_counts.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
@@ -112,6 +113,15 @@ void options_engine(const struct node *node, struct engine_settings *settings)
         .dump_is_relaxed = config->rdb_version_check == CONFIG_VERSION_RELAXED,
         .skips_unsupported = config->skip_unsupported_keys,
         .availability_zone = config->availability_zone,
+    };
+}
+
+static struct hot_keys_options hot_keys_options_of(const struct config *config)
+{
+    return (struct hot_keys_options){
+        .top_count = (uint32_t)config->hotkeys_top_k,
+        .sampling_percent = (uint32_t)config->hotkeys_sampling_percentage,
+        .window_ms = config->hotkeys_window_s * 1000,
     };
 }
 
@@ -287,6 +297,7 @@ void options_apply(struct node *node, uint32_t areas)
 {
     const struct config *config = node->config;
     options_engine(node, engine_settings(node->engine));
+    hot_keys_configure(node->engine, hot_keys_options_of(node->config));
     engine_settings_changed(node->engine);
     options_limit_scripts(node);
     if (areas & CONFIG_AREA_MEMORY) memory_use_background_thread(config->jemalloc_bg_thread);

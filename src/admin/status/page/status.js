@@ -429,6 +429,17 @@ function showWork(model) {
   patch(byId("work"), rows, hidden > 0 && h("li", {}, h("span", {}, `and ${hidden} more`)));
 }
 
+// ---- hot keys ----
+
+function showHotKeys({ status }) {
+  const keys = status.hot_keys ?? [];
+  byId("hot-section").hidden = keys.length === 0;
+  patch(byId("hot"), keys.map(({ key, db, commands_per_s: rate }) => h("li", {},
+    h("span", {}, h("b", {}, key), db > 0 && ` in database ${db}`),
+    meter(rate / Math.max(keys[0].commands_per_s, 1), { "aria-hidden": "true" }),
+    h("span", {}, `${amount(rate)} commands/s`))));
+}
+
 // ---- shards and nodes ----
 
 const COLUMNS = { name: "Node", role: "Role", state: "State", zone: "Zone", lag: "Lag",
@@ -645,7 +656,7 @@ function show() {
   if (!model) return;
   byId("content").hidden = false;
   for (const part of [showFrame, showTotals, showGraphs, showSlots, showWork, showNodes,
-                      showEvents])
+                      showHotKeys, showEvents])
     part(model);
 }
 

@@ -1,0 +1,32 @@
+/* The keys that are used most, estimated from a sample of the commands. */
+#ifndef EIR_ENGINE_BUILTIN_HOT_KEYS_H
+#define EIR_ENGINE_BUILTIN_HOT_KEYS_H
+
+#include "engine/command.h"
+
+#define HOT_KEY_NAME_MAX KIB /* a longer name is cut, but still counted apart from others */
+
+struct hot_keys_options {
+    uint32_t top_count; /* 0: off */
+    uint32_t sampling_percent;
+    time_ms window_ms;
+};
+
+struct hot_key {
+    struct bytes name;
+    uint32_t db;
+    uint64_t per_s;
+};
+
+/* Other options than before discard what was counted. */
+void hot_keys_configure(struct engine *engine, struct hot_keys_options options);
+/* Those of the last complete window, hottest first. Borrowed until the engine runs again. */
+size_t hot_keys_look(struct engine *engine, time_ms now_ms, const struct hot_key **keys);
+
+/* ---- for the engine ---- */
+
+/* Only called while OBSERVER_HOT_KEYS is set. */
+void hot_keys_note(struct engine *engine, const struct call *call);
+extern const struct command hot_key_commands[];
+
+#endif
