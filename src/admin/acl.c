@@ -66,7 +66,8 @@ static void run_delrole(struct call *call)
     if (held != NULL)
         reply_error_format(call, ACL_ROLE_IS_HELD, SHOWN(*held));
     else
-        reply_integer(call, (int64_t)acl_delete_roles(call->engine, call->argv + 2, call->argc - 2));
+        reply_integer(call,
+                      (int64_t)acl_delete_roles(call->engine, call->argv + 2, call->argc - 2));
 }
 
 static void run_deluser(struct call *call)

@@ -88,7 +88,7 @@ static void print_following(const struct node *node, const struct replica_view *
           INT(engine_permit(node->engine)->is_replica_read_only || follow->is_from_source) },
         { "replica_announced", INT(config->replica_announced) },
         { "last_successful_sync_duration_ms", INT(follow->last_sync_ms ? follow->last_sync_ms : -1),
-          ABOUT("On a replica: how long it took to receive and load its last full sync; -1: none") },
+          ABOUT("On a replica: how long its last full sync took to arrive and load; -1: none") },
         { "eir_sync_error", TEXT(follow->keeps_own_data ? SOURCE_OWN_DATA : view->error),
           ABOUT("On a replica: why its last sync failed") },
         { "eir_replica_diverged", INT(backlog_has_diverged(node->backlog)),

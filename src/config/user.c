@@ -102,7 +102,8 @@ static bool says_nothing(const struct config *config, const struct config_user *
         if (need == 0 && !bytes_is_word(rule, "sanitize-payload")) return false;
         seen |= need;
     }
-    return seen == 2 * password - 1 && !line->is_role && bytes_equal(line->words[0], BYTES("default"));
+    return seen == 2 * password - 1 && !line->is_role &&
+           bytes_equal(line->words[0], BYTES("default"));
 }
 
 const struct config_user *config_users_sort(struct config *config)
@@ -124,7 +125,8 @@ const struct config_user *config_users_sort(struct config *config)
     return NULL;
 }
 
-const struct config_user *config_users_find(const struct config_users *users, struct bytes name, bool is_role)
+const struct config_user *config_users_find(const struct config_users *users, struct bytes name,
+                                            bool is_role)
 {
     struct config_user key = { .words = &name, .is_role = is_role };
     return users->count > 0 ? bsearch(&key, users->items, users->count, sizeof(key), by_name)
@@ -157,5 +159,6 @@ void config_user_print_redacted(const struct config_user *user, struct buffer *i
     struct bytes name = user->words[0];
     /* A name with spaces is a whole declaration in quotes. */
     if (!config_is_plain(name)) name = BYTES("...");
-    buffer_printf(into, "%s %.*s " CONFIG_REDACTED, config_user_keyword(user), (int)MIN(name.size, 128), name.data);
+    buffer_printf(into, "%s %.*s " CONFIG_REDACTED, config_user_keyword(user),
+                  (int)MIN(name.size, 128), name.data);
 }

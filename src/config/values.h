@@ -25,23 +25,16 @@ struct config {
     bool protected_mode;
     struct config_http http;
     bool mptcp;
-    int64_t socket_mark_id;
     char *unixsocket;
     char *unixsocketgroup;
     int64_t unixsocketperm; /* 0: as the umask says */
     int64_t maxclients;
     int64_t maxclients_reserved;
     char *priority_subnets;
-    int64_t max_new_connections_per_cycle;
-    int64_t max_new_tls_connections_per_cycle;
     int64_t client_query_buffer_limit_bytes;
     struct config_output_limits client_output_buffer_limit;
     int64_t maxmemory_clients_bytes; /* negative: percent of maxmemory */
     int64_t proto_max_bulk_len_bytes;
-    struct config_words rdma_bind;
-    int64_t rdma_port;
-    int64_t rdma_rx_size_bytes;
-    int64_t rdma_completion_vector;
 
     /* TLS */
     enum config_tls_auth tls_auth_clients;

@@ -215,6 +215,7 @@ static void create_engine(struct node *node)
     node->engine = engine_create(&options);
     engine_propagation_switch(node->engine, true);
     engine_notify(node->engine, node->config->notify_keyspace_events);
+    options_sample_keys(node);
     register_rows(node);
 }
 

@@ -75,8 +75,8 @@ class Options(Files):
         self.assertEqual(self.value(server, "notify-keyspace-events"), "AK")
 
     def test_a_command_of_redis_may_be_renamed(self):
-        server = self.with_file('rename-command HOTKEYS ""').start()
-        self.assertIn("Ignoring rename-command HOTKEYS", server.log())
+        server = self.with_file('rename-command TRIMSLOTS ""').start()
+        self.assertIn("Ignoring rename-command TRIMSLOTS", server.log())
 
 
 class Rules(Files):

@@ -20,6 +20,16 @@ enum status_audience status_audience_of(const struct node *node)
     return is_protected ? AUDIENCE_LOOPBACK : AUDIENCE_EVERYBODY;
 }
 
+/* Otherwise http-bind, which is everywhere by default, may reach further than bind. */
+static bool listens_everywhere(const struct config *config)
+{
+    for (size_t i = 0; i < config->bind.count; i++)
+        if (strcmp(config->bind.items[i], "*") == 0 ||
+            strcmp(config->bind.items[i], "0.0.0.0") == 0)
+            return true;
+    return false;
+}
+
 /* Names of keys are data. The page knows no user, so it has the rights of a client that does not
  * log in, and has no certificate. */
 bool status_may_show_keys(const struct node *node)
@@ -27,10 +37,12 @@ bool status_may_show_keys(const struct node *node)
     const struct config *config = node->config;
     if (options_has_password(node) || config->port == 0) return false;
     if (engine_permit(node->engine)->not_admitting != NULL) return false;
+    if (command_table_find(acl_terms_of(node->engine).table, BYTES("hotkeys")) == NULL)
+        return false; /* rename-command */
     const struct acl_user *user = engine_acl(node->engine)->default_user;
     if (!acl_allows_subcommand(node->engine, user, "hotkeys", "get")) return false;
     if (status_audience_of(node) == AUDIENCE_LOOPBACK) return true;
-    return config_is_exposed(config) && config->http.bind.count == 0;
+    return !config->protected_mode && listens_everywhere(config);
 }
 
 /* Parsed, since 127.0.0.1.example.com is a name. */

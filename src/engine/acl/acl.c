@@ -15,6 +15,7 @@ struct acl_terms acl_terms_of(const struct engine *engine)
 {
     return (struct acl_terms){ .table = &engine->table,
                                .roles = &engine->acl.users,
+                               .find_role = acl_roles_find,
                                .opens_channels = engine->settings.acl_opens_channels };
 }
 

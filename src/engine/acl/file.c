@@ -118,7 +118,8 @@ static bool line_read(struct reader *reader, struct bytes line)
     bool is_role = is_role_line(line);
     if (!line_split(reader, line, has_tab_in_password(reader, line) ? ' ' : '\t'))
         return refuse_rule(reader, &(struct acl_error){ .fault = ACL_FAULT_TOO_LARGE });
-    if (reader->count < 2 || !bytes_equal(reader->words[0], bytes_text(is_role ? "role" : "user"))) {
+    if (reader->count < 2 ||
+        !bytes_equal(reader->words[0], bytes_text(is_role ? "role" : "user"))) {
         buffer_printf(reader->errors,
                       "%s:%zu should start with user keyword followed by the username. ",
                       reader->path, reader->number);

@@ -6,6 +6,7 @@
 
 #include "engine/acl/commands.h"
 
+struct acl_user;
 struct acl_users;
 
 /* Marks of key patterns. */
@@ -25,7 +26,9 @@ struct acl_selector {
 /* The context in which rules are parsed. */
 struct acl_terms {
     const struct command_table *table;
-    const struct acl_users *roles;  /* has those that role= may name; they must outlive the user */
+    /* Those that role= may name. They must outlive the user. */
+    const struct acl_users *roles;
+    const struct acl_user *(*find_role)(const struct acl_users *roles, struct bytes name);
     bool opens_channels;            /* acl-pubsub-default allchannels */
     bool ignores_missing_passwords; /* to remove one that the user lacks is no error */
     /* Collects the rules that name what only Redis has, which are then left out: a file that kept

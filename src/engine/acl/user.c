@@ -5,7 +5,6 @@
 #include "base/ensure.h"
 #include "base/hash.h"
 #include "base/memory.h"
-#include "engine/acl/users.h"
 
 const char *acl_fault_text(enum acl_fault fault)
 {
@@ -162,7 +161,7 @@ static enum acl_fault roles_rule(struct acl_user *user, const struct acl_terms *
 {
     acl_words_fini(&user->roles);
     for (struct bytes name; bytes_next_part(&list, ',', &name);) {
-        if (acl_roles_find(terms->roles, name) == NULL) return ACL_FAULT_NO_SUCH_ROLE;
+        if (terms->find_role(terms->roles, name) == NULL) return ACL_FAULT_NO_SUCH_ROLE;
         acl_words_add(&user->roles, name, ACL_WORD_PRESENT);
     }
     return ACL_FAULT_NONE;
@@ -175,7 +174,9 @@ static bool names_roles(struct bytes rule)
 
 static bool is_for_users_only(struct bytes rule)
 {
-    static const char *const words[] = { "on", "off", "nopass", "resetpass", "reset", "resetroles" };
+    static const char *const words[] = {
+        "on", "off", "nopass", "resetpass", "reset", "resetroles"
+    };
     for (size_t i = 0; i < COUNT_OF(words); i++)
         if (bytes_is_word(rule, words[i])) return true;
     return is_password_sign(rule.data[0]) || names_roles(rule);
@@ -323,7 +324,7 @@ static struct acl_user *user_compile(struct acl_user *user, const struct acl_ter
         acl_selector_compile(&user->selectors[i], terms);
     grant_selectors(user, user);
     for (uint32_t i = 0; i < user->roles.count; i++) {
-        const struct acl_user *role = acl_roles_find(terms->roles, acl_word_at(&user->roles, i));
+        const struct acl_user *role = terms->find_role(terms->roles, acl_word_at(&user->roles, i));
         ensure(role != NULL); /* one that is held is never deleted */
         grant_selectors(user, role);
     }

@@ -3,7 +3,7 @@
  * a sample on average, and never makes a key look hotter than its samples say. A count is too low
  * by at most the number of samples divided by the number of counters.
  *
- * It observes calls, so it also sees what scripts and transactions do, and nothing that was refused.
+ * It observes calls, so it also sees what scripts and transactions do, and no refused request.
  * Like every observer it turns the fast path off while it is on, and costs nothing otherwise. */
 #include "engine/builtin/hot_keys.h"
 
@@ -63,7 +63,8 @@ static void report_counters(struct hot_keys *hot)
     uint64_t divisor = hot->options.sampling_percent * (uint64_t)hot->options.window_ms;
     for (uint32_t i = 0; i < MIN(hot->count, hot->options.top_count); i++) {
         const struct counter *counter = hot->counters[i];
-        char *name = memcpy(memory_alloc(counter->name_size + 1), counter->name, counter->name_size);
+        char *name =
+            memcpy(memory_alloc(counter->name_size + 1), counter->name, counter->name_size);
         hot->report[hot->report_count++] = (struct hot_key){
             .name = bytes_of(name, counter->name_size),
             .db = counter->db,

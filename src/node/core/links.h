@@ -97,10 +97,10 @@ struct traffic {
     uint64_t clients_over_output;   /* closed for client-output-buffer-limit */
     uint64_t bus_links_over_output; /* closed for cluster-link-sendbuf-limit */
     uint64_t bus_links_accepted, bus_links_connected;
-    uint64_t relay_connections;     /* that the primary has taken from this node */
-    uint64_t relay_failures;        /* clients of primary-port that got an error instead */
-    uint64_t relay_refusals;        /* of other nodes' relays, by this one */
-    uint64_t relay_to_primary;      /* bytes */
+    uint64_t relay_connections; /* that the primary has taken from this node */
+    uint64_t relay_failures;    /* clients of primary-port that got an error instead */
+    uint64_t relay_refusals;    /* of other nodes' relays, by this one */
+    uint64_t relay_to_primary;  /* bytes */
     uint64_t relay_to_clients;
     uint64_t clients_stalled;     /* closed, see clients/stalled.c */
     uint64_t replies_unconfirmed; /* replaced by UNCONFIRMED, see commit.c */

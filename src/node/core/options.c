@@ -116,13 +116,15 @@ void options_engine(const struct node *node, struct engine_settings *settings)
     };
 }
 
-static struct hot_keys_options hot_keys_options_of(const struct config *config)
+void options_sample_keys(struct node *node)
 {
-    return (struct hot_keys_options){
+    const struct config *config = node->config;
+    struct hot_keys_options options = {
         .top_count = (uint32_t)config->hotkeys_top_k,
         .sampling_percent = (uint32_t)config->hotkeys_sampling_percentage,
         .window_ms = config->hotkeys_window_s * 1000,
     };
+    hot_keys_configure(node->engine, options);
 }
 
 void options_primary(const struct node *node, struct primary_options *options)
@@ -297,7 +299,7 @@ void options_apply(struct node *node, uint32_t areas)
 {
     const struct config *config = node->config;
     options_engine(node, engine_settings(node->engine));
-    hot_keys_configure(node->engine, hot_keys_options_of(node->config));
+    options_sample_keys(node);
     engine_settings_changed(node->engine);
     options_limit_scripts(node);
     if (areas & CONFIG_AREA_MEMORY) memory_use_background_thread(config->jemalloc_bg_thread);

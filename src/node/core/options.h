@@ -22,6 +22,7 @@ struct config_change {
 };
 
 void options_engine(const struct node *node, struct engine_settings *settings);
+void options_sample_keys(struct node *node);                     /* for HOTKEYS */
 struct value_rules options_value_rules(const struct node *node); /* without the hash key */
 void options_primary(const struct node *node, struct primary_options *options);
 /* `seeds` must hold config->cluster_seeds.count entries. */

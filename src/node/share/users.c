@@ -62,7 +62,8 @@ static void read_item(struct node *node, const struct shared_item *item, bool is
     if (is_role ? !acl_is_role_name(name) : !acl_is_one_word(name)) return;
     struct acl_terms terms = acl_terms_of(node->engine);
     struct buffer errors = { 0 };
-    bool is_read = declares(item, is_role) && acl_users_read(into, &terms, "", item->value, &errors);
+    bool is_read =
+        declares(item, is_role) && acl_users_read(into, &terms, "", item->value, &errors);
     buffer_fini(&errors);
     if (is_read && (is_role ? acl_roles_find : acl_users_find)(into, name) != NULL) return;
     node_emit(node, EVENT_SHARED_NOT_APPLIED, .quote = item->name,
@@ -197,7 +198,8 @@ static void compute_delrole(struct node *node, const struct share_command *comma
     const struct bytes *held =
         acl_roles_find_held(users_of(node), command->words, command->word_count);
     if (held != NULL) {
-        buffer_printf(&proposal->reply, "-" ACL_ROLE_IS_HELD, (int)MIN(held->size, KIB), held->data);
+        buffer_printf(&proposal->reply, "-" ACL_ROLE_IS_HELD, (int)MIN(held->size, KIB),
+                      held->data);
         return;
     }
     struct buffer name = { 0 };

@@ -63,6 +63,34 @@ def samples(node):
 
 
 class Users(SharedCase):
+    @eirtest.needs_released
+    def test_roles_are_shared_and_an_earlier_release_grants_nothing_for_them(self):
+        def reads(node):
+            return ask(node, "ACL", "DRYRUN", "app", "GET", "k") == "OK"
+        cluster = self.share(cluster_share="users")
+        first, second, old = cluster.nodes
+        first.call("ACL", "SETROLE", "reader", "~*", "+get")
+        second.call("ACL", "SETUSER", "app", "on", ">x", "role=reader")
+        self.wait_everywhere(cluster, reads, True)
+        self.expect_error(first, ["ACL", "DELROLE", "reader"], "is assigned")
+        self.assertEqual(first.call("ACL", "DELUSER", "role reader"), 0)
+
+        old.program = eirtest.released_server(3)
+        self.restart(cluster, old)
+        wait_until(lambda: "switched off" in old.log())
+        self.assertFalse(admits(old, "app", "x"))
+        old.call("ACL", "SETUSER", "other", "on")
+        first.call("ACL", "SETROLE", "reader", "-get", "+ping")
+        wait_until(lambda: not reads(second))
+        old.program = eirtest.eir_server()
+        self.restart(cluster, old)
+        self.wait_everywhere(cluster, lambda node: ask(node, "ACL", "DIGEST"),
+                             first.call("ACL", "DIGEST"))
+        self.assertEqual(ask(old, "ACL", "DRYRUN", "app", "PING"), "OK")
+        first.call("ACL", "DELUSER", "app")
+        self.assertEqual(second.call("ACL", "DELROLE", "reader", "none"), 1)
+        self.wait_everywhere(cluster, lambda node: node.call("ACL", "ROLES"), [])
+
     def test_a_password_changes_while_a_node_is_down_and_reaches_one_that_joins(self):
         cluster = self.share(user=[("app", "on", ">first", "+@all"), ("old", "on", ">x")])
         first, _, down = cluster.nodes

@@ -2,6 +2,7 @@
 import subprocess
 
 import eirtest
+import slot_moves
 from eirtest import wait_until
 from resp_client import key_in_slot
 
@@ -137,6 +138,21 @@ class Members(eirtest.TestCase):
     @eirtest.needs_released
     def test_so_does_one_of_the_first_release(self):
         self.expect_primaryauth_is_needed(eirtest.released_server())
+
+
+class GivenLogin(eirtest.TestCase):
+    def test_a_slot_move_logs_in_as_the_user_that_it_is_given(self):
+        source, target = self.start_cluster(shards=2, replicas=0, form="commands").nodes
+        target.call("ACL", "SETUSER", "mover", "on", ">sesame", "~*", "+@all")
+        source.call("CONFIG", "SET", "slowlog-log-slower-than", 0)
+        words = ["CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 1, 1, "NODE",
+                 target.call("CLUSTER", "MYID"), "AUTH", "mover"]
+        self.assertIn("syntax error", str(source.client().ask(*words)))
+        source.call(*words, "wrong")
+        self.assertIn("WRONGPASS", slot_moves.wait_state(source, "failed")["message"])
+        source.call(*words, "sesame")
+        slot_moves.wait_state(source, "success")
+        self.assertNotIn("sesame", str(source.call("SLOWLOG", "GET", -1)))
 
 
 if __name__ == "__main__":

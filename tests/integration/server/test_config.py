@@ -156,5 +156,22 @@ class Config(eirtest.TestCase):
         cluster.wait_ok()
 
 
+class Valkey92(eirtest.TestCase):
+    def test_its_options_are_accepted_and_described(self):
+        idle = {"repl_throttling_enabled": "yes", "priority_preemptive_poll_interval_us": 100,
+                "forkless_infrastructure_enabled": "yes", "forkless_policy": "prefer-forkless",
+                "tls_alt_cert_file": "a.crt", "tls_alt_key_file": "a.key"}
+        server = self.start_server(tls_alt_key_file_pass="sesame", **idle)
+        for name in idle:
+            self.assertRegex(server.log(), "Option %s .* has no effect" % name.replace("_", "-"))
+        self.assertNotIn("sesame", server.log())
+        self.assertEqual(server.call("CONFIG", "INFO", "appendfsyn?", "port", "masterauth", "x"), [
+            [b"name", b"appendfsync", b"type", b"enum", b"flags", [],
+             b"values", [b"everysec", b"always", b"no"]],
+            [b"name", b"masterauth", b"type", b"string", b"flags", [b"sensitive", b"alias"],
+             b"alias", b"primaryauth"],
+            [b"name", b"port", b"type", b"numeric", b"flags", [], b"range", [b"0", b"65535"]]])
+
+
 if __name__ == "__main__":
     eirtest.main()

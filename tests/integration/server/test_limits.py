@@ -1,5 +1,6 @@
 """What clients may take: output that nobody reads, requests without an end, memory, silence."""
 import os
+import socket
 
 import eirtest
 from eirtest import wait_until
@@ -24,6 +25,24 @@ class Limits(eirtest.TestCase):
 
     def stat(self, name, section="stats"):
         return int(self.client.info(section)[name])
+
+    def test_places_are_reserved_for_priority_subnets(self):
+        def connect(source):
+            connection = socket.create_connection(("127.0.0.1", self.server.port), 30, (source, 0))
+            self.addCleanup(connection.close)
+            connection.sendall(b"PING\r\n")
+            return connection.recv(1) == b"+"
+        wait_until(lambda: self.stat("connected_clients", "clients") == 1)
+        self.assertIn("10.0.0.0/8", str(self.client.ask("CONFIG", "SET", "priority-subnets", "x")))
+        self.client.call("CONFIG", "SET", "maxclients", 4, "maxclients-reserved", 2,
+                         "priority-subnets", "fd00::/8, 127.0.0.4/31")
+        self.assertEqual([connect("127.0.0.%d" % host) for host in (3, 6, 4, 6, 5, 5)],
+                         [True, False, True, False, True, False])
+        self.assertEqual(self.client.call("CLIENT", "LIST", "FLAGS", "H").count(b"flags=H"), 2)
+        self.set("priority-subnets", "127.0.0.3")
+        self.assertEqual(self.stat("connected_priority_clients", "clients"), 1)
+        self.client.call("CLIENT", "KILL", "FLAGS", "H")
+        wait_until(lambda: self.stat("connected_priority_clients", "clients") == 0)
 
     # Output.
 

@@ -45,6 +45,27 @@ class Access(PagesCase):
         client.call("CONFIG", "SET", "http-status", "no")
         self.expect(server, 403, 403)
 
+    def test_hot_keys_are_shown_only_to_those_who_could_ask_for_them(self):
+        server = self.start_with_pages(protected_mode="yes", hotkeys_top_k=3,
+                                       hotkeys_sampling_percentage=100)
+        client = server.client()
+
+        def names():
+            client.call("EVAL", "redis.call('GET', KEYS[1])", 1, b"<b>\xff\n")
+            keys = status(server)["hot_keys"]
+            return keys and [entry["key"] for entry in keys]
+        for hide, show in (
+                ("ACL SETUSER default >secret", "ACL SETUSER default nopass"),
+                ("ACL SETUSER default -hotkeys", "ACL SETUSER default +@all"),
+                ("CONFIG SET http-status public", "CONFIG SET http-status auto")):
+            wait_until(lambda: names() == ['"<b>\\xff\\n"'])
+            admin = server.client()
+            admin.call("AUTH", "default", "any")
+            admin.call(*hide.split())
+            wait_until(lambda: status(server)["hot_keys"] is None)
+            admin.call(*show.split())
+            client = server.client()
+
     def test_the_cookies_of_other_programs_on_localhost_do_no_harm(self):
         server = self.start_with_pages()
         cookies = "; ".join("session%d=%s" % (number, "x" * 4096) for number in range(12))

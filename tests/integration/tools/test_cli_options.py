@@ -103,6 +103,19 @@ class Options(cli.TestCase):
         for words, data in SAME_WITH_INPUT:
             self.check(words, data)
 
+    def test_server_and_user_come_from_the_environment(self):
+        server = self.start_server(user=("app", "on", ">x", "+acl"))
+        variables = {"VALKEYCLI_HOST": "localhost", "VALKEYCLI_PORT": str(server.port),
+                     "VALKEYCLI_USER": "app", "VALKEYCLI_AUTH": "x"}
+
+        def run(*words, **more):
+            done = subprocess.run([eirtest.eir_cli(), *words, "ACL", "WHOAMI"], capture_output=True,
+                                  env={**os.environ, **variables, **more})
+            return done.stdout + done.stderr
+        self.assertEqual(run(), b"app\n")
+        self.assertEqual(run("--user", "default"), b"default\n")
+        self.assertIn(b"VALKEYCLI_PORT", run(VALKEYCLI_PORT="tcp://host"))
+
     def test_the_password_comes_from_the_environment(self):
         server = self.start_server(requirepass="secret")
         for name in ("VALKEYCLI_AUTH", "REDISCLI_AUTH"):

@@ -114,7 +114,7 @@ START_TEST(a_snapshot_made_under_writes_loads_as_the_data_of_its_moment)
                                                 .has_keys = true,
                                                 .has_checksum = true,
                                                 .is_compressed = round % 4 == 1,
-                                                .codec = round % 4 == 2 ? CODEC_LZ4 + round / 4 % 2 : 0,
+                                                .codec = round % 4 == 2 ? 1 + round / 4 % 2 : 0,
                                                 .is_commands = round % 4 == 3 };
             uint64_t wanted = mark_of_all(writes.world->keyspace, !options.is_commands);
             buffer_clear(&written);
