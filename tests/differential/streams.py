@@ -94,9 +94,9 @@ SLOTS = [b"%d" % key_slot(b"{t}"), b"0", b"16383", b"100"]
 PAUSE = (None, [])  # here the driver waits until what ends soon has ended
 PAYLOADS_MAX = 300
 # Options of Valkey 9.2, which the peer refuses.
-NEWER_TOKENS = {"move": b"REPLACE", **dict.fromkeys((
-    "sismember", "zrange", "zrevrange", "zrangebyscore", "zrevrangebyscore", "zrangebylex",
-    "zrevrangebylex"), b"XX")}
+OLDER_ARITIES = {"exec": 1, "move": 3, "sismember": 3}
+TAKING_XX = {"zrange", "zrevrange", "zrangebyscore", "zrevrangebyscore", "zrangebylex",
+             "zrevrangebylex"}
 
 
 class Generator:
@@ -315,8 +315,9 @@ class Generator:
         if self.random.random() < 0.05 and name not in BLOCKING and \
                 (family is None or family.may_spoil(words)):
             self.spoil(words, first)
-        if name in NEWER_TOKENS:
-            words = [word for word in words if word.upper() != NEWER_TOKENS[name]]
+        words = words[:OLDER_ARITIES.get(name)]
+        if name in TAKING_XX:
+            words = [word for word in words if word.upper() != b"XX"]
         if name in STRING_EDITS:
             words = [b"k1" if word in REGISTERS else word for word in words]
         if name in ("commandlog|get", "slowlog|get"):
