@@ -192,6 +192,14 @@ static void compute_deluser(struct node *node, const struct share_command *comma
     buffer_printf(&proposal->reply, ":%zu", proposal->change.count);
 }
 
+static struct bytes name_role_item(struct buffer *into, struct bytes role)
+{
+    buffer_clear(into);
+    buffer_append(into, ROLE_PREFIX);
+    buffer_append(into, role);
+    return buffer_bytes(into);
+}
+
 static void compute_delrole(struct node *node, const struct share_command *command,
                             struct proposal *proposal)
 {
@@ -204,11 +212,9 @@ static void compute_delrole(struct node *node, const struct share_command *comma
     }
     struct buffer name = { 0 };
     for (size_t i = 0; i < command->word_count; i++) {
-        buffer_clear(&name);
-        buffer_append(&name, ROLE_PREFIX);
-        buffer_append(&name, command->words[i]);
-        if (shared_items_find(proposal->base, SHARED_USER, buffer_bytes(&name)) != NULL)
-            shared_change_remove(&proposal->change, SHARED_USER, buffer_bytes(&name));
+        struct bytes item = name_role_item(&name, command->words[i]);
+        if (shared_items_find(proposal->base, SHARED_USER, item) != NULL)
+            shared_change_remove(&proposal->change, SHARED_USER, item);
     }
     buffer_fini(&name);
     buffer_printf(&proposal->reply, ":%zu", proposal->change.count);
@@ -246,6 +252,16 @@ static void compute_load(struct node *node, const struct share_command *command,
                          struct proposal *proposal)
 {
     shared_users_replace(proposal, &command->users);
+    if (shared_items_find(&command->users, SHARED_USER, ACL_DEFAULT_USER) != NULL) return;
+    /* The default user stays as it is, and would be switched off without its roles. */
+    const struct acl_words *roles = &engine_acl(node->engine)->default_user->roles;
+    struct buffer name = { 0 };
+    for (uint32_t i = 0; i < roles->count; i++) {
+        struct bytes item = name_role_item(&name, acl_word_at(roles, i));
+        if (shared_items_find(&command->users, SHARED_USER, item) == NULL)
+            shared_items_delete(&proposal->change, SHARED_USER, item);
+    }
+    buffer_fini(&name);
 }
 
 void share_on_users_written(struct node *node)

@@ -67,7 +67,9 @@ class Users(SharedCase):
     def test_roles_are_shared_and_an_earlier_release_grants_nothing_for_them(self):
         def reads(node):
             return ask(node, "ACL", "DRYRUN", "app", "GET", "k") == "OK"
-        cluster = self.share(cluster_share="users")
+        path = os.path.join(self.new_server().folder, "users.acl")
+        open(path, "w").close()
+        cluster = self.share(cluster_share="users", aclfile=path)
         first, second, old = cluster.nodes
         first.call("ACL", "SETROLE", "reader", "~*", "+get")
         second.call("ACL", "SETUSER", "app", "on", ">x", "role=reader")
@@ -90,6 +92,13 @@ class Users(SharedCase):
         first.call("ACL", "DELUSER", "app")
         self.assertEqual(second.call("ACL", "DELROLE", "reader", "none"), 1)
         self.wait_everywhere(cluster, lambda node: node.call("ACL", "ROLES"), [])
+
+        # A file that does not name the default user leaves it its roles.
+        first.call("ACL", "SETROLE", "kept")
+        first.call("ACL", "SETROLE", "dropped")
+        first.call("ACL", "SETUSER", "default", "role=kept")
+        first.call("ACL", "LOAD")
+        self.wait_everywhere(cluster, lambda node: node.call("ACL", "ROLES"), [b"kept"])
 
     def test_a_password_changes_while_a_node_is_down_and_reaches_one_that_joins(self):
         cluster = self.share(user=[("app", "on", ">first", "+@all"), ("old", "on", ">x")])
