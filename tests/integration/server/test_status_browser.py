@@ -87,6 +87,17 @@ class Page(PagesCase, planner.PlannerCase):
         wait_until(lambda: all(word in self.row(node) for word in words), 30,
                    "the row of %s shows %s" % (node.name, words))
 
+    def test_the_names_of_hot_keys_stay_text(self):
+        server = self.start_with_pages(protected_mode="yes", hotkeys_top_k=3,
+                                       hotkeys_sampling_percentage=100, hotkeys_window_seconds=2)
+        self.open(server.pages)
+
+        def is_shown():
+            server.call("MGET", MARKUP, MARKUP, "k" * 300)
+            return MARKUP in "".join(self.browser.texts("#hot li"))
+        wait_until(is_shown, 30)
+        self.scene("hot-keys")
+
     def test_a_failover_is_shown_as_it_happens(self):
         cluster = self.start_named_cluster(node_timeout_ms=15000)
         planner.Data(cluster).write(6000)
