@@ -154,7 +154,8 @@ class Beside(eirtest.TestCase):
         def ordered(reply):
             fields = dict(line.split(":", 1) for line in reply.split("\r\n") if line)
             return {name: value for name, value in fields.items()
-                    if "messages" not in name and "bytes" not in name and "eir" not in name}
+                    if "messages" not in name and "bytes" not in name and "eir" not in name
+                    and "links_established" not in name}  # of Valkey 9.2
         self.same("CLUSTER", "INFO", order=ordered)
 
     @eirtest.long
