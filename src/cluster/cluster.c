@@ -27,7 +27,7 @@ static void options_adopt(struct cluster *cluster, const struct cluster_options 
 static void show_nofailover(struct cluster *cluster)
 {
     uint16_t flags = (uint16_t)(cluster->me->flags & ~NODE_NOFAILOVER);
-    if (cluster->options.replica_no_failover || cluster->facts.is_stopping)
+    if (position_refuses_failover(cluster) || cluster->facts.is_stopping)
         flags |= NODE_NOFAILOVER;
     if (flags == cluster->me->flags) return;
     cluster->me->flags = flags;

@@ -41,6 +41,13 @@ static const struct config_word client_mode_words[] = {
     { NULL, 0 },
 };
 
+static const struct config_word no_failover_words[] = {
+    { "no", CONFIG_NO_FAILOVER_NO },
+    { "yes", CONFIG_NO_FAILOVER_YES },
+    { "if-empty", CONFIG_NO_FAILOVER_IF_EMPTY },
+    { NULL, 0 },
+};
+
 static const struct config_row rows[] = {
     { .name = "cluster-enabled", .kind = &config_bool, CONFIG_FIELD(cluster_enabled),
       .preset = "no", .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_CLUSTER,
@@ -159,9 +166,21 @@ static const struct config_row rows[] = {
       .text = "Number of replicas that a primary must be left with for one of its replicas to move "
               "to another primary." },
     { .name = "cluster-replica-no-failover", .alias = "cluster-slave-no-failover",
-      .kind = &config_bool, CONFIG_FIELD(cluster_replica_no_failover), .preset = "no",
+      .kind = &config_enum, CONFIG_FIELD(cluster_replica_no_failover), .preset = "no",
+      .words = no_failover_words, .area = CONFIG_AREA_CLUSTER,
+      .text = "Disables automatic failover to this replica: always (yes), or until it has "
+              "completed a sync (if-empty).",
+      .more = "Such a replica wins no election anyway. With if-empty it is also not promoted when "
+              "the primary is gone and cluster-accept-loss would let the shard serve without "
+              "data." },
+    { .name = "cluster-replica-priority", .kind = &config_int,
+      CONFIG_FIELD(cluster_replica_priority), .preset = "0", .max = UINT32_MAX,
       .area = CONFIG_AREA_CLUSTER,
-      .text = "Disables automatic failover to this replica." },
+      .text = "Of replicas that have the same data when their primary fails, the one with the "
+              "lowest value is elected. A replica with more data always comes first.",
+      .more = "It is ignored while a replica of Valkey or of Eir before 0.4 takes part, and when a "
+              "primary hands over or has restarted. CLUSTER FAILOVER chooses a replica at any "
+              "time." },
     { .name = "cluster-replica-validity-factor", .alias = "cluster-slave-validity-factor",
       .kind = &config_int, CONFIG_FIELD(cluster_replica_validity_factor), .preset = "10",
       .max = INT32_MAX, .area = CONFIG_AREA_CLUSTER,

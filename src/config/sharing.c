@@ -23,6 +23,7 @@ static const struct {
     { "cluster-consensus", "it decides whether anything can be shared" },
     { "cluster-shards", of_shape },
     { "cluster-replicas-per-shard", of_shape },
+    { "cluster-replica-priority", of_node },
     { "cluster-seeds", of_node },
     { "import-mode", of_node },
 };

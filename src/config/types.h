@@ -25,6 +25,12 @@ enum config_compression {
     CONFIG_COMPRESSION_ZSTD,
 };
 
+enum config_no_failover {
+    CONFIG_NO_FAILOVER_NO,
+    CONFIG_NO_FAILOVER_YES,
+    CONFIG_NO_FAILOVER_IF_EMPTY,
+};
+
 enum config_load {
     CONFIG_LOAD_DISABLED,
     CONFIG_LOAD_ON_EMPTY,

@@ -236,7 +236,8 @@ struct config {
     bool cluster_allow_pubsubshard_when_down;
     bool cluster_allow_replica_migration;
     int64_t cluster_migration_barrier;
-    bool cluster_replica_no_failover;
+    enum config_no_failover cluster_replica_no_failover;
+    int64_t cluster_replica_priority;
     int64_t cluster_replica_validity_factor;
     int64_t cluster_manual_failover_timeout_ms;
     int64_t cluster_blacklist_ttl_s;

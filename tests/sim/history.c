@@ -530,6 +530,7 @@ void history_draw(struct history *history, uint64_t seed, const struct sim_optio
     struct prng prng;
     prng_init(&prng, seed);
     *history = (struct history){ .seed = seed, .options = *given };
+    history->options.has_priorities = seed % 15 == 1; /* no recorded history has them */
     if (given->has_outage || draws_outage(seed, given)) {
         outage_history_draw(history);
         return;

@@ -166,6 +166,14 @@ void sim_set_silence(struct sim *sim, sim_who who, time_ms timeout_ms)
     node_pump(sim, node);
 }
 
+void sim_set_priority(struct sim *sim, sim_who who, uint32_t priority)
+{
+    struct sim_node *node = sim_node(sim, who);
+    node->options.replica_priority = priority;
+    cluster_configure(node->core, &node->options);
+    node_pump(sim, node);
+}
+
 void sim_set_consensus(struct sim *sim, sim_who who, enum consensus_setting setting)
 {
     struct sim_node *node = sim_node(sim, who);

@@ -41,6 +41,7 @@ struct sim_options {
     bool has_outage;      /* histories: an outage (outage/outage.h) instead of the other faults */
     enum sim_files files;
     enum loss_policy accept_loss; /* in consensus mode, sim_share_option must set it too */
+    bool has_priorities;  /* cluster-replica-priority; histories have them for some seeds */
     bool rebalances;      /* cluster-rebalance yes */
     bool has_names;       /* every node has a cluster-member-name, and all members are seeds */
     bool serves_partly;   /* cluster-require-full-coverage no */
@@ -115,6 +116,7 @@ void sim_roll(struct sim *sim, enum sim_roll roll); /* all members, one after th
 
 /* --- operators --- */
 
+void sim_set_priority(struct sim *sim, sim_who who, uint32_t priority); /* of a running node */
 void sim_set_consensus(struct sim *sim, sim_who who, enum consensus_setting setting);
 bool sim_set_slot(struct sim *sim, sim_who who, unsigned slot, enum set_slot_kind kind,
                   sim_who partner);

@@ -56,6 +56,29 @@ START_TEST(of_two_replicas_the_one_with_more_data_wins)
 }
 END_TEST
 
+/* In both modes, for each of three replicas, and also when it lacks one byte. */
+START_TEST(a_priority_decides_only_among_replicas_with_the_same_data)
+{
+    unsigned preferred = _i % 3, second = (preferred + 1) % 3;
+    bool is_behind = _i / 3 % 2, has_consensus = _i / 6;
+    struct sim *sim = healthy_world((struct sim_options){ .primaries = 3,
+                                                          .replicas = 3,
+                                                          .seed = (uint64_t)_i,
+                                                          .has_consensus = has_consensus,
+                                                          .no_writes = true,
+                                                          .node_timeout_ms = 5000 });
+    if (has_consensus) wait_for(sim, sim_has_consensus, 30000, PRIMARY(0));
+    for (unsigned i = 0; i < 3; i++) sim_set_priority(sim, REPLICA(0, (preferred + i) % 3), i);
+    sim_crash(sim, PRIMARY(0));
+    for (unsigned i = 0; i < 3; i++)
+        sim_set_offset(sim, REPLICA(0, i), 5000 - (is_behind && i == preferred));
+    sim_who winner = REPLICA(0, is_behind ? second : preferred);
+    wait_for(sim, first_shard_has_a_new_primary, 1200, winner);
+    ck_assert_uint_eq(sim_owner_of(sim, 0), sim_index(sim, winner));
+    sim_destroy(sim);
+}
+END_TEST
+
 static bool three_shards_have_new_primaries(struct sim *sim)
 {
     for (unsigned shard = 0; shard < 3; shard++)
@@ -171,6 +194,7 @@ int main(void)
     tcase_add_loop_test(tcase, a_replica_takes_over_within_a_second_when_its_primary_dies, 1, 11);
     tcase_add_loop_test(tcase, a_silent_machine_is_replaced_within_one_and_a_half_timeouts, 1, 11);
     tcase_add_loop_test(tcase, of_two_replicas_the_one_with_more_data_wins, 1, 11);
+    tcase_add_loop_test(tcase, a_priority_decides_only_among_replicas_with_the_same_data, 0, 12);
     tcase_add_loop_test(
         tcase, three_shards_of_seven_that_lose_their_primaries_at_once_are_all_replaced, 1, 6);
     tcase_add_loop_test(tcase, a_primary_that_is_cut_off_stops_writing_before_its_successor_starts,

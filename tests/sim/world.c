@@ -124,6 +124,7 @@ static void options_of_node(struct sim *sim, struct sim_node *node)
         .plant = options->plant,
         .consensus = setting_of(options),
     };
+    if (options->has_priorities) node->options.replica_priority = node->index % 4;
     node->options.has_aof |= node->options.syncs_every_write;
     if (options->has_names)
         snprintf(node->options.member_name, sizeof(node->options.member_name), "pod-%u",

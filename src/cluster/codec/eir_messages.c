@@ -105,6 +105,7 @@ void eir_position_write(const struct eir_position *message, struct buffer *into)
     put_number(into, message->may_recover, 1);
     put_number(into, message->keeps_files, 1);
     put_number(into, message->needed_offset, 8);
+    put_number(into, message->priority, 4);
 }
 
 enum err eir_position_read(struct bytes payload, struct eir_position *message)
@@ -130,6 +131,7 @@ enum err eir_position_read(struct bytes payload, struct eir_position *message)
         message->may_recover = take_bool(&cursor);
         message->keeps_files = take_bool(&cursor);
         message->needed_offset = take_number(&cursor, 8);
+        message->priority = (uint32_t)take_number(&cursor, 4);
     }
     if (message->purpose >= POSITION_PURPOSE_COUNT) cursor.failed = true;
     return cursor_end(&cursor);

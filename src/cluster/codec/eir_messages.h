@@ -104,6 +104,7 @@ struct eir_position {
     bool may_recover;       /* only the age of its data may keep it from taking over */
     bool keeps_files;       /* it has an AOF or save points */
     uint64_t needed_offset; /* made a replica of the receiver's last process up to date; or 0 */
+    uint32_t priority;      /* cluster-replica-priority */
 };
 void eir_position_write(const struct eir_position *message, struct buffer *into);
 NODISCARD enum err eir_position_read(struct bytes payload, struct eir_position *message);

@@ -146,17 +146,6 @@ static bool will_tell(const struct cluster *cluster, const struct peer *peer)
            peer_is_connected(peer) && peer_is_healthy(peer);
 }
 
-static bool is_better(const struct cluster *cluster, const struct peer *sibling)
-{
-    struct position mine = position_of_me(cluster);
-    struct position theirs = position_of(cluster, sibling);
-    if (mine.has_diverged != theirs.has_diverged) return mine.has_diverged;
-    int order = position_compare(&theirs, &mine);
-    if (order != 0) return order > 0;
-    ensure(sibling != cluster->me);
-    return node_id_compare(&sibling->id, &cluster->me->id) < 0;
-}
-
 static bool may_stand(const struct cluster *cluster, const struct peer *sibling)
 {
     if (sibling->flags & NODE_NOFAILOVER) return false;
@@ -170,6 +159,40 @@ static bool may_stand(const struct cluster *cluster, const struct peer *sibling)
     struct position mine = position_of_me(cluster);
     return final->may_recover &&
            (cluster->positions.is_age_waived || position_compare(&final->position, &mine) > 0);
+}
+
+bool election_ranks_before(const struct rank_facts *a, const struct rank_facts *b)
+{
+    if (a->position.has_diverged != b->position.has_diverged) return b->position.has_diverged;
+    int order = position_compare(&a->position, &b->position);
+    if (order != 0) return order > 0;
+    if (a->priority != b->priority) return a->priority < b->priority;
+    return node_id_compare(&a->id, &b->id) < 0;
+}
+
+/* All candidates must come to the same order, or each would wait for another. So priorities count
+ * only if every one of them has told its own: Valkey and earlier releases go by the ids. */
+static bool all_have_priorities(const struct cluster *cluster)
+{
+    PEERS_EACH(cluster, peer) {
+        if (!is_sibling(cluster, peer) || !may_stand(cluster, peer)) continue;
+        const struct position_report *report = position_report_find(cluster, peer);
+        if (report == NULL || !report->has_priority) return false;
+    }
+    return true;
+}
+
+static bool is_better(const struct cluster *cluster, const struct peer *sibling)
+{
+    ensure(sibling != cluster->me);
+    struct rank_facts mine = { position_of_me(cluster), cluster->me->id };
+    struct rank_facts theirs = { position_of(cluster, sibling), sibling->id };
+    const struct position_report *report = position_report_find(cluster, sibling);
+    if (report != NULL && all_have_priorities(cluster)) {
+        mine.priority = cluster->options.replica_priority;
+        theirs.priority = report->priority;
+    }
+    return election_ranks_before(&theirs, &mine);
 }
 
 /* A quarter more than their length: clocks, and the answer that tells of a voter's restart. */

@@ -2,13 +2,13 @@
 #ifndef EIR_CLUSTER_ELECTION_ELECTION_H
 #define EIR_CLUSTER_ELECTION_ELECTION_H
 
+#include "cluster/codec/eir_messages.h"
 #include "cluster/codec/message.h"
 #include "cluster/state/status.h"
 
 struct cluster;
 struct peer;
 struct cluster_facts;
-struct eir_position;
 
 enum election_state {
     ELECTION_IDLE,
@@ -68,6 +68,14 @@ struct candidate {
     time_ms age_max_ms; /* TIME_NEVER: unbounded */
 };
 const char *election_why_not(const struct candidate *candidate);
+
+/* The order of two replicas. The data decide; a priority only orders equal data. */
+struct rank_facts {
+    struct position position;
+    struct node_id id;
+    uint32_t priority;
+};
+bool election_ranks_before(const struct rank_facts *a, const struct rank_facts *b);
 
 void election_init(struct cluster *cluster);
 /* DEADLINE_ELECTION is due (set it with cluster_deadline_set). */

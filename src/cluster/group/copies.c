@@ -47,7 +47,7 @@ static void describe_me_in_set(const struct cluster *cluster, struct copy *copy)
                         !is_below_minimum(cluster, &copy->position) &&
                         durability_covers(cluster, cluster->me->in_sync_incarnation);
     copy->may_stand = !cluster->facts.is_stopping && group_has_quorum(cluster) &&
-                      (copy->is_primary || !cluster->options.replica_no_failover);
+                      (copy->is_primary || !position_refuses_failover(cluster));
 }
 
 static void tell_set(struct cluster *cluster, const struct copy *mine)
@@ -227,7 +227,7 @@ static void describe_me(const struct cluster *cluster, struct copy *copy)
     copy->is_complete = copy->is_primary && lineage_is_complete(cluster);
     copy->has_aof = cluster->options.has_aof && !cluster->facts.lacks_aof && copy->position.exists;
     copy->is_eligible = !copy->is_primary && election_may_stand(cluster);
-    copy->may_stand = copy->is_primary || !cluster->options.replica_no_failover;
+    copy->may_stand = copy->is_primary || !position_refuses_failover(cluster);
 }
 
 /* --- both --- */

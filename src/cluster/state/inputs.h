@@ -102,6 +102,8 @@ struct cluster_options {
     bool requires_secret; /* only kept in nodes.conf, for cluster_required_secret */
     bool require_full_coverage;
     bool replica_no_failover;
+    bool no_failover_if_empty;
+    uint32_t replica_priority;   /* cluster-replica-priority */
     bool prefers_replica_voters; /* cluster-voter-preference, for a group that this node founds */
     enum consensus_setting consensus;
     enum loss_policy accept_loss; /* in consensus mode the metadata decide instead */

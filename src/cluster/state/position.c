@@ -71,7 +71,8 @@ void position_send(struct cluster *cluster, struct peer *peer, enum position_pur
                                     .is_loading = !cluster->positions.has_facts,
                                     .may_recover = election_is_eligible(cluster),
                                     .keeps_files = cluster->options.keeps_files,
-                                    .needed_offset = peer->former_offset };
+                                    .needed_offset = peer->former_offset,
+                                    .priority = cluster->options.replica_priority };
     struct buffer payload = { 0 };
     eir_position_write(&message, &payload);
     send_eir(cluster, peer, EIR_POSITION, buffer_bytes(&payload));
@@ -102,8 +103,13 @@ void position_report_put(struct cluster *cluster, const struct peer *peer,
                          const struct eir_position *told)
 {
     struct positions *positions = &cluster->positions;
-    struct position_report report = { peer, told->position, told->is_eligible, told->may_recover,
-                                      told->is_loading };
+    struct position_report report = { peer,
+                                      told->position,
+                                      told->is_eligible,
+                                      told->may_recover,
+                                      told->is_loading,
+                                      told->is_extended,
+                                      told->priority };
     position_report_remove(cluster, peer);
     ensure(positions->report_count < cluster->peer_count);
     positions->reports =

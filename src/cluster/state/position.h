@@ -24,6 +24,8 @@ struct position_report {
     bool is_eligible; /* it may start an election; to its primary: it has not restarted */
     bool may_recover; /* it would stand if the recovery chose it */
     bool is_loading;
+    bool has_priority; /* earlier releases tell none */
+    uint32_t priority;
 };
 
 /* Whether the replication connection leads to this replica's primary (election/primary_check.c). */
@@ -51,8 +53,10 @@ struct position position_of_me(const struct cluster *cluster);
 /* As it has reported it; without a report, as far as its headers tell. */
 struct position position_of(const struct cluster *cluster, const struct peer *peer);
 
-/* These three are in shown.c. Whether this node's data belong to the history of its shard. */
+/* These four are in shown.c. Whether this node's data belong to the history of its shard. */
 bool position_exists(const struct cluster *cluster);
+/* cluster-replica-no-failover is yes, or it is if-empty and this node has not synced. */
+bool position_refuses_failover(const struct cluster *cluster);
 /* For a replica: whether they also belong to the history of its present primary. */
 bool position_is_attached(const struct cluster *cluster);
 /* The replication offset for this node's message headers. */

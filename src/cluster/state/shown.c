@@ -11,6 +11,13 @@ bool position_exists(const struct cluster *cluster)
     return shard_id[0] == 0 || memcmp(shard_id, cluster->me->shard_id.hex, NODE_ID_SIZE) == 0;
 }
 
+bool position_refuses_failover(const struct cluster *cluster)
+{
+    const struct cluster_options *options = &cluster->options;
+    return options->replica_no_failover ||
+           (options->no_failover_if_empty && !cluster->facts.has_synced);
+}
+
 bool position_is_attached(const struct cluster *cluster)
 {
     const struct peer *primary = cluster->me->primary;
@@ -51,7 +58,7 @@ bool peer_is_outside_in_sync(const struct cluster *cluster, const struct peer *p
 bool election_is_eligible(const struct cluster *cluster)
 {
     if (!peer_is_replica(cluster->me) || cluster->me->primary == NULL) return false;
-    if (cluster->options.replica_no_failover) return false;
+    if (position_refuses_failover(cluster)) return false;
     ensure(cluster->me->primary != cluster->me);
     return position_exists(cluster) && !cluster->facts.is_stopping && !cluster->facts.has_diverged;
 }

@@ -245,8 +245,10 @@ void options_cluster(const struct node *node, struct cluster_options *options,
         .allow_replica_migration = config->cluster_allow_replica_migration,
         .requires_secret = config->cluster_secret_required,
         .require_full_coverage = config->cluster_require_full_coverage,
-        .replica_no_failover = config->cluster_replica_no_failover ||
+        .replica_no_failover = config->cluster_replica_no_failover == CONFIG_NO_FAILOVER_YES ||
                                (config_hides_cluster(config) && config->replica_priority == 0),
+        .no_failover_if_empty = config->cluster_replica_no_failover == CONFIG_NO_FAILOVER_IF_EMPTY,
+        .replica_priority = (uint32_t)config->cluster_replica_priority,
         .consensus = consensus_of(config),
         .accept_loss = loss_policy_of(config),
         .prefers_replica_voters = config->cluster_voter_preference == CONFIG_VOTERS_REPLICAS,

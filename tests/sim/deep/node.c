@@ -312,6 +312,8 @@ static struct config *node_shell_config(const struct deep *deep, const struct de
     if (options->has_credential)
         buffer_append_text(&text, "cluster-secret sesame\ncluster-secret-required no\n");
     if (options->shares) sharing_write_config(shell->number, &text);
+    if (options->seed % 10 == 8)
+        buffer_printf(&text, "cluster-replica-priority %td\n", (shell - deep->nodes) % 4);
     if (options->reads_when_down) buffer_append_text(&text, "cluster-allow-reads-when-down yes\n");
     /* `auto` means consensus for a cluster that forms itself, and classic mode for any other. */
     if (deep->has_switched || deep->wants_consensus != options->has_seeds)

@@ -393,9 +393,37 @@ START_TEST(a_replica_that_was_asked_and_then_given_up_does_not_depose_its_primar
 }
 END_TEST
 
+/* A cache would serve again from the replica, although that has nothing. */
+START_TEST(no_failover_if_empty_bars_only_a_replica_without_data)
+{
+    struct sim *sim = sim_create(&(struct sim_options){ .primaries = 3,
+                                                        .replicas = 1,
+                                                        .seed = 1,
+                                                        .node_timeout_ms = 1000,
+                                                        .has_consensus = _i / 3,
+                                                        .files = SIM_FILES_NONE,
+                                                        .accept_loss = LOSS_YES });
+    bool has_option = _i % 3 != 0, is_empty = _i % 3 != 2;
+    sim_who replica = REPLICA(1, 0);
+    sim_run(sim, 4000);
+    sim_share_option(sim, 0, SHARED_ACCEPT_LOSS, "yes");
+    sim_node(sim, replica)->options.no_failover_if_empty = has_option;
+    sim_set_priority(sim, replica, 0); /* passes the options on */
+    sim_run(sim, 1000);
+    if (is_empty) sim_crash(sim, replica);
+    sim_crash(sim, PRIMARY(1));
+    if (is_empty) sim_restart(sim, replica, RESTART_EMPTY);
+    sim_run(sim, 70000);
+    ck_assert(sim_is_primary(sim, replica) == !(has_option && is_empty));
+    sim_restart(sim, PRIMARY(1), RESTART_EMPTY);
+    heal_and_finish(sim, sim_is_healthy);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tcase = tcase_create("group names");
+    tcase_add_loop_test(tcase, no_failover_if_empty_bars_only_a_replica_without_data, 0, 6);
     tcase_add_loop_test(
         tcase, a_node_without_its_disk_takes_the_vote_and_the_shard_of_its_former_self, 0, 8);
     tcase_add_loop_test(tcase, a_rolling_restart_without_disks_loses_no_write_and_leaves_no_dead_id,

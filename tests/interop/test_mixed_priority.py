@@ -1,0 +1,36 @@
+#!/usr/bin/python3
+"""cluster-replica-priority with real processes, also beside a replica of an earlier release."""
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib"))
+import eirtest  # noqa: E402
+import voters  # noqa: E402
+
+
+@eirtest.needs_released
+class Priority(voters.VotersCase):
+    def fail_over(self, cluster, primary):
+        """Prefers the highest id, which would come last. Returns the winner, and all by id."""
+        replicas = sorted((node for node in cluster.nodes if node is not primary), key=voters.id_of)
+        for priority, replica in enumerate(reversed(replicas)):
+            if replica.program == eirtest.eir_server():
+                replica.call("CONFIG", "SET", "cluster-replica-priority", priority)
+        eirtest.wait_replicated(primary, 2)
+        primary.kill()
+        return voters.wait_writer(replicas), replicas
+
+    def test_it_counts_only_if_all_replicas_know_it(self):
+        cluster = self.form(1, 3, repl_ping_replica_period=3600)
+        primary = voters.wait_writer(cluster.nodes)
+        winner, replicas = self.fail_over(cluster, primary)
+        self.assertIs(winner, replicas[1])
+        primary.program = eirtest.released_server(3)
+        primary.start()
+        self.settle(cluster)
+        winner, replicas = self.fail_over(cluster, winner)
+        self.assertIs(winner, replicas[0])
+
+
+if __name__ == "__main__":
+    eirtest.main()
