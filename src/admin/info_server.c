@@ -10,6 +10,7 @@
 #include "node/migrate/migrate.h"
 #include "node/stop.h"
 #include "script/scripts.h"
+#include "types/json/document.h"
 #include <stdio.h>
 
 /* ---- Server ------------------------------------------------------------------------------- */
@@ -370,8 +371,20 @@ void info_engines(struct node *node, struct info_sink *sink)
 }
 /* clang-format on */
 
+/* Tools look for JSON here. Lua, which Valkey lists too, is no module of ours. */
 void info_modules(struct node *node, struct info_sink *sink)
 {
-    (void)node;
-    (void)sink; /* none: Lua, which Valkey lists here, is no module of ours */
+    struct json_totals totals = json_totals_read();
+    char text[128];
+    (void)snprintf(text, sizeof(text),
+                   "name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]", JSON_MODULE_NAME,
+                   JSON_MODULE_VERSION);
+    const struct info_row rows[] = {
+        { "module", TEXT(text), ABOUT("Always JSON, which is built in") },
+        { "json_total_memory_bytes", INT(totals.memory),
+          GAUGE("json_total_memory_bytes", "Memory of all JSON documents, without their keys") },
+        { "json_num_documents", INT(totals.count),
+          GAUGE("json_num_documents", "JSON documents, including deleted ones not yet freed") },
+    };
+    info_add(sink, rows, COUNT_OF(rows));
 }

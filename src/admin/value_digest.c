@@ -5,6 +5,7 @@
 #include "base/buffer.h"
 #include "base/ensure.h"
 #include "types/hash.h"
+#include "types/json/document.h"
 #include "types/quicklist.h"
 #include "types/set.h"
 #include "types/stream.h"
@@ -106,6 +107,13 @@ static void digest_stream(struct digester *digester, const struct stream *stream
     }
 }
 
+static void digest_document(struct digester *digester, const struct json_document *document)
+{
+    struct json_value root = json_root(document);
+    json_value_print(&root, &digester->element);
+    chain(digester);
+}
+
 void value_digest(const struct entry *entry, time_ms wall_ms, uint8_t digest[SHA1_SIZE])
 {
     struct digester digester = { .element = { 0 } };
@@ -120,6 +128,7 @@ void value_digest(const struct entry *entry, time_ms wall_ms, uint8_t digest[SHA
     case VALUE_ZSET: digest_zset(&digester, entry_value(entry)); break;
     case VALUE_HASH: digest_hash(&digester, entry_value(entry), wall_ms); break;
     case VALUE_STREAM: digest_stream(&digester, entry_value(entry)); break;
+    case VALUE_JSON: digest_document(&digester, entry_value(entry)); break;
     default: ensure_unreachable();
     }
     put(&digester, bytes_text(value_type_name(entry_type(entry))));

@@ -37,6 +37,11 @@ void commands_register(struct engine *engine)
     register_family(engine, stream_read_commands);
     register_replayed(engine, stream_replayed_commands);
     register_family(engine, increx_commands);
+    register_family(engine, json_array_commands);
+    register_family(engine, json_get_commands);
+    register_family(engine, json_inspect_commands);
+    register_family(engine, json_scalar_commands);
+    register_family(engine, json_set_commands);
     register_family(engine, key_commands);
     register_family(engine, expiry_commands);
     register_family(engine, dump_commands);

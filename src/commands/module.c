@@ -1,10 +1,12 @@
-/* MODULE on a server that has none. Tools and libraries ask for the list when they connect. */
+/* MODULE on a server that loads none. Libraries ask for the list to learn whether there is JSON. */
 #include "commands/rows.h"
 #include "engine/call.h"
+#include "types/json/document.h"
 
 static void module_list(struct call *call)
 {
-    reply_array(call, 0);
+    reply_array(call, 1);
+    reply_module(call, JSON_MODULE_NAME, JSON_MODULE_VERSION);
 }
 
 static void module_refuse(struct call *call)
@@ -16,7 +18,7 @@ static void module_help(struct call *call)
 {
     static const char *const lines[] = {
         "LIST",
-        "    Return a list of loaded modules. It is empty: this server does not support modules.",
+        "    Return a list of loaded modules. JSON is built in; no other can be loaded.",
         NULL,
     };
     reply_help(call, lines);

@@ -200,16 +200,19 @@ void config_translation_fini(struct config_translation *translation)
 
 /* ---- modules ---- */
 
-/* Redis 8 loads these four whether they are used or not. They only add types and commands, so any
+/* Redis 8 loads these and JSON whether they are used or not. They only add types and commands, so any
  * use of them fails aloud. An unknown module may authenticate clients or filter commands. */
 const char *config_redis_module_unused(struct bytes path)
 {
-    static const char *const bundled[] = { "redisbloom.so", "redisearch.so", "redistimeseries.so",
-                                           "rejson.so" };
+    static const char *const bundled[] = { "redisbloom.so", "redisearch.so", "redistimeseries.so" };
     size_t start = path.size;
     while (start > 0 && path.data[start - 1] != '/') start--;
+    struct bytes file = bytes_from(path, start);
+    if (bytes_equal(file, BYTES("libjson.so"))) return "JSON is built in";
+    if (bytes_equal(file, BYTES("rejson.so")))
+        return "JSON is built in, with the commands of valkey-json, some of which differ";
     for (size_t i = 0; i < COUNT_OF(bundled); i++)
-        if (bytes_equal(bytes_from(path, start), bytes_text(bundled[i])))
+        if (bytes_equal(file, bytes_text(bundled[i])))
             return "modules are not supported; the commands of this one are unknown, and data "
                    "with its keys is refused";
     return NULL;

@@ -74,7 +74,7 @@ static const struct config_row rows[] = {
               "possible (relaxed)." },
     { .name = "skip-unsupported-keys", .kind = &config_bool, CONFIG_FIELD(skip_unsupported_keys),
       .preset = "no", .flags = CONFIG_OURS, .area = CONFIG_AREA_SNAPSHOT,
-      .text = "Drops keys of types that Eir does not have, such as JSON, vector sets and arrays, "
+      .text = "Drops keys of types that Eir does not have, such as vector sets and arrays, "
               "instead of refusing the file or the primary that holds them.",
       .more = "The log says how many keys of each type were dropped." },
     { .name = "stop-writes-on-bgsave-error", .kind = &config_bool,

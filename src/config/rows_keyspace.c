@@ -151,6 +151,15 @@ static const struct config_row rows[] = {
     { .name = "hll-sparse-max-bytes", .kind = &config_memory, CONFIG_FIELD(hll_sparse_max_bytes),
       .preset = "3000", .max = INT64_MAX, .area = CONFIG_AREA_ENCODING,
       .text = "Maximum size in bytes of a HyperLogLog in the sparse encoding." },
+    { .name = "json.max-document-size", .kind = &config_memory,
+      CONFIG_FIELD(json_max_document_size), .preset = "0", .max = INT64_MAX,
+      .flags = CONFIG_OURS, .area = CONFIG_AREA_ENCODING,
+      .text = "Size in bytes beyond which clients cannot grow the text of a JSON document; 0 "
+              "means 512 MB, which is also the most." },
+    { .name = "json.max-path-limit", .kind = &config_int, CONFIG_FIELD(json_max_path_limit),
+      .preset = "128", .max = INT32_MAX, .flags = CONFIG_OURS, .area = CONFIG_AREA_ENCODING,
+      .text = "How deep clients may nest arrays and objects in a JSON document; more than 1000 "
+              "counts as 1000." },
     { .name = "stream-node-max-bytes", .kind = &config_memory, CONFIG_FIELD(stream_node_max_bytes),
       .preset = "4096", .max = INT64_MAX, .area = CONFIG_AREA_ENCODING,
       .text = "Maximum size in bytes of one node of a stream; 0 means no limit." },

@@ -142,6 +142,8 @@ struct config {
     int64_t zset_max_listpack_entries;
     int64_t zset_max_listpack_value_bytes;
     int64_t hll_sparse_max_bytes;
+    int64_t json_max_path_limit;
+    int64_t json_max_document_size;
     int64_t stream_node_max_bytes;
     int64_t stream_node_max_entries;
 

@@ -257,7 +257,12 @@ void reply_syntax_error(struct call *call)
 
 void reply_wrong_arity(struct call *call)
 {
-    reply_error_format(call, "ERR wrong number of arguments for '%s' command", call->entry->name);
+    /* valkey-json names its commands in upper case. */
+    char name[2 * COMMAND_NAME_MAX + 2];
+    (void)bytes_to_text(bytes_text(call->entry->name), name, sizeof(name));
+    for (char *at = name; call->entry->acl & ACL_JSON && *at != '\0'; at++)
+        if (*at >= 'a' && *at <= 'z') *at -= 'a' - 'A';
+    reply_error_format(call, "ERR wrong number of arguments for '%s' command", name);
 }
 
 void reply_wrong_type(struct call *call)

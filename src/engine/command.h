@@ -79,8 +79,9 @@ enum acl_category {
     ACL_CONNECTION = 1 << 18,
     ACL_TRANSACTION = 1 << 19,
     ACL_SCRIPTING = 1 << 20,
+    ACL_JSON = 1 << 21,
 };
-#define ACL_CATEGORY_COUNT 21
+#define ACL_CATEGORY_COUNT 22
 
 enum command_group {
     GROUP_GENERIC,
@@ -99,6 +100,7 @@ enum command_group {
     GROUP_GEO,
     GROUP_STREAM,
     GROUP_BITMAP,
+    GROUP_MODULE, /* JSON: what Valkey says of the commands of that module */
 };
 
 enum doc_flag {

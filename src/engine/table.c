@@ -60,6 +60,7 @@ const char *const command_categories[ACL_CATEGORY_COUNT] = {
     "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
     "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
     "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting",
+    "json",
 };
 
 int command_category_find(struct bytes name)
@@ -153,7 +154,8 @@ static void entry_init(struct command_entry *entry, const struct command *row,
     ensure(size <= COMMAND_NAME_MAX);
     *entry = (struct command_entry){ .command = row, .parent = parent, .flags = row->flags };
     entry->acl = categories_of(row);
-    uint32_t collections = ACL_LIST | ACL_SET | ACL_SORTED_SET | ACL_HASH | ACL_GEO | ACL_STREAM;
+    uint32_t collections =
+        ACL_LIST | ACL_SET | ACL_SORTED_SET | ACL_HASH | ACL_GEO | ACL_STREAM | ACL_JSON;
     if (row->flags & CMD_WRITE && entry->acl & collections) entry->flags |= CMD_EDITS;
     words_load(bytes_text(row->name), entry->words);
     entry->word_size = size;

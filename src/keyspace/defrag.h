@@ -10,6 +10,7 @@ struct defrag_walk {
     uint32_t db;
     uint32_t slot;
     size_t bucket;
+    size_t json_offset; /* how far the large documents of that bucket were moved */
 };
 
 struct defrag_counts {

@@ -132,7 +132,7 @@ enum err dump_restore(struct keyspace *keyspace, const struct access *access, co
     if (outcome == NULL) outcome = &unwanted;
     *outcome = (struct dump_outcome){ 0 };
     const struct rdb_codec *codec = take_type(&cursor, dump_version(payload), &has_metadata);
-    if (codec == NULL) return ERR_MALFORMED;
+    if (codec == NULL || rdb_take_module_codec(&cursor, &codec) != RDB_OK) return ERR_MALFORMED;
     if (codec->step == NULL) {
         enum rdb_token named = rdb_take_unsupported_type(&cursor, codec, outcome->unsupported_type);
         return named == RDB_OK ? ERR_UNSUPPORTED : ERR_MALFORMED;

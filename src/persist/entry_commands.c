@@ -9,6 +9,7 @@
 #include "base/number.h"
 #include "resp/reply.h"
 #include "types/hash.h"
+#include "types/json/document.h"
 #include "types/quicklist.h"
 #include "types/set.h"
 #include "types/stream_groups.h"
@@ -173,6 +174,18 @@ static void step_expiring_field(struct entry_commands *cursor)
     put(cursor, item.value);
 }
 
+static void step_document(struct entry_commands *cursor)
+{
+    struct json_value root = json_root(cursor->value);
+    put_keyed(cursor, JSON_OWN_SPELLING ".set");
+    put(cursor, BYTES("."));
+    put_head(&cursor->words, '$', root.size);
+    json_value_print(&root, &cursor->words);
+    buffer_append(&cursor->words, BYTES("\r\n"));
+    cursor->word_count++;
+    cursor->step = step_expiry;
+}
+
 /* ---- streams ------------------------------------------------------------------------------ */
 
 static void step_group(struct entry_commands *cursor);
@@ -320,6 +333,7 @@ struct entry_commands *entry_commands_create(const struct entry *entry, unsigned
     case VALUE_SET: break;
     case VALUE_ZSET: zset_seek_rank(cursor->value, 0, &cursor->walk.zset); break;
     case VALUE_HASH: cursor->step = step_expiring_field; break;
+    case VALUE_JSON: cursor->step = step_document; break;
     case VALUE_STREAM:
         stream_walk_init(&cursor->walk.stream, cursor->value, STREAM_ID_MIN, STREAM_ID_MAX, false);
         cursor->step = stream_length(cursor->value) > 0 ? step_stream_entry : step_empty_stream;

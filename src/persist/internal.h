@@ -148,6 +148,7 @@ struct rdb_decoder {
     struct rdb_value value; /* the object may be built up over many steps */
     struct buffer room;
     struct buffer second; /* room for another string at the same time */
+    struct buffer stack;  /* the step's own: what is open in a nested value */
     uint64_t left;        /* the step's own: elements still to come */
     unsigned phase;       /* the step's own: 0 at the beginning */
     uint64_t inner_left;  /* the step's own: of what these consist of */
@@ -195,6 +196,7 @@ struct rdb_walk {
         struct hash_walk hash;
         struct set_walk set;
         struct zset_cursor zset;
+        size_t json_offset;
     };
 };
 
@@ -217,6 +219,9 @@ const struct rdb_codec *rdb_codec_at(int version, uint8_t number);
 bool rdb_is_key_metadata(int version, uint8_t opcode);
 /* The nine characters in the upper 54 bits of a module's number. */
 void rdb_module_name(uint64_t id, char name[RDB_MODULE_NAME_SIZE]);
+/* For a module's value, which begins with its id: if we have that type, takes the id and gives the
+ * type's codec instead. */
+enum rdb_token rdb_take_module_codec(struct rdb_cursor *cursor, const struct rdb_codec **codec);
 /* Names the type of a value whose codec has no step; that of a module stands before its value. */
 enum rdb_token rdb_take_unsupported_type(struct rdb_cursor *cursor, const struct rdb_codec *codec,
                                          char name[UNSUPPORTED_TYPE_SIZE]);

@@ -8,6 +8,7 @@
  * can be counted and skipped; otherwise nothing after the first one can be read. */
 #include "persist/internal.h"
 #include "persist/rdb_hash.h"
+#include "persist/rdb_json.h"
 #include "persist/rdb_list.h"
 #include "persist/rdb_set.h"
 #include "persist/rdb_zset.h"
@@ -99,6 +100,20 @@ void rdb_module_name(uint64_t id, char name[RDB_MODULE_NAME_SIZE])
     name[9] = '\0';
 }
 
+enum rdb_token rdb_take_module_codec(struct rdb_cursor *cursor, const struct rdb_codec **codec)
+{
+    if (*codec != &shared_codecs[RDB_TYPE_MODULE]) return RDB_OK;
+    size_t start = cursor->at;
+    uint64_t id;
+    enum rdb_token token = rdb_take_length(cursor, &id);
+    if (token != RDB_OK) return token;
+    if (rdb_json_codec(id) != NULL)
+        *codec = rdb_json_codec(id);
+    else
+        cursor->at = start;
+    return RDB_OK;
+}
+
 enum rdb_token rdb_take_unsupported_type(struct rdb_cursor *cursor, const struct rdb_codec *codec,
                                          char name[UNSUPPORTED_TYPE_SIZE])
 {
@@ -108,6 +123,11 @@ enum rdb_token rdb_take_unsupported_type(struct rdb_cursor *cursor, const struct
     }
     uint64_t id;
     enum rdb_token token = rdb_take_length(cursor, &id);
-    if (token == RDB_OK) rdb_module_name(id, name);
-    return token;
+    if (token != RDB_OK) return token;
+    unsigned encoding = (unsigned)(id & RDB_MODULE_ENCODING_MASK);
+    if (id - encoding == RDB_JSON_ID) /* the type is not the obstacle */
+        (void)snprintf(name, UNSUPPORTED_TYPE_SIZE, "ReJSON-RL v%u", encoding);
+    else
+        rdb_module_name(id, name);
+    return RDB_OK;
 }

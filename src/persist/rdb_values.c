@@ -2,6 +2,7 @@
 #include "base/ensure.h"
 #include "persist/internal.h"
 #include "persist/rdb_hash.h"
+#include "persist/rdb_json.h"
 #include "persist/rdb_list.h"
 #include "persist/rdb_set.h"
 #include "persist/rdb_zset.h"
@@ -21,6 +22,7 @@ void rdb_decoder_fini(struct rdb_decoder *decoder)
     rdb_decoder_drop(decoder);
     buffer_fini(&decoder->room);
     buffer_fini(&decoder->second);
+    buffer_fini(&decoder->stack);
 }
 
 void rdb_decoder_begin(struct rdb_decoder *decoder, const struct rdb_codec *codec,
@@ -99,6 +101,7 @@ static const struct {
     [VALUE_SET] = { rdb_set_number, rdb_set_put },
     [VALUE_ZSET] = { rdb_zset_number, rdb_zset_put },
     [VALUE_STREAM] = { rdb_stream_number, rdb_stream_put },
+    [VALUE_JSON] = { rdb_json_number, rdb_json_put },
 };
 
 enum err rdb_entry_number(const struct entry *entry, int version, uint8_t *number)

@@ -188,6 +188,7 @@ struct snapshot_result {
     struct database_set pinned; /* of the databases that have keys in the file */
     int version; /* also if it is refused */
     char server_version[32]; /* of the writer; empty: not told */
+    bool is_of_valkey;       /* or of Eir: it has the field valkey-ver */
     int64_t created_s;       /* ctime; 0: not told */
     bool is_append_base;
     bool has_ended;    /* all of it was read, even if it was then refused */

@@ -284,6 +284,7 @@ static enum rdb_token aux_take(struct snapshot_reader *reader, struct rdb_cursor
     }
     if (bytes_equal(name, BYTES("valkey-ver")) || bytes_equal(name, BYTES("redis-ver"))) {
         (void)bytes_to_text(value, result->server_version, sizeof(result->server_version));
+        result->is_of_valkey |= bytes_equal(name, BYTES("valkey-ver"));
     } else if (bytes_equal(name, BYTES("ctime"))) {
         return aux_integer(reader, cursor, "ctime", value, &result->created_s);
     } else if (bytes_equal(name, BYTES("aof-base")) || bytes_equal(name, BYTES("aof-preamble"))) {
@@ -553,10 +554,11 @@ static enum rdb_token step_key(struct snapshot_reader *reader, struct rdb_cursor
         return reader_refuse(reader, cursor, ERR_UNSUPPORTED,
                              "value type or opcode %d is unknown in version %d", number,
                              reader->result.version);
-    reader->codec = codec;
     reader->part = SNAPSHOT_KEY;
     enum rdb_token token = rdb_take_string(cursor, &reader->room, &key);
+    if (token == RDB_OK) token = rdb_take_module_codec(cursor, &codec);
     if (token != RDB_OK) return token;
+    reader->codec = codec;
     if (codec->layout == NULL)
         return reader_refuse(reader, cursor, ERR_UNSUPPORTED,
                              "key %.*s is a %s (type %d), which this build cannot hold",

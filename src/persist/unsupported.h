@@ -1,4 +1,4 @@
-/* Keys of types that Eir does not have: arrays, vector sets, JSON and the values of other modules.
+/* Keys of types that Eir does not have: arrays, vector sets, and the values of most modules.
  *
  * Whoever meets them counts them here, so that a refusal, the log and eir-check say the same: how
  * many there are of each type, and a few names. A tally has a fixed size, whatever a file holds. */

@@ -70,6 +70,7 @@ struct replica {
     bool asks_in_full; /* no history worth continuing */
     bool has_diverged; /* the data are not what id and offset say */
     bool doubts_libraries;
+    bool is_version_refused; /* in the last handshake */
     bool is_draining;
     bool is_drained;
     bool has_synced;
@@ -608,6 +609,7 @@ static void answered_handshake(struct replica *replica, struct bytes line, time_
     if (is_unknown)
         repl_emit(effects, EVENT_REPLCONF_UNKNOWN, .node = event_primary(replica),
                   .quote = bytes_of(line.data, (size_t)shown));
+    if (step == STEP_VERSION) replica->is_version_refused = is_error;
     if (step == STEP_PING) say_who_we_are(replica, effects);
     if (replica->awaited == 0) say_psync(replica, effects);
 }
@@ -961,6 +963,11 @@ void replica_drain(struct replica *replica, time_ms now_ms, struct repl_effects 
 bool replica_is_idle(const struct replica *replica)
 {
     return replica->state == REPLICA_IDLE;
+}
+
+bool replica_follows_redis(const struct replica *replica)
+{
+    return replica->is_version_refused || backlog_lineage(replica->backlog)->is_of_redis;
 }
 
 void replica_look(const struct replica *replica, struct replica_view *view)

@@ -9,6 +9,7 @@
 static const struct value_kind *const kinds[VALUE_TYPE_COUNT] = {
     [VALUE_STRING] = &string_kind, [VALUE_LIST] = &list_kind, [VALUE_SET] = &set_kind,
     [VALUE_ZSET] = &zset_kind,     [VALUE_HASH] = &hash_kind, [VALUE_STREAM] = &stream_kind,
+    [VALUE_JSON] = &json_kind,
 };
 
 static const struct value_kind *kind_of(enum value_type type)
@@ -80,4 +81,5 @@ const struct value_rules value_rules_preset = {
     .hll_sparse_max_bytes = 3000,
     .stream_node_max_bytes = 4096,
     .stream_node_max_entries = 100,
+    .json_depth_max = 128,
 };

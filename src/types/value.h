@@ -15,6 +15,7 @@ enum value_type {
     VALUE_ZSET,
     VALUE_HASH,
     VALUE_STREAM,
+    VALUE_JSON,
     VALUE_TYPE_COUNT
 };
 
@@ -36,6 +37,8 @@ struct value_rules {
     size_t hll_sparse_max_bytes;
     size_t stream_node_max_bytes;   /* 0: no limit */
     size_t stream_node_max_entries; /* 0: no limit */
+    unsigned json_depth_max;        /* json.max-path-limit */
+    size_t json_size_max;           /* json.max-document-size; 0: no limit */
 };
 
 /* As the options have them by default, for who has no configuration. */

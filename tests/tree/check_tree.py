@@ -52,6 +52,7 @@ SUBLAYERS: dict[str, list] = {
     "server": ["io", ""],
     "persist": ["", "aof"],
     "tools": ["common", "client", "backup", "cluster", "local", "cli", "benchmark", "check", ""],
+    "types": [("", "json")],
     "engine": [("", "acl", "builtin", "pubsub", "wait")],  # grouped by subject
 }
 
@@ -132,6 +133,7 @@ INCLUDES = [
 GLOBALS = {
     "src/base/memory.c": "memory counters",
     "src/base/slabs.c": "the pages of small objects",
+    "src/types/json/document.c": "memory counters",
     "src/base/log.c": "the log sink",
     "src/base/ensure.c": "the hook that dumps a trace before the abort, and what it is about",
     "src/os/tls.c": "the kind of BIO that OpenSSL knows us by, made once",

@@ -6,7 +6,7 @@
 
 /* clang-format off */
 static const char *const names[] = {
-    "@array", "@bloom", "@cms", "@cuckoo", "@json", "@search", "@tdigest", "@timeseries", "@topk",
+    "@array", "@bloom", "@cms", "@cuckoo", "@search", "@tdigest", "@timeseries", "@topk",
 
     "arcount", "ardel", "ardelrange", "arget", "argetrange", "argrep", "arinfo", "arinsert",
     "arlastitems", "arlen", "armget", "armset", "arnext", "arop", "arring", "arscan", "arseek",

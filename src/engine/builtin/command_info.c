@@ -3,6 +3,7 @@
 #include "base/glob.h"
 #include "engine/builtin/docs.h"
 #include "engine/internal.h"
+#include "types/json/document.h"
 #include <stdio.h>
 
 static const char *const flag_names[] = {
@@ -30,6 +31,7 @@ static const char *const group_names[] = {
     [GROUP_GEO] = "geo",
     [GROUP_STREAM] = "stream",
     [GROUP_BITMAP] = "bitmap",
+    [GROUP_MODULE] = "module",
 };
 
 static const char *const key_flag_names[] = {
@@ -324,7 +326,8 @@ static size_t list_entry(struct call *call, const struct command_entry *entry,
 {
     bool is_wanted = true;
     size_t count = 0;
-    if (filter == LIST_MODULE) is_wanted = false;
+    if (filter == LIST_MODULE)
+        is_wanted = entry->acl & ACL_JSON && call_arg_is(call, 4, JSON_MODULE_NAME);
     if (filter == LIST_CATEGORY) is_wanted = entry->acl & category_bit(call_arg(call, 4));
     if (filter == LIST_PATTERN)
         is_wanted = glob_matches_nocase(call_arg(call, 4), bytes_text(entry->name));

@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "engine/builtin/client.h"
 #include "engine/internal.h"
+#include "types/json/document.h"
 #include "engine/multi.h"
 #include "engine/pubsub/pubsub.h"
 
@@ -109,18 +110,24 @@ static void auth(struct call *call)
 
 /* --- HELLO ------------------------------------------------------------------------------- */
 
-static void reply_modules(struct call *call)
+void reply_module(struct call *call, const char *name, int64_t version)
 {
-    reply_array(call, 1);
     reply_map(call, 4);
     reply_text(call, "name");
-    reply_text(call, "lua");
+    reply_text(call, name);
     reply_text(call, "ver");
-    reply_integer(call, 1);
+    reply_integer(call, version);
     reply_text(call, "path");
-    reply_text(call, "lua");
+    reply_text(call, name);
     reply_text(call, "args");
     reply_array(call, 0);
+}
+
+static void reply_modules(struct call *call)
+{
+    reply_array(call, 2);
+    reply_module(call, "lua", 1);
+    reply_module(call, JSON_MODULE_NAME, JSON_MODULE_VERSION);
 }
 
 static void reply_greeting(struct call *call)

@@ -210,6 +210,7 @@ static enum err read_preamble(struct aof_replay *replay, struct node *node)
     replay->summary.lineage.is_of_redis = base->lineage.is_of_redis;
     replay->summary.pinned = base->pinned;
     replay->has_redis_base = snapshot_version_is_redis(base->version);
+    replay->has_base_of_other = !base->is_of_valkey;
     begin_commands(replay, node, rdb_load->offset);
     rdb_load_fini(rdb_load);
     return ERR_NONE;
@@ -340,6 +341,8 @@ static void run_step(struct aof_replay *replay, struct node *node, enum aof_step
     bool is_absent = !keyspace_has_database(node->keyspace, run->db);
     if (replay->refusal.size > 0) return;
     replay->refused_at = reader->step_at;
+    struct engine_counters *counters = engine_counters(node->engine);
+    counters->replays_redis = replay->has_base_of_other || replay->summary.lineage.is_of_redis;
     if (is_absent && config_has_slots(node->config) &&
         database_set_contains(&replay->summary.pinned, (uint32_t)run->db)) {
         buffer_printf(&replay->refusal,
@@ -359,6 +362,7 @@ static void run_step(struct aof_replay *replay, struct node *node, enum aof_step
             run_one(replay, node, argv, run->argc[i], NULL);
         }
     }
+    counters->replays_redis = false;
 }
 
 static enum err read_commands(struct aof_replay *replay, struct node *node)

@@ -346,6 +346,7 @@ void follow_apply(struct node *node)
     if (follow->has_more_stream) return;
     /* What the stream brings is handed on as it came, not as our engine would say it. */
     engine_propagation_switch(node->engine, false);
+    engine_counters(node->engine)->replays_redis = replica_follows_redis(node->replica);
     unsigned count = apply_runs(node, most);
     for (; replica_next(node->replica, &command); count++) {
         if (count >= most && !follow->stream_in_transaction) {
@@ -363,6 +364,7 @@ void follow_apply(struct node *node)
         if (!command.is_continued) count += apply_runs(node, most - MIN(count, most));
     }
     engine_serve_waiting(node->engine); /* the stream ended with a transaction */
+    engine_counters(node->engine)->replays_redis = false;
     engine_propagation_switch(node->engine, true);
     if (follow->has_more_stream) node_mark(node, "commands of the primary");
 }

@@ -1,6 +1,7 @@
 /* Which commands write to keys of types that Eir lacks. */
 #include "persist/aof/foreign.h"
 
+#include "persist/entry_commands.h"
 #include "types/set.h"
 
 #define NAME_SIZE_MAX 64
@@ -14,7 +15,7 @@ static const struct {
     { "vadd", "vectorset", 0 },     { "vrem", "vectorset", 0 },   { "vsetattr", "vectorset", 0 },
     { "arset", "array", 0 },        { "armset", "array", 0 },     { "arinsert", "array", 0 },
     { "arring", "array", 0 },       { "arseek", "array", 0 },     { "ardel", "array", 0 },
-    { "ardelrange", "array", 0 },   { "json.mset", "json", 3 },   { "json.", "json", 0 },
+    { "ardelrange", "array", 0 },   { "json.mset", "RedisJSON", 3 },   { "json.", "RedisJSON", 0 },
     { "ts.madd", "timeseries", 3 }, { "ts.", "timeseries", 0 },   { "bf.", "bloom", 0 },
     { "cf.", "cuckoo", 0 },         { "cms.", "cms", 0 },         { "topk.", "topk", 0 },
     { "tdigest.", "tdigest", 0 },   { "ft.sugadd", "search", 0 }, { "graph.", "graph", 0 },
@@ -49,6 +50,16 @@ static bool may_write_hashes(struct bytes verb, const struct bytes *argv, uint32
         if (bytes_is_word(verb, verbs[i])) return true;
     bool drops = begins_with(verb, "dropindex") || begins_with(verb, "_dropindex");
     return drops && argc > 2 && bytes_is_word(argv[2], "dd");
+}
+
+bool aof_is_json_write(struct bytes name)
+{
+    return begins_with(name, "json.");
+}
+
+bool aof_json_write_is_ours(struct bytes name)
+{
+    return bytes_starts_with(name, BYTES(JSON_OWN_SPELLING "."));
 }
 
 bool aof_foreign_write(const struct bytes *argv, uint32_t argc, struct foreign_write *write)

@@ -21,6 +21,10 @@ struct foreign_write {
 
 /* False: it is no such command. */
 bool aof_foreign_write(const struct bytes *argv, uint32_t argc, struct foreign_write *write);
+/* That takes every JSON write for one of Redis. It is not if Valkey or Eir wrote the file or the
+ * stream, or if it is in Eir's own spelling. */
+bool aof_is_json_write(struct bytes name);
+bool aof_json_write_is_ours(struct bytes name);
 
 /* The keys that such commands have written. Each counts once, however often it is written, and
  * even if it is deleted later. All zero is empty. */

@@ -59,6 +59,7 @@ static void survey_commands(struct examination *exam, const struct aof_reader *r
 {
     const struct request_run *run = &reader->run;
     uint32_t db = (uint32_t)run->db;
+    exam->support.has_redis_json |= exam->summary.lineage.is_of_redis;
     if (step == AOF_READ_COMMAND)
         check_support_add_command(&exam->support, db, reader->record.argv, reader->record.argc);
     if (step != AOF_READ_RUN) return;

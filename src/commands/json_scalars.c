@@ -1,0 +1,179 @@
+/* JSON commands for numbers, booleans and strings. */
+#include "commands/json.h"
+#include "commands/rows.h"
+
+/* ---- Numbers ---- */
+
+struct arithmetic {
+    const char *event;
+    enum json_fault (*compute)(struct json_numeric a, struct json_numeric b, struct buffer *into);
+};
+
+/* Plans the results, and appends them to the reply: the last one, or an array of all. */
+static enum json_fault plan_results(struct json_request *request,
+                                    const struct arithmetic *arithmetic, struct buffer *reply)
+{
+    struct json_plan *plan = &request->plan;
+    const struct json_values *matches = &request->selection.matches;
+    struct json_numeric operand = json_numeric_of(json_plan_text(plan, request->argument));
+    bool is_legacy = request->path.is_legacy;
+    if (!is_legacy) buffer_append_byte(reply, '[');
+    for (size_t i = 0; i < matches->count; i++) {
+        const struct json_value *match = &matches->items[i];
+        if (!is_legacy && i > 0) buffer_append_byte(reply, ',');
+        if (json_value_type(match) != JSON_NUMBER) {
+            if (!is_legacy) buffer_append_text(reply, "null");
+            continue;
+        }
+        if (is_legacy) buffer_clear(reply);
+        size_t start = reply->size;
+        enum json_fault fault =
+            arithmetic->compute(json_numeric_of(json_value_text(match)), operand, reply);
+        if (fault) return fault;
+        if (plan->texts.size > 2 * JSON_SIZE_MAX) return JSON_TOO_LARGE;
+        json_plan_replace(plan, match, json_plan_keep(plan, bytes_from(buffer_bytes(reply), start)));
+    }
+    if (!is_legacy) buffer_append_byte(reply, ']');
+    return json_plan_check(plan, request->document);
+}
+
+static void calculate(struct json_request *request, const struct arithmetic *arithmetic)
+{
+    struct call *call = request->call;
+    const struct json_operation operation = { JSON_NOT_NUMBER, arithmetic->event };
+    const struct json_value *reported;
+    if (json_plan_parse(&request->plan, &call->argv[3], 1, &request->argument) ||
+        json_type_at(json_plan_text(&request->plan, request->argument).data) != JSON_NUMBER) {
+        reply_error(call, "WRONGTYPE Value is not a number");
+        return;
+    }
+    if (!json_exists(request) || !json_prepare(request, call_arg(call, 2), &operation, &reported))
+        return;
+    struct buffer reply = { 0 };
+    if (json_is_ok(call, plan_results(request, arithmetic, &reply))) {
+        reply_bytes(call, buffer_bytes(&reply));
+        json_commit(request, arithmetic->event);
+    }
+    buffer_fini(&reply);
+}
+
+static void add_at_path(struct json_request *request)
+{
+    calculate(request, &(struct arithmetic){ "json.numincrby", json_numeric_add });
+}
+
+static void numincrby(struct call *call)
+{
+    json_run(call, 4, add_at_path);
+}
+
+static void multiply_at_path(struct json_request *request)
+{
+    calculate(request, &(struct arithmetic){ "json.nummultby", json_numeric_multiply });
+}
+
+static void nummultby(struct call *call)
+{
+    json_run(call, 4, multiply_at_path);
+}
+
+/* ---- Booleans ---- */
+
+static struct bytes toggled(const struct json_value *match)
+{
+    return *match->text == 't' ? BYTES("false") : BYTES("true");
+}
+
+static enum json_fault plan_toggle(struct json_request *request, const struct json_value *match)
+{
+    json_plan_replace(&request->plan, match, json_plan_keep(&request->plan, toggled(match)));
+    return JSON_OK;
+}
+
+static void reply_toggled(struct json_request *request, const struct json_value *match)
+{
+    if (request->path.is_legacy)
+        reply_bytes(request->call, toggled(match));
+    else
+        reply_integer(request->call, *match->text != 't');
+}
+
+static void toggle_path(struct json_request *request)
+{
+    static const struct json_operation operation = { JSON_NOT_BOOLEAN, "json.toggle",
+                                                     .plan = plan_toggle, .reply = reply_toggled };
+    if (json_exists(request))
+        json_operate(request, json_path_argument(request->call, 2), &operation);
+}
+
+static void toggle(struct call *call)
+{
+    json_run(call, 3, toggle_path);
+}
+
+/* ---- Strings ---- */
+
+/* With the `numbers[0]` bytes that are being appended. */
+static void reply_length(struct json_request *request, const struct json_value *match)
+{
+    reply_integer(request->call,
+                  (int64_t)json_string_length(json_value_text(match)) + request->numbers[0]);
+}
+
+static void strlen_path(struct json_request *request)
+{
+    static const struct json_operation operation = { JSON_NOT_STRING, .reply = reply_length };
+    if (json_exists_or_null(request))
+        json_operate(request, json_path_argument(request->call, 2), &operation);
+}
+
+static void string_length(struct call *call)
+{
+    json_run(call, 3, strlen_path);
+}
+
+static enum json_fault plan_append(struct json_request *request, const struct json_value *match)
+{
+    json_plan_extend(&request->plan, match, request->argument);
+    return JSON_OK;
+}
+
+static void strappend_path(struct json_request *request)
+{
+    static const struct json_operation operation = { JSON_NOT_STRING, "json.strappend",
+                                                     .reports_last = true, .plan = plan_append,
+                                                     .reply = reply_length };
+    struct call *call = request->call;
+    if (!json_exists(request) || !json_values_argument(request, call->argc - 1, 1)) return;
+    struct bytes string = json_plan_text(&request->plan, request->argument);
+    if (json_type_at(string.data) != JSON_STRING) {
+        reply_error(call, "WRONGTYPE Value is not a string");
+        return;
+    }
+    request->numbers[0] = (int64_t)json_string_length(string);
+    json_operate(request, call->argc == 4 ? call_arg(call, 2) : JSON_DEFAULT_PATH, &operation);
+}
+
+static void strappend(struct call *call)
+{
+    json_run(call, 4, strappend_path);
+}
+
+/* clang-format off */
+const struct command json_scalar_commands[] = {
+    { .name = "json.numincrby", .run = numincrby, .arity = 4, .flags = CMD_WRITE | CMD_FAST,
+      JSON_WRITES, .args = "key path number:double", .summary = "Adds to numbers in a document." },
+    { .name = "json.nummultby", .run = nummultby, .arity = 4, .flags = CMD_WRITE | CMD_FAST,
+      JSON_WRITES, .args = "key path number:double",
+      .summary = "Multiplies numbers in a document." },
+    { .name = "json.strappend", .run = strappend, .arity = -3,
+      .flags = CMD_WRITE | CMD_DENY_OOM | CMD_FAST, JSON_WRITES, .args = "key [path] json",
+      .summary = "Appends a JSON string to strings in a document." },
+    { .name = "json.strlen", .run = string_length, .arity = -2, JSON_READS, .args = "key [path]",
+      .summary = "Returns the length in bytes of strings in a document." },
+    { .name = "json.toggle", .run = toggle, .arity = -2,
+      .flags = CMD_WRITE | CMD_DENY_OOM | CMD_FAST, JSON_WRITES, .args = "key [path]",
+      .summary = "Negates booleans in a document." },
+    { 0 },
+};
+/* clang-format on */

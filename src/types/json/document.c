@@ -1,0 +1,153 @@
+/* A document as the value of a key: one block of text, or the node of its root. */
+#include "types/json/document.h"
+
+#include "base/ensure.h"
+#include "base/slabs.h"
+#include "types/json/internal.h"
+#include "types/value_kind.h"
+
+struct json_document {
+    uint32_t text_size; /* 0: `text` holds a pointer to the root's node instead */
+    char text[];
+};
+
+/* Documents are freed on any thread. */
+static struct json_totals totals;
+
+struct json_totals json_totals_read(void)
+{
+    return (struct json_totals){ __atomic_load_n(&totals.count, __ATOMIC_RELAXED),
+                                 __atomic_load_n(&totals.memory, __ATOMIC_RELAXED) };
+}
+
+static struct json_node *node_of(const struct json_document *document)
+{
+    void *node = NULL;
+    if (document->text_size == 0) memcpy(&node, document->text, sizeof(node));
+    return node;
+}
+
+static size_t block_size(size_t text_size)
+{
+    return sizeof(struct json_document) + (text_size == 0 ? sizeof(void *) : text_size);
+}
+
+static size_t document_memory(const void *value, size_t samples)
+{
+    const struct json_document *document = value;
+    const struct json_node *node = node_of(document);
+    return slabs_class(block_size(document->text_size)) + (node ? json_node_memory(node) : 0);
+}
+
+/* Of a text, or else of a node, which it adopts. */
+static struct json_document *document_create(struct bytes text, void *node)
+{
+    struct json_document *document = slabs_alloc(block_size(text.size));
+    document->text_size = (uint32_t)text.size;
+    if (node != NULL) text = bytes_of(&node, sizeof(node));
+    memcpy(document->text, text.data, text.size);
+    __atomic_fetch_add(&totals.count, 1, __ATOMIC_RELAXED);
+    __atomic_fetch_add(&totals.memory, document_memory(document, 0), __ATOMIC_RELAXED);
+    return document;
+}
+
+struct json_document *json_document_create(struct bytes text, const struct hash_key *key)
+{
+    ensure(text.size > 0);
+    ensure(text.size <= JSON_SIZE_MAX);
+    if (text.size <= BLOCK_SIZE_MAX || !json_is_opener(text.data[0]))
+        return document_create(text, NULL);
+    return document_create(BYTES_EMPTY, json_node_create(text.data, text.data + text.size, key));
+}
+
+void json_document_destroy(struct json_document *document)
+{
+    struct json_node *node = node_of(document);
+    __atomic_fetch_sub(&totals.count, 1, __ATOMIC_RELAXED);
+    __atomic_fetch_sub(&totals.memory, document_memory(document, 0), __ATOMIC_RELAXED);
+    if (node != NULL) json_node_destroy(node);
+    slabs_free(document, block_size(document->text_size));
+}
+
+size_t json_document_size(const struct json_document *document)
+{
+    return document->text_size != 0 ? document->text_size : node_of(document)->size;
+}
+
+struct json_value json_root(const struct json_document *document)
+{
+    const struct json_node *node = node_of(document);
+    if (node == NULL) return json_value_of(bytes_of(document->text, document->text_size));
+    return (struct json_value){ .text = node->index ? "{" : "[", .node = node, .size = node->size };
+}
+
+void json_document_edit(struct json_document **document, struct json_edits *edits)
+{
+    struct json_document *old = *document;
+    struct json_node *node = node_of(old);
+    struct buffer buffer = { 0 };
+    struct bytes text = BYTES_EMPTY; /* of the document that takes its place */
+    if (edits->next->offset == 0) {
+        text = bytes_of(edits->texts + edits->next->text_start, edits->next->text_size);
+        edits->next++;
+    } else if (node == NULL) {
+        json_text_edit(bytes_of(old->text, old->text_size), 0, edits, &buffer);
+    } else {
+        size_t before = json_node_memory(node);
+        json_node_edit(node, 0, edits);
+        __atomic_fetch_add(&totals.memory, json_node_memory(node) - before, __ATOMIC_RELAXED);
+        if (json_node_is_small(node)) json_node_print(node, 0, node->size, &buffer);
+    }
+    ensure(edits->next == edits->end);
+    if (buffer.size > 0) text = buffer_bytes(&buffer);
+    if (text.size == 0) return;
+    json_document_destroy(old);
+    *document = json_document_create(text, edits->key);
+    buffer_fini(&buffer);
+}
+
+/* A snapshot may hold on to a large document, but to nothing in it. */
+size_t json_document_vacate(struct json_document **document, size_t offset)
+{
+    struct json_document *old = *document;
+    struct json_node *node = node_of(old);
+    if (node != NULL) return json_node_vacate(node, offset, JSON_VACATE_BYTES);
+    if (offset == 0 && old->text_size <= BLOCK_SIZE_MAX)
+        *document = slabs_vacate(old, block_size(old->text_size));
+    return *document != old;
+}
+
+/* ---- As a kind of value ---- */
+
+static void document_destroy(void *value)
+{
+    json_document_destroy(value);
+}
+
+static void *document_copy(const void *value)
+{
+    const struct json_document *document = value;
+    const struct json_node *node = node_of(document);
+    return document_create(bytes_of(document->text, document->text_size),
+                           node == NULL ? NULL : json_node_copy(node));
+}
+
+static size_t document_free_effort(const void *value)
+{
+    size_t size = json_document_size(value);
+    return size <= BLOCK_SIZE_MAX && node_of(value) == NULL ? 1 : size / RUN_SIZE;
+}
+
+static const char *document_encoding(const void *value)
+{
+    return "raw";
+}
+
+const struct value_kind json_kind = {
+    .name = "ReJSON-RL",
+    .destroy = document_destroy,
+    .copy = document_copy,
+    .memory = document_memory,
+    .free_effort = document_free_effort,
+    .encoding = document_encoding,
+};

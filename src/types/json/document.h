@@ -1,0 +1,98 @@
+/* A JSON document, and the values in it.
+ *
+ * A document is its canonical text. A small one is one block; in a large one the large containers
+ * are nodes that hold their text in pieces (internal.h). Neither shows here: a value is known by
+ * the offset and size that it has in the whole text. plan.h changes documents. */
+#ifndef EIR_TYPES_JSON_DOCUMENT_H
+#define EIR_TYPES_JSON_DOCUMENT_H
+
+#include "base/hash.h"
+#include "types/json/text.h"
+
+/* What MODULE LIST, HELLO and INFO say: the release of valkey-json that clients may expect. */
+#define JSON_MODULE_NAME    "json"
+#define JSON_MODULE_VERSION 10002
+
+struct json_document;
+struct json_node;
+
+/* Of canonical text. The key is for the indexes of large objects. */
+struct json_document *json_document_create(struct bytes text, const struct hash_key *key);
+void json_document_destroy(struct json_document *document);
+/* Of its text. */
+size_t json_document_size(const struct json_document *document);
+
+/* Compaction: moves the blocks of the next JSON_VACATE_BYTES of text from `offset` on, if they
+ * should move, and returns how many did. Only a small document itself moves. */
+#define JSON_VACATE_BYTES (64 * KIB)
+size_t json_document_vacate(struct json_document **document, size_t offset);
+
+/* Of all documents in this process. */
+struct json_totals {
+    size_t count;
+    size_t memory;
+};
+struct json_totals json_totals_read(void);
+
+/* Borrowed: valid until the document changes. */
+struct json_value {
+    const char *text;             /* if it has a node, only the opening bracket */
+    const struct json_node *node; /* or NULL */
+    uint32_t offset;
+    uint32_t size;
+    uint32_t name_size; /* of a member: its name and colon, which stand right before `text` */
+    uint32_t depth;     /* the containers around it */
+};
+
+struct json_value json_root(const struct json_document *document);
+/* Canonical text that is in no document. */
+struct json_value json_value_of(struct bytes text);
+
+static inline enum json_type json_value_type(const struct json_value *value)
+{
+    return json_type_at(value->text);
+}
+
+static inline bool json_is_container(const struct json_value *value)
+{
+    return json_is_opener(*value->text);
+}
+
+/* Of a value without a node, such as any scalar. */
+static inline struct bytes json_value_text(const struct json_value *value)
+{
+    return bytes_of(value->text, value->size);
+}
+
+/* Of a member, as a string. */
+static inline struct bytes json_value_name(const struct json_value *value)
+{
+    return bytes_of(value->text - value->name_size, value->name_size - 1);
+}
+
+/* Append its text, or `size` bytes of that from `start` on. */
+void json_value_print(const struct json_value *value, struct buffer *into);
+void json_value_print_part(const struct json_value *value, size_t start, size_t size,
+                           struct buffer *into);
+
+/* The children of a container. Counting and finding one reads a few kilobytes at most. */
+size_t json_count(const struct json_value *container);
+bool json_element(const struct json_value *array, size_t index, struct json_value *element);
+/* `name` is a canonical string. */
+bool json_member(const struct json_value *object, struct bytes name, struct json_value *member);
+
+struct json_cursor {
+    const struct json_node *node;
+    const char *at; /* what is left of the piece at hand */
+    const char *end;
+    uint32_t next_run;
+    uint32_t offset;
+    uint32_t depth;
+    bool is_object;
+};
+
+/* Begins at the child of that index, which may be behind the last. */
+void json_cursor_init(struct json_cursor *cursor, const struct json_value *container, size_t index);
+bool json_cursor_next(struct json_cursor *cursor, struct json_value *child);
+
+#endif

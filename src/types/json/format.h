@@ -1,0 +1,17 @@
+/* Canonical text with white space, as JSON.GET's options ask for it. */
+#ifndef EIR_TYPES_JSON_FORMAT_H
+#define EIR_TYPES_JSON_FORMAT_H
+
+#include "base/buffer.h"
+
+struct json_format {
+    struct bytes newline; /* before each child, and before the bracket behind the last */
+    struct bytes indent;  /* behind that, once for each level */
+    struct bytes space;   /* behind each colon */
+};
+
+/* Appends the text. False, and no memory is taken, if it would be larger than `size_max`. */
+bool json_format(struct bytes text, const struct json_format *format, size_t size_max,
+                 struct buffer *into);
+
+#endif

@@ -1,0 +1,162 @@
+/* The index of a large object: a hash table from the names of its members to their runs.
+ *
+ * It holds no names, only their hashes, so a member costs a slot of eight bytes. It names runs by
+ * ids, because their positions change whenever one comes or goes before them. */
+#include "base/ensure.h"
+#include "base/memory.h"
+#include "types/json/internal.h"
+
+#define SLOTS_MIN 16
+#define NO_ID     0
+
+struct slot {
+    uint32_t hash;
+    uint32_t id;
+};
+
+struct json_index {
+    struct hash_key key;
+    struct slot *slots; /* owned; linear probing, at most three quarters full */
+    uint32_t mask;
+    uint32_t count;
+    uint32_t *positions; /* owned; by id. That of a free id is the next free id. */
+    uint32_t id_count;
+    uint32_t id_capacity;
+    uint32_t free_id;
+};
+
+static size_t slots_size(const struct json_index *index)
+{
+    return ((size_t)index->mask + 1) * sizeof(struct slot);
+}
+
+struct json_index *json_index_create(const struct hash_key *key)
+{
+    struct json_index *index = memory_alloc(sizeof(*index));
+    *index = (struct json_index){
+        .key = *key, .mask = SLOTS_MIN - 1, .id_count = NO_ID + 1, .id_capacity = 8
+    };
+    index->slots = memory_alloc_zero(slots_size(index));
+    index->positions = memory_alloc_zero(index->id_capacity * sizeof(uint32_t));
+    return index;
+}
+
+void json_index_destroy(struct json_index *index)
+{
+    memory_free(index->slots);
+    memory_free(index->positions);
+    memory_free(index);
+}
+
+struct json_index *json_index_copy(const struct json_index *index)
+{
+    struct json_index *copy = memory_alloc(sizeof(*copy));
+    *copy = *index;
+    copy->slots = memcpy(memory_alloc(slots_size(index)), index->slots, slots_size(index));
+    copy->positions = memcpy(memory_alloc(index->id_capacity * sizeof(uint32_t)), index->positions,
+                             index->id_count * sizeof(uint32_t));
+    return copy;
+}
+
+size_t json_index_memory(const struct json_index *index)
+{
+    /* Sizes that are powers of two are not rounded. */
+    return sizeof(*index) + slots_size(index) + index->id_capacity * sizeof(uint32_t);
+}
+
+/* ---- Slots ---- */
+
+static void slot_put(struct json_index *index, struct slot slot)
+{
+    uint32_t at = slot.hash & index->mask;
+    while (index->slots[at].id != NO_ID) at = (at + 1) & index->mask;
+    index->slots[at] = slot;
+}
+
+static void resize(struct json_index *index, uint32_t mask)
+{
+    struct json_index old = *index;
+    index->mask = mask;
+    index->slots = memory_alloc_zero(slots_size(index));
+    for (uint32_t i = 0; i <= old.mask; i++)
+        if (old.slots[i].id != NO_ID) slot_put(index, old.slots[i]);
+    memory_free(old.slots);
+}
+
+static void slot_add(struct json_index *index, struct slot slot)
+{
+    if (++index->count > index->mask / 4 * 3) resize(index, 2 * index->mask + 1);
+    slot_put(index, slot);
+}
+
+/* Later slots move up into the hole, unless that would put them before their home. */
+static void slot_remove(struct json_index *index, struct slot slot)
+{
+    struct slot *slots = index->slots;
+    uint32_t mask = index->mask;
+    uint32_t hole = slot.hash & mask;
+    for (; slots[hole].id != slot.id || slots[hole].hash != slot.hash; hole = (hole + 1) & mask)
+        ensure(slots[hole].id != NO_ID);
+    for (uint32_t at = (hole + 1) & mask; slots[at].id != NO_ID; at = (at + 1) & mask) {
+        if (((at - slots[at].hash) & mask) < ((at - hole) & mask)) continue;
+        slots[hole] = slots[at];
+        hole = at;
+    }
+    slots[hole].id = NO_ID;
+    if (--index->count < mask / 8 && mask >= SLOTS_MIN) resize(index, mask / 2);
+}
+
+/* ---- Runs ---- */
+
+static void for_each_name(struct json_index *index, const struct json_run *run,
+                          void (*visit)(struct json_index *index, struct slot slot))
+{
+    const char *at = run->text;
+    const char *end = at + run->text_size;
+    for (uint32_t left = run->count; left > 0; left--) {
+        const char *colon = json_skip(at, end);
+        uint64_t hash = hash_bytes(&index->key, bytes_of(at, (size_t)(colon - at)));
+        visit(index, (struct slot){ (uint32_t)hash, run->id });
+        if (left > 1) at = json_skip(colon + 1, end) + 1;
+    }
+}
+
+void json_index_add(struct json_index *index, struct json_run *run)
+{
+    if (index->free_id == NO_ID && index->id_count == index->id_capacity) {
+        index->id_capacity *= 2;
+        index->positions = memory_realloc(index->positions, index->id_capacity * sizeof(uint32_t));
+    }
+    run->id = index->free_id != NO_ID ? index->free_id : index->id_count++;
+    if (run->id == index->free_id) index->free_id = index->positions[run->id];
+    for_each_name(index, run, slot_add);
+}
+
+void json_index_remove(struct json_index *index, const struct json_run *run)
+{
+    for_each_name(index, run, slot_remove);
+    index->positions[run->id] = index->free_id;
+    index->free_id = run->id;
+}
+
+void json_index_place(struct json_index *index, const struct json_run *run, uint32_t position)
+{
+    index->positions[run->id] = position;
+}
+
+struct json_probe json_index_probe(const struct json_index *index, struct bytes name)
+{
+    uint32_t hash = (uint32_t)hash_bytes(&index->key, name);
+    return (struct json_probe){ .hash = hash, .slot = hash };
+}
+
+bool json_index_next(const struct json_index *index, struct json_probe *probe, uint32_t *position)
+{
+    for (;;) {
+        struct slot slot = index->slots[probe->slot++ & index->mask];
+        if (slot.id == NO_ID) return false;
+        if (slot.hash != probe->hash) continue;
+        *position = index->positions[slot.id];
+        return true;
+    }
+}

@@ -1,0 +1,82 @@
+/* Paths: JSONPath, which begins with `$`, and the legacy syntax, which has the same steps.
+ *
+ * No path is accepted that valkey-json refuses, because writes reach replicas as they were sent. */
+#ifndef EIR_TYPES_JSON_PATH_H
+#define EIR_TYPES_JSON_PATH_H
+
+#include "types/json/text.h"
+
+#define JSON_PATH_SIZE_MAX     (128 * KIB)
+#define JSON_PATH_DESCENTS_MAX 20
+#define JSON_PATH_DEPTH_MAX    200 /* parentheses and filters inside each other */
+
+/* Items that follow each other in one of a path's arrays. */
+struct json_range {
+    uint32_t first;
+    uint32_t count;
+};
+
+/* A name or an index. */
+struct json_selector {
+    struct json_range name; /* in `texts`, as a canonical string; empty: it is an index */
+    int64_t index;
+};
+
+enum json_step_kind { STEP_CHILDREN, STEP_WILDCARD, STEP_SLICE, STEP_FILTER };
+
+struct json_step {
+    enum json_step_kind kind;
+    bool descends;               /* it follows `..` */
+    bool has_wildcard;           /* FILTER: it was `[*][?(...)]`, which is one step */
+    uint32_t test;               /* FILTER */
+    struct json_range selectors; /* CHILDREN */
+    int64_t start, end, stride;  /* SLICE */
+};
+
+enum json_test_kind {
+    TEST_ANY,     /* of the tests from `inner` on */
+    TEST_ALL,     /* of those */
+    TEST_EXISTS,  /* the operand */
+    TEST_ELEMENT, /* some element of the operand passes `inner` */
+    TEST_COMPARE, /* the operand with `constant`, or else with the value at `root` */
+};
+
+enum json_order { ORDER_LESS = 1, ORDER_EQUAL = 2, ORDER_GREATER = 4 };
+
+#define JSON_NO_TEST UINT32_MAX
+
+struct json_test {
+    enum json_test_kind kind;
+    uint32_t inner;
+    uint32_t next;              /* its sibling under ANY or ALL */
+    unsigned orders;            /* the results that pass: enum json_order */
+    struct json_range operand;  /* selectors from `@` on */
+    struct json_range root;     /* selectors from `$` on */
+    struct json_range constant; /* in `texts` */
+};
+
+struct json_path {
+    bool is_legacy;
+    bool is_root; /* `$` or `.`, which alone can create a key */
+    unsigned descent_count;
+    struct buffer steps;
+    struct buffer selectors;
+    struct buffer tests;
+    struct buffer texts;
+};
+
+/* The path is to be finished after a fault too. */
+enum json_fault json_path_init(struct json_path *path, struct bytes text);
+void json_path_fini(struct json_path *path);
+
+static inline bool json_path_is_legacy(struct bytes text)
+{
+    return text.size == 0 || text.data[0] != '$';
+}
+
+static inline bool json_path_is_root(struct bytes text)
+{
+    return text.size == 1 && (text.data[0] == '$' || text.data[0] == '.');
+}
+
+#endif

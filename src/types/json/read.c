@@ -1,0 +1,117 @@
+/* Finding the children of a value, whether they stand in its text or in the runs of its node. */
+#include "base/ensure.h"
+#include "types/json/internal.h"
+
+struct json_value json_value_of(struct bytes text)
+{
+    return (struct json_value){ .text = text.data, .size = (uint32_t)text.size };
+}
+
+void json_value_print_part(const struct json_value *value, size_t start, size_t size,
+                           struct buffer *into)
+{
+    ensure(start + size <= value->size);
+    (void)buffer_reserve(into, size);
+    if (value->node != NULL)
+        json_node_print(value->node, start, size, into);
+    else
+        buffer_append(into, bytes_of(value->text + start, size));
+}
+
+void json_value_print(const struct json_value *value, struct buffer *into)
+{
+    json_value_print_part(value, 0, value->size, into);
+}
+
+/* `place` is of the run to begin with, if the container has runs. */
+static void cursor_begin(struct json_cursor *cursor, const struct json_value *container,
+                         struct json_place place)
+{
+    ensure(json_is_container(container));
+    *cursor = (struct json_cursor){
+        .node = container->node,
+        .at = container->text + 1,
+        .end = container->text + (container->node != NULL ? 1 : container->size - 1),
+        .next_run = place.position,
+        .offset = container->offset + 1 + place.before.size,
+        .depth = container->depth + 1,
+        .is_object = *container->text == '{',
+    };
+}
+
+void json_cursor_init(struct json_cursor *cursor, const struct json_value *container, size_t index)
+{
+    struct json_place place = { 0 };
+    struct json_value skipped;
+    if (container->node != NULL && index > 0) place = json_node_find_index(container->node, index);
+    cursor_begin(cursor, container, place);
+    index -= place.before.count;
+    while (index-- > 0 && json_cursor_next(cursor, &skipped)) continue;
+}
+
+bool json_cursor_next(struct json_cursor *cursor, struct json_value *child)
+{
+    const struct json_run *alone = NULL; /* its child may be huge, and need not be read */
+    if (cursor->at == cursor->end) {
+        if (cursor->node == NULL || cursor->next_run == cursor->node->run_count) return false;
+        const struct json_run *run = &cursor->node->runs[cursor->next_run++];
+        cursor->at = run->text;
+        cursor->end = run->text + run->text_size;
+        if (run->count == 1) alone = run;
+    }
+    const char *text = cursor->is_object ? json_skip(cursor->at, cursor->end) + 1 : cursor->at;
+    const char *after = alone != NULL ? cursor->end : json_skip(text, cursor->end);
+    child->text = text;
+    child->node = alone != NULL ? alone->child : NULL;
+    child->name_size = (uint32_t)(text - cursor->at);
+    child->offset = cursor->offset + child->name_size;
+    child->size = child->node != NULL ? child->node->size : (uint32_t)(after - text);
+    child->depth = cursor->depth;
+    cursor->at = after + (after < cursor->end);
+    cursor->offset = child->offset + child->size + 1;
+    return true;
+}
+
+size_t json_count(const struct json_value *container)
+{
+    if (container->node != NULL) return container->node->count;
+    struct json_cursor cursor;
+    struct json_value child;
+    size_t count = 0;
+    for (json_cursor_init(&cursor, container, 0); json_cursor_next(&cursor, &child);) count++;
+    return count;
+}
+
+bool json_element(const struct json_value *array, size_t index, struct json_value *element)
+{
+    struct json_cursor cursor;
+    json_cursor_init(&cursor, array, index);
+    return json_cursor_next(&cursor, element);
+}
+
+/* Among the members of a text, or of one run. */
+static bool find_member(const struct json_value *object, struct json_place place, struct bytes name,
+                        struct json_value *member)
+{
+    struct json_cursor cursor;
+    cursor_begin(&cursor, object, place);
+    while (json_cursor_next(&cursor, member)) {
+        if (bytes_equal(json_value_name(member), name)) return true;
+        if (cursor.at == cursor.end) break;
+    }
+    return false;
+}
+
+bool json_member(const struct json_value *object, struct bytes name, struct json_value *member)
+{
+    const struct json_node *node = object->node;
+    struct json_place place = { 0 };
+    ensure(*object->text == '{');
+    if (node == NULL) return find_member(object, place, name, member);
+    struct json_probe probe = json_index_probe(node->index, name);
+    while (json_index_next(node->index, &probe, &place.position)) {
+        place.before = json_node_sums_before(node, place.position);
+        if (find_member(object, place, name, member)) return true;
+    }
+    return false;
+}

@@ -1,0 +1,49 @@
+/* Evaluating a path in a document, and comparing values, at a cost that the document bounds.
+ *
+ * The bounds count only what the text of the document decides, never how it is cut into runs. So a
+ * replica finds a write affordable if its primary did. */
+#ifndef EIR_TYPES_JSON_SELECT_H
+#define EIR_TYPES_JSON_SELECT_H
+
+#include "types/json/document.h"
+#include "types/json/path.h"
+
+/* Matches beyond the number of values that a document of its size can have. */
+#define JSON_EXTRA_MATCHES_MAX (256 * KIB)
+/* The text of all matches together, and so of a reply. */
+#define JSON_SELECTED_SIZE_MAX (2 * JSON_SIZE_MAX)
+
+struct json_values {
+    struct json_value *items; /* owned */
+    size_t count;
+    size_t capacity;
+};
+
+enum json_purpose {
+    JSON_TO_READ,
+    JSON_TO_WRITE, /* no value is matched twice */
+    JSON_TO_ADD,   /* the same, and `parents` is filled */
+};
+
+/* All zero is empty. */
+struct json_selection {
+    struct json_values matches;
+    size_t size; /* of their texts */
+    /* If the path names one place, and nothing is there: why. Else JSON_OK. */
+    enum json_fault miss;
+    struct json_values parents; /* the objects that lack the member in which the path ends */
+    struct bytes name;          /* of that member; borrowed from the path */
+};
+
+/* Adds the matches of a path to those that the selection has. */
+enum json_fault json_select(const struct json_document *document, const struct json_path *path,
+                            enum json_purpose purpose, struct json_selection *selection);
+void json_selection_fini(struct json_selection *selection);
+
+/* Work, in units of about 30 ns: a tenth of a second, and several readings of so much text. */
+int64_t json_work_allowed(size_t size);
+/* Deep equality: 3 equals 3.0, and the order of members does not count. It subtracts its work, and
+ * says false when none is left. */
+bool json_equal(const struct json_value *a, const struct json_value *b, int64_t *work);
+
+#endif
