@@ -300,11 +300,20 @@ static void clear_path(struct json_request *request)
 {
     const struct json_values *matches = &request->selection.matches;
     size_t count = 0;
+    uint32_t cleared_until = 0;
     if (!json_exists(request) || !select_or_nothing(request, false)) return;
+    json_values_sort(matches->items, matches->count);
     for (size_t i = 0; i < matches->count; i++) {
-        struct bytes text = cleared(&matches->items[i]);
+        const struct json_value *match = &matches->items[i];
+        struct bytes text = cleared(match);
         if (text.size == 0) continue;
-        json_plan_replace(&request->plan, &matches->items[i], json_plan_keep(&request->plan, text));
+        if (match->offset < cleared_until) {
+            /* Of the values inside a cleared one, valkey-json counts all but objects. */
+            count += json_value_type(match) != JSON_OBJECT;
+            continue;
+        }
+        json_plan_replace(&request->plan, match, json_plan_keep(&request->plan, text));
+        cleared_until = match->offset + match->size;
         count++;
     }
     commit_with_count(request, count, "json.clear");

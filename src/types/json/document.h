@@ -70,6 +70,9 @@ static inline struct bytes json_value_name(const struct json_value *value)
     return bytes_of(value->text - value->name_size, value->name_size - 1);
 }
 
+/* Into the order of their document's text, in which a value follows those around it. */
+void json_values_sort(struct json_value *values, size_t count);
+
 /* Append its text, or `size` bytes of that from `start` on. */
 void json_value_print(const struct json_value *value, struct buffer *into);
 void json_value_print_part(const struct json_value *value, size_t start, size_t size,

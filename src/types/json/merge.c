@@ -1,6 +1,5 @@
 /* Merge patches (RFC 7396) as edits, so that a small patch costs little in a large document. */
 #include "types/json/plan.h"
-#include <stdlib.h>
 
 /* Bytes of a patch that may be compared with targets, beyond four times their own size. */
 #define PATCH_BYTES_ALLOWED (32 * MIB)
@@ -131,12 +130,6 @@ static enum json_fault print_merged(struct nest *nest, struct buffer *into)
     return fault;
 }
 
-static int by_offset(const void *left, const void *right)
-{
-    const struct json_value *a = left, *b = right;
-    return (a->offset > b->offset) - (a->offset < b->offset);
-}
-
 static bool is_affordable(const struct json_value *targets, size_t count, struct json_span patch)
 {
     size_t allowed = PATCH_BYTES_ALLOWED + patch.size;
@@ -153,7 +146,7 @@ enum json_fault json_plan_merge(struct json_plan *plan, struct json_value *targe
                                 struct json_span patch)
 {
     if (count == 0) return JSON_OK;
-    qsort(targets, count, sizeof(*targets), by_offset);
+    json_values_sort(targets, count);
     if (!is_affordable(targets, count, patch)) return JSON_TOO_COSTLY;
     for (size_t i = 0; i < count; i++) plan->depth = MAX(plan->depth, targets[i].depth + patch.depth);
     if (plan->depth > plan->limits.depth_max) return JSON_TOO_DEEP;

@@ -1,10 +1,22 @@
 /* Finding the children of a value, whether they stand in its text or in the runs of its node. */
 #include "base/ensure.h"
 #include "types/json/internal.h"
+#include <stdlib.h>
 
 struct json_value json_value_of(struct bytes text)
 {
     return (struct json_value){ .text = text.data, .size = (uint32_t)text.size };
+}
+
+static int by_offset(const void *left, const void *right)
+{
+    const struct json_value *a = left, *b = right;
+    return (a->offset > b->offset) - (a->offset < b->offset);
+}
+
+void json_values_sort(struct json_value *values, size_t count)
+{
+    if (count > 1) qsort(values, count, sizeof(*values), by_offset);
 }
 
 void json_value_print_part(const struct json_value *value, size_t start, size_t size,

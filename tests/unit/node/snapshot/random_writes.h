@@ -21,9 +21,10 @@
 #define WRITTEN_DATABASES 3
 #define WRITTEN_TAGS      3
 
-/* %s %l %e %z %h %x %p %g: a key meant for a string, list, set, sorted set, hash, stream,
- * HyperLogLog, places; %k: any of them, %K: one of the same kind again; %n: a small number; %v: a
- * value; %d: a database; %t, %T: a time soon, in seconds and milliseconds; %D: a dump. */
+/* %s %l %e %z %h %x %p %g %j: a key meant for a string, list, set, sorted set, hash, stream,
+ * HyperLogLog, places, document; %k: any of them, %K: one of the same kind again; %n: a small
+ * number; %v: a value; %d: a database; %t, %T: a time soon, in seconds and milliseconds; %D: a
+ * dump. */
 /* clang-format off */
 static const char *const write_forms[] = {
     "APPEND %s %v", "BITFIELD %s INCRBY u8 %n 3", "BITOP XOR %s %s %s", "DECR %s", "DECRBY %s %n",
@@ -73,9 +74,17 @@ static const char *const write_forms[] = {
     "GEORADIUSBYMEMBER %g %n 900 km STORE %g",
     "GEOSEARCHSTORE %g %g FROMLONLAT 5 5 BYRADIUS 900 km",
 
+    "JSON.SET %j $ '{\"a\":[%n,true,\"%v\",[]],\"o\":{}}' NX", "JSON.SET %j $.o.m%n '\"%v\"'",
+    "JSON.MSET %j $ '{\"a\":[1,false,\"\"],\"o\":{}}' %j $ '{\"a\":[%n,true,\"\"],\"o\":{}}'",
+    "JSON.MSET %j $.n %n %j $.o.m%n 1", "JSON.MERGE %j $ '{\"o\":{\"m%n\":null,\"n\":%n}}'",
+    "JSON.ARRAPPEND %j $.a %n true '\"%v\"'", "JSON.ARRINSERT %j $..a 0 '[%n]'",
+    "JSON.ARRPOP %j $.a %n", "JSON.ARRTRIM %j $.a 1 %n00", "JSON.CLEAR %j $.a[0:3]",
+    "JSON.DEL %j $.a[?(@>%n)]", "JSON.FORGET %j $.o.*", "JSON.NUMINCRBY %j $..* 1",
+    "JSON.NUMMULTBY %j $.a[*] 0.5", "JSON.STRAPPEND %j $.a[0:4] '\"%v\"'", "JSON.TOGGLE %j $..*",
+
     /* Readers, which must leave values where they are. */
     "GET %k", "RANDOMKEY", "LINDEX %l %n0", "HGETALL %h", "HLEN %h", "HRANDFIELD %h 3",
-    "SRANDMEMBER %e %n", "ZRANK %z %n", "XINFO STREAM %x FULL", "XPENDING %x g",
+    "SRANDMEMBER %e %n", "ZRANK %z %n", "XINFO STREAM %x FULL", "XPENDING %x g", "JSON.GET %j",
 };
 
 /* These end what the others have built up, so they are drawn less often. */
@@ -115,7 +124,7 @@ static inline void writes_fill_in(struct writes *writes, char letter, struct buf
     time_ms soon_ms = writes->world->clock.wall_ms + writes_draw(writes, 3000);
     unsigned number = 1 + writes_draw(writes, 20);
     static const int widths[] = { 0, 0, 0, 8, 30, 70, 300 };
-    if (letter == 'k') writes->kind = "slezhxpg"[writes_draw(writes, 8)];
+    if (letter == 'k') writes->kind = "slezhxpgj"[writes_draw(writes, 9)];
     if (letter == 'k' || letter == 'K') letter = writes->kind;
     switch (letter) {
     case 'n': buffer_append_int(line, number); break;
@@ -168,14 +177,18 @@ static inline bool writes_run(struct writes *writes, const char *form)
 /* A collection of several pieces. */
 static inline void writes_enlarge(struct writes *writes)
 {
-    static const char *const heads[] = { "RPUSH", "SADD", "ZADD", "HSET", "XADD" };
+    static const char *const heads[] = { "RPUSH", "SADD", "ZADD", "HSET", "XADD", "JSON.MERGE" };
     unsigned kind = writes_draw(writes, COUNT_OF(heads)), number = writes_draw(writes, 2);
     unsigned count = 20 + writes_draw(writes, 60);
     int width = writes_draw(writes, 8) == 0 ? 5000 : 900;
     struct buffer form = { 0 };
     for (unsigned i = 0; i < count; i++) {
-        buffer_printf(&form, "%s {%u}%c%u %s%u %0*u", heads[kind], writes->tag, "lezhx"[kind],
-                      number, kind == 4 ? "1-* " : "", i, i == 30 ? 20000 : width, i);
+        int size = i == 30 ? 20000 : width;
+        buffer_printf(&form, "%s {%u}%c%u ", heads[kind], writes->tag, "lezhxj"[kind], number);
+        if (kind == 5)
+            buffer_printf(&form, "$ '{\"m%u\":{\"a\":[\"%0*u\",1]}}'", i, size, i);
+        else
+            buffer_printf(&form, "%s%u %0*u", kind == 4 ? "1-* " : "", i, size, i);
         buffer_append_byte(&form, '\0');
         writes_run(writes, form.data);
         buffer_clear(&form);
