@@ -43,6 +43,7 @@ fuzz_harnesses = [
 ]
 if check_dep.found() # it borrows the world of the unit tests
   fuzz_harnesses += [['import', [commands_dep, check_dep], '3000']]
+  fuzz_harnesses += [['json', [commands_dep, check_dep], '3000']]
   fuzz_harnesses += [['redis_writes', [commands_dep, check_dep], '3000']]
 endif
 

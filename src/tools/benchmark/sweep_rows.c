@@ -256,6 +256,41 @@ static const struct sweep_row geo_rows[] = {
     { 0 },
 };
 
+/* A record of 1 kB with 32 members, as a document and as a string; and two documents of 10 MB, an
+ * array of such records and an object of them. pcall lets a peer without JSON go on: it then fails
+ * each row, and gets no figure. */
+#define RECORD_MEMBERS(n)                                                                          \
+    "\"name" n "\":\"Abcdefgh Ijklmnopqr\",\"id" n "\":1234567,\"price" n "\":19.99,\"mail" n      \
+    "\":\"abcdefgh.ijklmnopqr@example.org\",\"ok" n "\":true,\"tags" n "\":[\"red\",\"green\"],"   \
+    "\"note" n "\":\"Abcdefghij klmno pqrst uvwxyz abcde fghij klmno pqrst uvwxyz abcd efghijkl "  \
+    "mnopq rstuvw xyz abcdefghi jklm\",\"n" n "\":7"
+#define RECORD                                                                                     \
+    "{" RECORD_MEMBERS("0") "," RECORD_MEMBERS("1") "," RECORD_MEMBERS("2") ","                    \
+    RECORD_MEMBERS("3") "}"
+
+static const char json_fill[] = FILL
+    "local record = '" RECORD "' "
+    "for i = 0, 9 do call('SET', 'text:' .. id(i), record) "
+    "  redis.pcall('JSON.SET', '1k:' .. id(i), '$', record) end "
+    "local members = {} for i = 0, 9999 do members[i + 1] = '\"' .. id(i) .. '\":' .. record end "
+    "redis.pcall('JSON.SET', 'object', '$', '{' .. table.concat(members, ',') .. '}') "
+    "redis.pcall('JSON.SET', 'array', '$', '[' .. (record .. ','):rep(9999) .. record .. ']')";
+
+static const struct sweep_row json_rows[] = {
+    { "json-as-string-get-1k", "GET text:__rand_int__", 16, 10 },
+    { "json-as-string-set-1k", "SET text:__rand_int__ '" RECORD "'", 16, 10 },
+    { "json-get-1k", "JSON.GET 1k:__rand_int__ $", 16, 10 },
+    { "json-set-1k", "JSON.SET 1k:__rand_int__ $ '" RECORD "'", 16, 10 },
+    { "json-get-field-1k", "JSON.GET 1k:__rand_int__ $.id2", 16, 10 },
+    { "json-get-field-10m", "JSON.GET object $.__rand_int__.id2", 16, 10000 },
+    { "json-set-field-1k", "JSON.SET 1k:__rand_int__ $.id2 7654321", 16, 10 },
+    { "json-set-field-10m", "JSON.SET object $.__rand_int__.id2 7654321", 16, 10000 },
+    { "json-set-element-10m", "JSON.SET array $[__rand_int__].id2 7654321", 16, 10000 },
+    { "json-arrpop-10m", "JSON.ARRAPPEND array $ 1 ; JSON.ARRPOP array $", 16 },
+    { "json-filter-100", "JSON.GET array $[0:100][?(@.id0>5)].n0", 1 },
+    { 0 },
+};
+
 static const char scripts_fill[] = FILL
     "for i = 0, 9999 do call('SET', 'key:' .. id(i), 'val:' .. id(i)) end "
     "for i = 0, 999 do call('RPUSH', 'names', text(16, 97, 122)) end "
@@ -321,6 +356,7 @@ const struct sweep_group sweep_groups[] = {
     { "bitmaps", bitmaps_fill, bitmaps_rows },
     { "hyperloglog", hyperloglog_fill, hyperloglog_rows },
     { "geo", geo_fill, geo_rows },
+    { "json", json_fill, json_rows },
     { "scripts", scripts_fill, scripts_rows },
     { "server", "", server_rows },
     { "cluster", "", cluster_rows, .is_clustered = true },
