@@ -15,9 +15,12 @@
 #include <math.h>
 #include <stdlib.h>
 
-#define PADDING      WORD_SIZE
+#define PADDING      SPAN_MAX
 #define MEMBERS_FEW  64  /* the names of larger objects are sorted to find duplicates */
 #define DIGITS_SMALL 200 /* with an exponent below 100, such a number is far below 1e308 */
+
+/* A value takes a few dozen instructions, to which a call would add as many. */
+#define INLINED inline __attribute__((always_inline))
 
 struct member {
     const char *name;  /* in the output */
@@ -111,33 +114,27 @@ static char *parse_escape(struct parser *parser, char *at)
     return next;
 }
 
-static inline char *parse_string(struct parser *parser, char *at)
+static INLINED char *parse_string(struct parser *parser, char *at)
 {
-    for (at++; at != NULL;) {
-        uint64_t word = word_load(at);
-        /* With bit 1 flipped, the quote lies next to the control bytes: one test finds them all. */
-        uint64_t stops = word_below(word ^ WORD_ONES * 2, ' ' + 1) | word_equal(word, '\\');
-        if (stops == 0) {
-            at += WORD_SIZE;
-            continue;
-        }
-        at += word_first(stops);
+    for (at++;;) {
+        unsigned span = string_span(at);
+        at += span;
         if (*at == '"') return at + 1;
-        at = *at == '\\' ? parse_escape(parser, at) : NULL;
+        if (span == SPAN_MAX) continue;
+        if (*at != '\\' || (at = parse_escape(parser, at)) == NULL) return NULL;
     }
-    return NULL;
 }
 
 /* ---- Numbers and words ---- */
 
-static inline char *parse_digits(char *at)
+static INLINED char *parse_digits(char *at)
 {
     char *start = at;
     while ((unsigned)(*at - '0') <= 9) at++;
     return at == start ? NULL : at;
 }
 
-static inline char *parse_number(struct parser *parser, char *start)
+static INLINED char *parse_number(struct parser *parser, char *start)
 {
     char *at = start + (*start == '-');
     bool may_overflow = false;
@@ -156,9 +153,11 @@ static inline char *parse_number(struct parser *parser, char *start)
     return at;
 }
 
-static inline char *parse_word(char *at, struct bytes word)
+static INLINED char *parse_word(char *at, struct bytes word)
 {
-    return memcmp(at, word.data, word.size) == 0 ? at + word.size : NULL;
+    uint64_t wanted = 0;
+    memcpy(&wanted, word.data, word.size);
+    return (word_load(at) ^ wanted) << 8 * (WORD_SIZE - word.size) == 0 ? at + word.size : NULL;
 }
 
 /* ---- Duplicate names: the last value stays, in the place of the first ---- */
@@ -243,8 +242,7 @@ static void grow_members(struct parser *parser)
 static char *parse_container(struct parser *parser, char *at, unsigned depth);
 
 /* With the space around it. */
-static inline __attribute__((always_inline)) char *parse_value(struct parser *parser, char *at,
-                                                               unsigned depth)
+static INLINED char *parse_value(struct parser *parser, char *at, unsigned depth)
 {
     at = skip_space(parser, at);
     if (*at == '"')
@@ -261,7 +259,7 @@ static inline __attribute__((always_inline)) char *parse_value(struct parser *pa
 }
 
 /* With its colon. */
-static inline char *parse_name(struct parser *parser, char *at)
+static INLINED char *parse_name(struct parser *parser, char *at)
 {
     at = skip_space(parser, at);
     const char *name = output_of(parser, at);

@@ -14,11 +14,10 @@
 static inline const char *skip_string(const char *at, const char *end)
 {
     for (at++; at < end;) {
-        if (end - at >= WORD_SIZE) {
-            uint64_t word = word_load(at);
-            uint64_t stops = word_equal(word, '"') | word_equal(word, '\\');
-            at += stops == 0 ? WORD_SIZE : word_first(stops);
-            if (stops == 0) continue;
+        if (end - at >= SPAN_MAX) {
+            unsigned span = string_span(at);
+            at += span;
+            if (span == SPAN_MAX) continue;
         }
         if (*at == '"') return at + 1;
         if (*at == '\\' && ++at == end) break;

@@ -1,12 +1,10 @@
-/* Searching eight bytes of text at once. A result has the top bit set in the first byte that was
- * found; the bytes behind that one mean nothing. */
+/* Searching several bytes of text at once: sixteen with SSE2, else the eight of a word. */
 #ifndef EIR_TYPES_JSON_WORDS_H
 #define EIR_TYPES_JSON_WORDS_H
 
 #include "base/bytes.h"
 
 #define WORD_SIZE 8
-#define WORD_ONES UINT64_C(0x0101010101010101)
 
 static inline uint64_t word_load(const char *at)
 {
@@ -16,20 +14,39 @@ static inline uint64_t word_load(const char *at)
     return word;
 }
 
-/* `limit` is at most 128. */
+/* string_span: how many of the next SPAN_MAX bytes stand for themselves in a string, before a
+ * quote, a backslash or a control byte. With its bit 1 flipped, the quote lies right above the
+ * control bytes, so one comparison finds them all. */
+#ifdef __SSE2__
+#include <emmintrin.h>
+
+#define SPAN_MAX 16
+
+static inline __attribute__((always_inline)) unsigned string_span(const char *at)
+{
+    __m128i bytes = _mm_loadu_si128((const void *)at);
+    __m128i flipped = _mm_xor_si128(bytes, _mm_set1_epi8(2));
+    __m128i is_low = _mm_cmpeq_epi8(_mm_min_epu8(flipped, _mm_set1_epi8(' ')), flipped);
+    __m128i stops = _mm_or_si128(is_low, _mm_cmpeq_epi8(bytes, _mm_set1_epi8('\\')));
+    return (unsigned)__builtin_ctz((unsigned)_mm_movemask_epi8(stops) | 1u << SPAN_MAX);
+}
+#else
+#define SPAN_MAX  WORD_SIZE
+#define WORD_ONES UINT64_C(0x0101010101010101)
+
+/* Sets the top bit of the first byte below the limit; the bytes behind that one mean nothing. */
 static inline uint64_t word_below(uint64_t word, unsigned char limit)
 {
     return (word - WORD_ONES * limit) & ~word & WORD_ONES * 0x80;
 }
 
-static inline uint64_t word_equal(uint64_t word, unsigned char byte)
+static inline unsigned string_span(const char *at)
 {
-    return word_below(word ^ WORD_ONES * byte, 1);
+    uint64_t word = word_load(at);
+    uint64_t stops =
+        word_below(word ^ WORD_ONES * 2, ' ' + 1) | word_below(word ^ WORD_ONES * '\\', 1);
+    return stops == 0 ? SPAN_MAX : (unsigned)__builtin_ctzll(stops) / 8;
 }
-
-static inline int word_first(uint64_t found)
-{
-    return __builtin_ctzll(found) / 8;
-}
+#endif
 
 #endif

@@ -50,7 +50,7 @@ class Tours(eirtest.TestCase):
         cluster = self.start_cluster(replicas=0)
         self.tour_node("cluster", cluster.nodes[0].port, lambda: self.move_slot(cluster))
 
-    def tour_python(self, client, meanwhile):
+    def tour_python(self, client, is_resp3, meanwhile):
         json, key, other = client.json(), "{json}d", "{json}e"
         self.assertTrue(json.set(key, "$", RECORD))
         self.assertTrue(json.set(other, ".", {"n": 7}))
@@ -67,7 +67,8 @@ class Tours(eirtest.TestCase):
         self.assertEqual((json.arrtrim(key, "$.a", 1, 2), json.arrlen(key, ".a")), ([2], 2))
         self.assertEqual((json.strappend(key, "x", "$.s"), json.strlen(key, "$.s")), ([3], [3]))
         self.assertEqual(json.toggle(key, "$.t"), [0])
-        self.assertEqual(json.numincrby(key, "$.n", 2), [3])
+        # In RESP3, releases before 8 expect the reply of Redis, and leave Valkey's as it is.
+        self.assertIn(json.numincrby(key, "$.n", 2), ([3], "[3]") if is_resp3 else ([3],))
         self.assertEqual(json.type(key, ".o"), "object")
         self.assertEqual(json.resp(key, ".a"), ["[", 1, 2])
         self.assertGreater(json.debug("MEMORY", key), 0)
@@ -83,11 +84,12 @@ class Tours(eirtest.TestCase):
         has_resp3 = "protocol" in inspect.signature(redis.Redis.__init__).parameters
         for options in ({}, {"protocol": 3}) if has_resp3 else ({},):
             options.update(host="127.0.0.1", decode_responses=True)
+            is_resp3 = "protocol" in options
             with self.subTest(**options):
                 with redis.Redis(port=server.port, **options) as client:
-                    self.tour_python(client, lambda: None)
+                    self.tour_python(client, is_resp3, lambda: None)
                 with redis.cluster.RedisCluster(port=cluster.nodes[0].port, **options) as client:
-                    self.tour_python(client, lambda: self.move_slot(cluster))
+                    self.tour_python(client, is_resp3, lambda: self.move_slot(cluster))
 
 
 if __name__ == "__main__":
