@@ -88,6 +88,7 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
         .has_inbound = peer->inbound != NULL,
         .has_answered = is_me || peer->answered_ms != 0,
         .is_eir = is_me ? !IS_CLASSIC(cluster) : peer->is_eir,
+        .knows_json = is_me || (peer->is_eir && peer->eir_capabilities & EIR_CAN_RECOVERY),
         .lacks_votes = peer->report_count > 0 && cluster->size > 0 &&
                        peer->report_count + cluster_quorum(cluster) > cluster_voter_count(cluster),
         .is_voter = peer_is_voter(peer),

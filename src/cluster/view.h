@@ -21,6 +21,7 @@ struct cluster_peer_view {
     bool has_inbound;  /* it has opened a link to this node */
     bool has_answered; /* a PING of this run (myself: true) */
     bool is_eir;
+    bool knows_json; /* it is of release 0.4 or later */
     bool is_voter;
     bool is_witness;
     bool lacks_votes; /* so many voters suspect it that the others could not elect it */

@@ -164,6 +164,7 @@ static void restore(struct call *call)
         reply_error(call, "ERR DUMP payload version or checksum are wrong");
         return;
     }
+    if (dump_is_json(payload) && !call_may_create_json(call)) return;
     if (!dump_is_common(payload)) call_note_redis_write(call);
     if (restore.expiry_ms != EXPIRY_NONE && expiry_is_past(call, restore.expiry_ms)) {
         restore_nothing(call, &key);

@@ -69,10 +69,12 @@ void json_request_fini(struct json_request *request)
 
 bool json_may_write(struct call *call)
 {
-    if (!call_is_replayed(call) || !engine_counters(call->engine)->replays_redis) return true;
-    if (aof_json_write_is_ours(call_arg(call, 0))) return true;
-    unsupported_command.run(call);
-    return false;
+    if (call_is_replayed(call) && engine_counters(call->engine)->replays_redis &&
+        !aof_json_write_is_ours(call_arg(call, 0))) {
+        unsupported_command.run(call);
+        return false;
+    }
+    return !(call->command->flags & CMD_DENY_OOM) || call_may_create_json(call);
 }
 
 void json_run(struct call *call, uint32_t argc_max, void (*run)(struct json_request *request))

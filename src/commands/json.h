@@ -44,7 +44,8 @@ void json_run(struct call *call, uint32_t argc_max, void (*run)(struct json_requ
 
 /* Answers a fault; true if there is none. */
 bool json_is_ok(struct call *call, enum json_fault fault);
-/* False for a write that Redis has run, whose meaning differs from ours. */
+/* False for a write that Redis has run, whose meaning differs from ours, and for one that a replica
+ * would lose. */
 bool json_may_write(struct call *call);
 
 /* The key at this argument, which may be absent. */

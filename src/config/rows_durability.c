@@ -72,6 +72,11 @@ static const struct config_row rows[] = {
       .preset = "strict", .words = version_words, .area = CONFIG_AREA_SNAPSHOT,
       .text = "Whether a snapshot of an unknown RDB version is rejected (strict) or loaded if "
               "possible (relaxed)." },
+    { .name = "json.peers-have-module", .kind = &config_bool,
+      CONFIG_FIELD(json_peers_have_module), .preset = "no", .flags = CONFIG_OURS,
+      .area = CONFIG_AREA_REPLICATION,
+      .text = "Whether replicas that run Valkey have valkey-json, and so may get JSON documents.",
+      .more = "Eir cannot find that out. With yes, one that lacks the module loses them." },
     { .name = "skip-unsupported-keys", .kind = &config_bool, CONFIG_FIELD(skip_unsupported_keys),
       .preset = "no", .flags = CONFIG_OURS, .area = CONFIG_AREA_SNAPSHOT,
       .text = "Drops keys of types that Eir does not have, such as vector sets and arrays, "

@@ -144,6 +144,7 @@ struct config {
     int64_t hll_sparse_max_bytes;
     int64_t json_max_path_limit;
     int64_t json_max_document_size;
+    bool json_peers_have_module;
     int64_t stream_node_max_bytes;
     int64_t stream_node_max_entries;
 

@@ -1,5 +1,6 @@
 /* What rows call: arguments, errors, effects. */
 #include "engine/call.h"
+#include "base/error_text.h"
 #include "base/memory.h"
 #include "base/number.h"
 #include "engine/internal.h"
@@ -222,6 +223,13 @@ void call_note_redis_write(struct call *call)
 void call_note_unsupported(struct call *call, const char *type, const struct key *key)
 {
     if (call->engine->on_unsupported != NULL) call->engine->on_unsupported(call, type, key);
+}
+
+bool call_may_create_json(struct call *call)
+{
+    if (call->engine->refuses_json == NULL || !call->engine->refuses_json(call)) return true;
+    reply_error(call, error_json_unfit_replica);
+    return false;
 }
 
 bool call_sees_cluster(const struct call *call)

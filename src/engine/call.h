@@ -116,6 +116,8 @@ void call_note_redis_write(struct call *call);
 /* Tells the node that a replayed command writes a key of a type that Eir lacks, whether that is
  * skipped or fails. NULL: it writes a module's data that belong to no key. */
 void call_note_unsupported(struct call *call, const char *type, const struct key *key);
+/* False: a replica could not hold a JSON document, and the call is answered. */
+bool call_may_create_json(struct call *call);
 
 /* The object that engine_options.host named, checked by its magic: for rows of the node. */
 void *call_host(const struct call *call);

@@ -88,6 +88,8 @@ struct engine_options {
     void (*on_stream_error)(const struct call *call, struct bytes error);
     /* See call_note_unsupported; may be NULL. */
     void (*on_unsupported)(const struct call *call, const char *type, const struct key *key);
+    /* See call_may_create_json; may be NULL. */
+    bool (*refuses_json)(const struct call *call);
 };
 
 struct engine *engine_create(const struct engine_options *options);

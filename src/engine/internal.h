@@ -87,6 +87,7 @@ struct engine {
     enum member_proof (*is_member)(void *host, struct bytes ticket); /* may be NULL */
     void (*on_stream_error)(const struct call *call, struct bytes error); /* may be NULL */
     void (*on_unsupported)(const struct call *call, const char *type, const struct key *key);
+    bool (*refuses_json)(const struct call *call);
     void *host;                                     /* borrowed */
     struct keyspace *keyspace;                      /* borrowed */
     struct scripts *scripts;                        /* borrowed; NULL: none */

@@ -58,6 +58,7 @@
 #include "node/repl/failover.h"
 #include "node/repl/follow.h"
 #include "node/repl/full_sync.h"
+#include "node/repl/json.h"
 #include "node/repl/lag.h"
 #include "node/repl/replication.h"
 #include "node/repl/rows_replication.h"
@@ -210,6 +211,7 @@ static void create_engine(struct node *node)
         .is_member = login_take_ticket,
         .on_stream_error = stream_errors_note,
         .on_unsupported = stream_errors_note_unsupported,
+        .refuses_json = json_is_refused,
     };
     options_engine(node, &options.settings);
     node->engine = engine_create(&options);

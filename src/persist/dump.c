@@ -121,6 +121,15 @@ static const struct rdb_codec *take_type(struct rdb_cursor *cursor, int version,
     return rdb_codec_at(version, number);
 }
 
+bool dump_is_json(struct bytes payload)
+{
+    struct rdb_cursor cursor = { .input = bytes_of(payload.data, payload.size - FOOTER_SIZE) };
+    bool has_metadata;
+    const struct rdb_codec *named = take_type(&cursor, dump_version(payload), &has_metadata);
+    const struct rdb_codec *codec = named;
+    return rdb_take_module_codec(&cursor, &codec) == RDB_OK && codec != named;
+}
+
 enum err dump_restore(struct keyspace *keyspace, const struct access *access, const struct key *key,
                       struct bytes payload, const struct put *put, struct dump_outcome *outcome)
 {

@@ -44,6 +44,9 @@ int dump_version(struct bytes payload);
  * versions loosely. Of a verified payload. */
 bool dump_is_common(struct bytes payload);
 
+/* Whether a verified payload holds a JSON document that we can read. */
+bool dump_is_json(struct bytes payload);
+
 /* What a payload held that the keyspace did not get. */
 struct dump_outcome {
     struct snapshot_losses losses;

@@ -193,7 +193,14 @@ void follower_offer_libraries(struct follower *follower, bool can_load)
 {
     ensure(follower->magic == FOLLOWER_MAGIC);
     follower->refuses_libraries = !can_load;
-    follower->misses_libraries = follower->capabilities & CAPABILITY_NO_LIBRARIES;
+    if (follower->capabilities & CAPABILITY_NO_LIBRARIES)
+        follower_deny_partial_sync(follower, "it lacks the function libraries");
+}
+
+void follower_deny_partial_sync(struct follower *follower, const char *why)
+{
+    ensure(follower->magic == FOLLOWER_MAGIC);
+    follower->no_partial_sync = why;
 }
 
 void follower_offer_field_expiry(struct follower *follower, bool is_used)
@@ -223,6 +230,11 @@ void follower_look(const struct follower *follower, time_ms now_ms, struct follo
         .has_aof = follower->has_aof,
         .lag_ms = follower->acked_ms < 0 ? -1 : now_ms - follower->acked_ms,
         .node_id = follower->node_id,
+        /* Tools that only read, by SYNC or for one snapshot, are no copies. */
+        .may_lack_json = (follower->capabilities & (CAPABILITY_PSYNC2 | CAPABILITY_DOCUMENTS)) ==
+                             CAPABILITY_PSYNC2 &&
+                         !follower->is_rdb_only,
+        .is_eir = follower->capabilities & (CAPABILITY_FUNCTIONS | CAPABILITY_REDIS_WRITES),
         .knows_functions = follower->capabilities & CAPABILITY_FUNCTIONS,
         .standalone_databases = follower->standalone_databases,
         .is_slotless = follower->capabilities & CAPABILITY_SLOTLESS,

@@ -22,6 +22,7 @@ void repl_emit_event(struct repl_effects *effects, const struct event *event);
 
 /* ---- Eir's own words in REPLCONF, at places where other primaries ignore unknown ones ---- */
 
+#define CAPABILITY_JSON    "eir-json"     /* it can hold JSON documents */
 #define CAPABILITY_PROCESS "eir-process:" /* and the replica's incarnation, in decimal */
 #define CAPABILITY_REDIS   "eir-redis"    /* it can run the writes that Redis replicates */
 #define CAPABILITY_NO_SLOTS "eir-no-slots" /* it keeps no slots, and can read pinned databases */
@@ -46,6 +47,7 @@ enum follower_capability {
     CAPABILITY_REDIS_WRITES = 1 << 7, /* CAPABILITY_REDIS */
     CAPABILITY_RDB_CHANNEL = 1 << 8,  /* never used, but only Redis 8 says it */
     CAPABILITY_SLOTLESS = 1 << 9,     /* CAPABILITY_NO_SLOTS */
+    CAPABILITY_DOCUMENTS = 1 << 10,   /* CAPABILITY_JSON */
 };
 
 /* Followed by the number of databases: the replica has cluster-client-mode standalone. */
@@ -76,9 +78,9 @@ struct follower {
     struct database_set pinned;    /* REPLCONF eir-pinned */
     struct database_set disputed;  /* see follower_set_disputed */
     bool refuses_libraries; /* see follower_offer_libraries */
-    bool misses_libraries;
     bool needs_field_expiry; /* see follower_offer_field_expiry */
     uint32_t version; /* 9.1.2 is 0x090102; 0: not told */
+    const char *no_partial_sync; /* static; see follower_deny_partial_sync */
     bool is_rdb_only;
     bool is_filtered; /* rdb-filter-only was given: only what it names */
     bool wants_functions;

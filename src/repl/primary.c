@@ -212,9 +212,9 @@ enum psync_result primary_psync(struct primary *primary, struct follower *follow
     if (bytes_equal(id, BYTES("?")) || follower->is_rdb_only)
         return answer_in_full(primary, follower, EVENT_FULL_SYNC_REQUESTED,
                               "it has no replication history", now_ms, effects);
-    if (follower->misses_libraries) {
-        sync_in_full(primary, follower, EVENT_PARTIAL_SYNC_REFUSED,
-                     "it lacks the function libraries", now_ms, effects);
+    if (follower->no_partial_sync != NULL) {
+        sync_in_full(primary, follower, EVENT_PARTIAL_SYNC_REFUSED, follower->no_partial_sync,
+                     now_ms, effects);
         return PSYNC_TAKEN;
     }
     enum backlog_verdict verdict = backlog_check(primary->backlog, id, offset);

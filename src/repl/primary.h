@@ -160,6 +160,8 @@ struct follower_view {
     time_ms lag_ms;      /* since the last ACK; -1 before the first */
     size_t pending;      /* bytes held for it beyond its output */
     const char *node_id; /* 40 characters, terminated; empty when not told */
+    bool may_lack_json;   /* it follows the stream, and has not said that it holds documents */
+    bool is_eir;          /* as far as its handshake shows; that of release 0.1 does not */
     bool knows_functions; /* it said so; Valkey knows them without a word */
     uint32_t standalone_databases; /* in standalone client mode it has so many; else 0 */
     bool is_slotless;              /* it said that it keeps no slots, and reads pinned databases */
@@ -171,6 +173,8 @@ bool follower_is_replica(const struct follower *follower); /* WAITING and above 
 /* Before PSYNC, if the data hold libraries. Who cannot load them gets snapshots without; who can,
  * and says that it has none, gets a full sync. */
 void follower_offer_libraries(struct follower *follower, bool can_load);
+/* Before PSYNC: it gets a full sync, for this reason, which is static. */
+void follower_deny_partial_sync(struct follower *follower, const char *why);
 /* Before PSYNC: whether the data hold hash fields that expire, which RDB version 11 cannot. */
 void follower_offer_field_expiry(struct follower *follower, bool is_used);
 /* Before PSYNC: notes the databases whose keys it must not get. The node sees to that. */

@@ -107,6 +107,7 @@ static bool conf_capability(struct replconf *conf)
         { "lz4", CAPABILITY_LZ4 },
         { "eir-functions", CAPABILITY_FUNCTIONS },
         { "eir-no-libraries", CAPABILITY_NO_LIBRARIES },
+        { CAPABILITY_JSON, CAPABILITY_DOCUMENTS },
         { CAPABILITY_REDIS, CAPABILITY_REDIS_WRITES },
         { CAPABILITY_NO_SLOTS, CAPABILITY_SLOTLESS },
         { "rdb-channel-repl", CAPABILITY_RDB_CHANNEL },

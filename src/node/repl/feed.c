@@ -5,6 +5,7 @@
 #include "cluster/view.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
+#include "node/repl/json.h"
 #include "node/repl/pinned.h"
 #include "repl/primary.h"
 #include "repl/replica.h"
@@ -153,6 +154,7 @@ static void feed_step(struct node *node, enum primary_event_type type)
 
 void feed_flush(struct node *node)
 {
+    json_review_replicas(node);
     pinned_review_replicas(node);
     feed_step(node, PRIMARY_FLUSH);
 }

@@ -36,6 +36,11 @@ struct follow {
     bool syncs_always; /* commit_syncs_always, as of the last turn */
     bool has_own_id; /* it forked its replication id at startup, and has not been a replica since */
 
+    /* See json.c. */
+    bool may_have_unfit_replica;
+    uint64_t documents_reviewed; /* of those that were created */
+    time_ms log_json_ms;         /* earliest time of the next log line */
+
     /* See source.h. */
     struct source source;    /* the cluster's */
     bool is_from_source;     /* this node is the primary, and replicates from that */

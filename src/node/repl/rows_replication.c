@@ -1,4 +1,5 @@
 /* Commands of replication: the handshake of replicas, REPLICAOF, ROLE, WAIT. */
+#include "node/repl/json.h"
 #include "node/repl/rows_replication.h"
 #include "base/error_text.h"
 #include "base/log.h"
@@ -81,6 +82,7 @@ static void run_psync(struct call *call)
     }
     if (!pinned_admit_replica(call, follower)) return;
     compat_offer_libraries(node, follower);
+    if (!json_admit_replica(call, follower)) return;
     follower_offer_field_expiry(follower, has_expiring_fields(node));
     uint32_t argc = call->argc;
     enum psync_result result =

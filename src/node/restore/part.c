@@ -1,6 +1,7 @@
 /* Loading the parts of a backup, or only measuring them. */
 #include "node/restore/part.h"
 
+#include "base/error_text.h"
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
@@ -8,6 +9,7 @@
 #include "node/core/data.h"
 #include "node/core/reading.h"
 #include "node/core/state.h"
+#include "node/repl/json.h"
 #include "persist/dump.h"
 #include "persist/snapshot.h"
 
@@ -39,6 +41,7 @@ struct restore_part {
     struct call *call; /* borrowed while bytes are fed */
     struct buffer payload;
     bool has_finished_value; /* in these bytes */
+    bool has_refused_json;
     size_t unfinished_bytes;
 };
 
@@ -133,9 +136,10 @@ static void take_key(void *context, uint32_t db, const struct entry *entry)
     struct restore_parts *parts = part->parts;
     part->has_finished_value = true;
     measure_key(parts, db, entry);
+    part->has_refused_json |= entry_type(entry) == VALUE_JSON && json_has_unfit_replica(parts->node);
     if (parts->is_dry_run)
         drop_key(parts->scratch, db, entry, CHANGE_DELETED);
-    else if (is_outdated(part, db, entry_key(entry)))
+    else if (part->has_refused_json || is_outdated(part, db, entry_key(entry)))
         drop_key(parts->node->keyspace, db, entry, CHANGE_EVICTED);
     else
         propagate_key(part, db, entry);
@@ -204,8 +208,11 @@ bool restore_part_feed(struct restore_part *part, struct call *call, struct byte
     garbage_destroy(keyspace_garbage_take(part->parts->scratch));
     note_unfinished(part, (int64_t)memory_lasting() - before);
     if (err) return refuse(part, call);
-    reply_ok(call);
-    return true;
+    if (part->has_refused_json)
+        reply_error(call, error_json_unfit_replica);
+    else
+        reply_ok(call);
+    return !part->has_refused_json;
 }
 
 bool restore_part_end(struct restore_part *part, struct call *call)

@@ -11,13 +11,14 @@ struct json_document {
     char text[];
 };
 
-/* Documents are freed on any thread. */
+/* Documents are created on one thread, and freed on any. */
 static struct json_totals totals;
 
 struct json_totals json_totals_read(void)
 {
     return (struct json_totals){ __atomic_load_n(&totals.count, __ATOMIC_RELAXED),
-                                 __atomic_load_n(&totals.memory, __ATOMIC_RELAXED) };
+                                 __atomic_load_n(&totals.memory, __ATOMIC_RELAXED),
+                                 totals.created };
 }
 
 static struct json_node *node_of(const struct json_document *document)
@@ -46,6 +47,7 @@ static struct json_document *document_create(struct bytes text, void *node)
     document->text_size = (uint32_t)text.size;
     if (node != NULL) text = bytes_of(&node, sizeof(node));
     memcpy(document->text, text.data, text.size);
+    totals.created++;
     __atomic_fetch_add(&totals.count, 1, __ATOMIC_RELAXED);
     __atomic_fetch_add(&totals.memory, document_memory(document, 0), __ATOMIC_RELAXED);
     return document;

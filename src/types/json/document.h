@@ -31,6 +31,7 @@ size_t json_document_vacate(struct json_document **document, size_t offset);
 struct json_totals {
     size_t count;
     size_t memory;
+    uint64_t created; /* since its start; an edit may count too */
 };
 struct json_totals json_totals_read(void);
 

@@ -61,6 +61,15 @@ class Samples(eirtest.TestCase):
         server.call("LOADBACKUP", "OPEN", 7)
         self.assertEqual(server.call("GET", "k"), b"restored")
 
+    def test_json_documents_are_there(self):
+        for name, appendonly in ("snapshot", "no"), ("aof", "yes"):
+            server = self.new_server(appendonly=appendonly)
+            self.copy_into(server, os.path.join(SAMPLES, "json", name))
+            self.assertEqual(server.start().call("JSON.GET", "small").decode(),
+                             '{"n":1.6000000000000001,"s":"é\\n","a":[null,true]}')
+            self.assertEqual(server.call("PEXPIRETIME", "small"), 4102444800000)
+            self.assertEqual(json.loads(server.call("JSON.GET", "large")), list(range(1, 4000)))
+
     def test_the_files_of_a_replica_of_redis_tell_whose_history_they_hold(self):
         """Valkey may have skipped the BITOP DIFF that made `c`, and Redis has not."""
         for appendonly in ("no", "yes"):

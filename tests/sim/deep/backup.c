@@ -86,13 +86,14 @@ static void see_record(void *context, const struct snapshot_sighting *sighting)
     struct check *check = context;
     const struct ledger *ledger = check->deep->ledger;
     const struct snapshot_record *record = sighting->record;
+    struct bytes value = record->type == VALUE_JSON ? look_in_document(record->object) : record->text;
     check->key_count++;
     if (check->deep->backup_tool->named_by[record->slot] != check->who + 1)
         deep_violate(check->deep, "wrong snapshot: n%u has a key of another's slot", check->who);
     for (unsigned key = 0; key < KEY_COUNT; key++) {
         if (!bytes_equal(record->key, bytes_text(ledger->keys[key]))) continue;
-        for (size_t at = 0; at < record->text.size; at += TOKEN_SIZE) {
-            unsigned number = ledger_token(ledger, key, record->text, at);
+        for (size_t at = 0; at < value.size; at += TOKEN_SIZE) {
+            unsigned number = ledger_token(ledger, key, value, at);
             if (number == UINT32_MAX)
                 deep_violate(check->deep, "wrong snapshot: %s is damaged", ledger->keys[key]);
             else

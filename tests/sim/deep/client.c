@@ -13,6 +13,14 @@
 
 #define SCRIPT "return {redis.call('append',KEYS[1],ARGV[1]),redis.call('append',KEYS[2],ARGV[2])}"
 
+/* Appends to strings and to documents, whose names end with d; and creates both. */
+#define DOCUMENTS_SCRIPT                                                                           \
+    "local sizes = {} for i, key in ipairs(KEYS) do "                                              \
+    "  if key:sub(-1) ~= 'd' then sizes[i] = redis.call('append', key, ARGV[i]) else "             \
+    "    redis.call('json.set', key, '.', cjson.encode(''), 'nx') "                                \
+    "    sizes[i] = redis.call('json.strappend', key, cjson.encode(ARGV[i])) end end "             \
+    "return #KEYS == 1 and sizes[1] or sizes"
+
 /* A client that only reads never blocks on a write, so it stays with a replaced primary. A client
  * that does not use WAIT keeps writing while a replica is away. */
 enum habit { READS, WRITES, WRITES_AND_WAITS };
@@ -119,22 +127,39 @@ static void try_another_node(struct deep *deep, struct client *client)
         (unsigned)prng_below(&deep->prng, deep->node_count);
 }
 
+static bool is_document(const struct deep *deep, unsigned key)
+{
+    return deep->options.has_documents && key % KEYS_A_GROUP == KEYS_A_GROUP - 1;
+}
+
+static void print_append(struct deep *deep, unsigned key, unsigned write, struct buffer *text)
+{
+    buffer_printf(text, "%s %s " TOKEN_FORMAT "\r\n",
+                  is_document(deep, key) ? "EVAL \"" DOCUMENTS_SCRIPT "\" 1" : "APPEND",
+                  deep->ledger->keys[key], write);
+}
+
 static void print_command(struct deep *deep, struct client *client, struct buffer *text)
 {
     const char *key = deep->ledger->keys[client->key];
     const char *partner = deep->ledger->keys[client->key ^ 1];
     unsigned write = client->write;
     switch (client->type) {
-    case REQUEST_GET: buffer_printf(text, "GET %s\r\n", key); break;
-    case REQUEST_APPEND: buffer_printf(text, "APPEND %s " TOKEN_FORMAT "\r\n", key, write); break;
+    case REQUEST_GET:
+        buffer_printf(text, "%s %s\r\n", is_document(deep, client->key) ? "JSON.GET" : "GET", key);
+        break;
+    case REQUEST_APPEND: print_append(deep, client->key, write, text); break;
     case REQUEST_MULTI:
-        buffer_printf(text, "MULTI\r\nAPPEND %s " TOKEN_FORMAT "\r\n", key, write);
-        buffer_printf(text, "APPEND %s " TOKEN_FORMAT "\r\nEXEC\r\n", partner, write + 1);
+        buffer_append_text(text, "MULTI\r\n");
+        print_append(deep, client->key, write, text);
+        print_append(deep, client->key ^ 1, write + 1, text);
+        buffer_append_text(text, "EXEC\r\n");
         client->replies_due += 3;
         break;
     case REQUEST_EVAL:
-        buffer_printf(text, "EVAL \"" SCRIPT "\" 2 %s %s " TOKEN_FORMAT " " TOKEN_FORMAT "\r\n",
-                      key, partner, write, write + 1);
+        buffer_printf(text, "EVAL \"%s\" 2 %s %s " TOKEN_FORMAT " " TOKEN_FORMAT "\r\n",
+                      deep->options.has_documents ? DOCUMENTS_SCRIPT : SCRIPT, key, partner, write,
+                      write + 1);
         break;
     }
     client->replies_due++;
@@ -258,9 +283,12 @@ static void take_result(struct deep *deep, struct client *client, struct author 
     }
     if (!client->is_asking)
         ledger_served(deep, client->key / KEYS_A_GROUP, author, client->since_ms, writes > 0);
-    if (writes == 0)
-        ledger_read(deep, client->key, author, client->since_ms,
-                    bytes_of(rest.data, (size_t)MAX(head.number, 0)));
+    if (writes == 0) {
+        struct bytes value = bytes_of(rest.data, (size_t)MAX(head.number, 0));
+        if (is_document(deep, client->key) && value.size > 0)
+            value = bytes_of(value.data + 1, value.size - 2);
+        ledger_read(deep, client->key, author, client->since_ms, value);
+    }
     for (unsigned i = 0; i < writes; i++) {
         bool is_read = writes == 1 || resp_head_read(rest, &head) == RESP_READY;
         if (!is_read || head.type != RESP_INTEGER) {

@@ -45,6 +45,7 @@ struct deep_options {
     bool saves;              /* nodes have a save point, and save at shutdown */
     bool has_aof;            /* appendonly yes, with a rewrite every few seconds */
     bool shares;             /* cluster-share, and administrators who change the shared settings */
+    bool has_documents;      /* the last key of each group is a JSON document with one string */
     bool has_credential;     /* links wait for a proof by key, as with a password */
     bool hides_cluster;      /* cluster-client-mode standalone */
     bool pins;               /* every other group of keys is in a pinned database */

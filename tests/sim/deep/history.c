@@ -136,6 +136,7 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
         .hides_cluster = plan->hides_cluster,
         .pins = plan->pins,
         .has_credential = plan->has_credential,
+        .has_documents = plan->has_documents,
         .restores = plan->restores,
         .keeps_id = plan->keeps_id,
         .counts_expired_hold = plan->counts_expired_hold,

@@ -22,6 +22,7 @@ struct history_plan {
     bool hides_cluster;
     bool pins;
     bool has_credential;
+    bool has_documents;
     bool has_sync_clients;
     bool stays_asynchronous;
     bool restores;

@@ -344,10 +344,18 @@ size_t look_list_length(struct deep *deep, unsigned who, const char *key)
     return entry == NULL ? 0 : quicklist_count(entry_value(entry));
 }
 
+struct bytes look_in_document(const struct json_document *document)
+{
+    struct json_value root = json_root(document);
+    ensure(json_value_type(&root) == JSON_STRING);
+    return bytes_of(root.text + 1, root.size - 2);
+}
+
 struct bytes look_value(struct deep *deep, unsigned who, const char *key)
 {
     const struct entry *entry = peek(deep, who, key);
     if (entry == NULL) return BYTES_EMPTY;
+    if (entry_type(entry) == VALUE_JSON) return look_in_document(entry_value(entry));
     ensure(!entry_is_integer(entry)); /* or its text would lie in the scratch */
     struct scratch scratch;
     return entry_string(entry, &scratch);

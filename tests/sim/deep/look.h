@@ -4,6 +4,7 @@
 #define EIR_TESTS_DEEP_LOOK_H
 
 #include "internal.h"
+#include "types/json/document.h"
 
 /* Brings the id and the shard of a running node up to date in its shell. */
 void look_refresh(struct deep *deep, unsigned who);
@@ -43,6 +44,8 @@ bool look_is_at_rest(struct deep *deep);
 /* A string, in the database that its name tells; empty when absent. Borrowed until the node runs
  * again. */
 struct bytes look_value(struct deep *deep, unsigned who, const char *key);
+/* The string that is the whole of a document, without its quotes. */
+struct bytes look_in_document(const struct json_document *document);
 /* The length of a list of database 0; 0 when absent. */
 size_t look_list_length(struct deep *deep, unsigned who, const char *key);
 

@@ -36,6 +36,7 @@ static const char usage[] =
     "  --standalone      one shard in consensus mode, with cluster-client-mode standalone\n"
     "  --pinned          half of the keys are in pinned databases\n"
     "  --sync            in consensus mode, with synchronous clients: they must be linearizable\n"
+    "  --documents       a quarter of the keys are JSON documents\n"
     "  --repeat          run each history twice: the runs must be equal\n"
     "  --expect TEXT     succeed only if a violation with this text is found\n"
     "  --plant NAME      plant a bug of the table in main.c. Succeed only if its invariant\n"
@@ -207,6 +208,7 @@ static bool settle_plan(struct run *run)
     if (plan->pins && (plan->hides_cluster || plan->restores || plan->has_sync_clients))
         return false;
     if (run->plan.reshapes && run->plan.mode == HISTORY_CLASSIC) return false;
+    if (plan->has_documents && (plan->restores || plan->has_sync_clients)) return false;
     if (run->plan.has_sync_clients && (run->plan.mode == HISTORY_CLASSIC || run->plan.restores))
         return false;
     if (run->plan.has_sync_clients) run->plan.mode = HISTORY_CONSENSUS;
@@ -263,6 +265,8 @@ static bool parse(int count, char **words, struct run *run)
             run->plan.pins = true;
         else if (strcmp(words[i], "--sync") == 0)
             run->plan.has_sync_clients = true;
+        else if (strcmp(words[i], "--documents") == 0)
+            run->plan.has_documents = true;
         else if (strcmp(words[i], "--repeat") == 0)
             run->repeats = true;
         else if (i + 1 < count && parse_valued(run, words[i], words[i + 1]))
@@ -304,6 +308,8 @@ static void run_history(struct run *run, struct history_result *result)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --pinned");
     if (run->plan.has_sync_clients)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --sync");
+    if (run->plan.has_documents)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --documents");
     if (run->plan.restores)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --restore");
     if (run->plan.moves_in)

@@ -44,6 +44,7 @@ deep_runs = {
   'pinned databases': ['--pinned', '--backup', '--histories', '12'],
   'pinned databases while the shape changes': ['--pinned', '--shape', '--histories', '4'],
   'restores': ['--restore', '--histories', '12'],
+  'JSON documents': ['--documents', '--backup', '--histories', '12'],
   'a founder that never shares': ['--shared', '--only', 'switch', '--seed', '31'],
   'lost voters and shards': ['--only', 'lost-voters,lost-shard', '--histories', '6'],
   'a successor that restarts': ['--only', 'successor-restarts', '--histories', '6'],

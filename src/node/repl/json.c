@@ -1,0 +1,116 @@
+/* Valkey without its JSON module, and Eir up to 0.3, cannot hold documents. Most of them skip such
+ * writes while their offset advances, so they would be elected like any good copy.
+ *
+ * Therefore documents and such a replica exclude each other, and whichever came first stays. A
+ * primary takes no first document while its shard has such a node, even a disconnected one. And one
+ * that comes later never syncs, so it has no position with which to be elected.
+ *
+ * Valkey's handshake does not tell whether it has the module. Only the operator can. */
+#include "node/repl/json.h"
+
+#include "base/error_text.h"
+#include "cluster/view.h"
+#include "node/core/events.h"
+#include "node/core/state.h"
+#include "node/repl/follow.h"
+#include "repl/primary.h"
+#include "types/json/document.h"
+
+#define REFUSAL_LOG_PERIOD_MS 60000 /* a refused replica asks again every second */
+
+static bool is_unfit_member(const struct node *node, size_t index)
+{
+    struct cluster_peer_view peer;
+    cluster_peer_view(node->cluster, index, &peer);
+    if (!peer.has_answered || peer.knows_json) return false;
+    return peer.is_eir || !node->config->json_peers_have_module;
+}
+
+static bool is_unfit(const struct node *node, const struct follower_view *view)
+{
+    struct node_id id;
+    if (!view->may_lack_json) return false;
+    if (view->is_eir || !node->config->json_peers_have_module) return true;
+    /* The handshake of release 0.1 is Valkey's. */
+    if (node->cluster == NULL || !node_id_parse(bytes_text(view->node_id), &id)) return false;
+    ptrdiff_t index = cluster_peer_find(node->cluster, &id);
+    return index >= 0 && is_unfit_member(node, (size_t)index);
+}
+
+struct search {
+    const struct node *node;
+    bool has_found;
+};
+
+static void look_for_unfit(void *context, const struct follower_view *view)
+{
+    struct search *search = context;
+    search->has_found |= is_unfit(search->node, view);
+}
+
+bool json_has_unfit_replica(const struct node *node)
+{
+    struct search search = { .node = node };
+    primary_each(node->primary, node->clock.now_ms, look_for_unfit, &search);
+    size_t count = node->cluster == NULL ? 0 : cluster_peer_count(node->cluster);
+    for (size_t i = 1; i < count && !search.has_found; i++)
+        search.has_found = cluster_peer_primary(node->cluster, i) == 0 && is_unfit_member(node, i);
+    return search.has_found;
+}
+
+/* What this node's own primary or AOF holds cannot be refused. A slot import can. */
+bool json_is_refused(const struct call *call)
+{
+    const struct node *node = node_of(call);
+    if (json_totals_read().count > 0) return false;
+    if (call->session == node->follow->stream_session || call->session->kind == SESSION_LOADING)
+        return false;
+    return json_has_unfit_replica(node);
+}
+
+static void tell_refusal(struct node *node, const struct follower_view *view)
+{
+    if (node->clock.now_ms < node->follow->log_json_ms) return;
+    node->follow->log_json_ms = node->clock.now_ms + REFUSAL_LOG_PERIOD_MS;
+    node_emit(node, EVENT_JSON_REPLICA_REFUSED, .node = { .host = view->ip, .port = view->port });
+}
+
+bool json_admit_replica(struct call *call, struct follower *follower)
+{
+    struct node *node = node_of(call);
+    struct follower_view view;
+    follower_look(follower, node->clock.now_ms, &view);
+    if (!view.may_lack_json) return true;
+    json_review_replicas(node);
+    struct json_totals totals = json_totals_read();
+    node->follow->may_have_unfit_replica = true;
+    node->follow->documents_reviewed = totals.created;
+    if (!is_unfit(node, &view)) return true;
+    /* The documents may be gone, but the backlog can still have writes to them. */
+    if (totals.created > 0) follower_deny_partial_sync(follower, "it may be unable to hold JSON");
+    if (totals.count == 0) return true;
+    tell_refusal(node, &view);
+    reply_error(call, error_json_replica_refused);
+    return false;
+}
+
+static void drop_if_unfit(void *context, const struct follower_view *view)
+{
+    struct node *node = context;
+    node->follow->may_have_unfit_replica |= view->may_lack_json;
+    if (!is_unfit(node, view)) return;
+    struct link *link = node_link_find(node, view->link);
+    if (link != NULL) session_close(node->engine, link->session, SESSION_CLOSES_NOW);
+    tell_refusal(node, view);
+}
+
+void json_review_replicas(struct node *node)
+{
+    struct follow *follow = node->follow;
+    if (!follow->may_have_unfit_replica) return;
+    struct json_totals totals = json_totals_read();
+    if (totals.count == 0 && totals.created == follow->documents_reviewed) return;
+    follow->documents_reviewed = totals.created;
+    follow->may_have_unfit_replica = false;
+    primary_each(node->primary, node->clock.now_ms, drop_if_unfit, node);
+}
