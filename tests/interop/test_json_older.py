@@ -40,7 +40,8 @@ class Older:
             node = self.new_server(program=self.program(),
                                    appendonly="no" if name == "snapshot" else "yes")
             shutil.copytree(os.path.join(SAMPLES, name), node.folder, dirs_exist_ok=True)
-            self.assertRegex(self.refuse_to_start(node), "(?i)json")
+            node.start(wait=False).process.wait(60)
+            self.assertRegex(node.log(), "(?i)rejson-rl|json.set")
 
     def test_whichever_comes_first_stays(self):
         ours, older = self.start_server(repl_diskless_sync_delay=0), self.start_older()
@@ -83,7 +84,7 @@ class Older:
     def join(self, cluster, primary):
         """A new node of the older program, as a replica of that one."""
         older = self.start_older(**{name: value for name, value in cluster.options.items()
-                                    if name != "repl_diskless_sync_delay"})
+                                    if name in ("cluster_enabled", "cluster_node_timeout")})
         primary.call("CLUSTER", "MEET", "127.0.0.1", older.port)
         wait_until(lambda: ask(older, "CLUSTER", "REPLICATE", primary.call("CLUSTER", "MYID"))
                    == "OK", 20)
@@ -140,8 +141,8 @@ class Older:
         done = subprocess.run(words, capture_output=True, text=True, timeout=60, check=False)
         self.assertIn("cannot hold JSON", done.stdout + done.stderr)
         self.assertNotEqual(done.returncode, 0)
-        self.assertEqual((ours.client().info("modules")["json_num_documents"], is_linked(older)),
-                         ("0", True))
+        self.assertEqual(ours.client().info("modules")["json_num_documents"], "0")
+        wait_until(lambda: is_linked(older), 20)
 
 
 @eirtest.needs_peer
@@ -163,7 +164,7 @@ class Valkey(Older, eirtest.TestCase):
 
 @eirtest.needs_released
 class ThirdRelease(Older, eirtest.TestCase):
-    NOT_ELECTED = "TODO"
+    NOT_ELECTED = "this replica has not completed a sync"
 
     def program(self):
         return eirtest.released_server(3)

@@ -137,9 +137,10 @@ START_TEST(the_new_commands_notify)
 }
 END_TEST
 
-START_TEST(there_are_no_modules)
+START_TEST(the_only_module_is_json)
 {
-    expect("MODULE LIST", "*0\r\n");
+    expect("MODULE LIST", "*1\r\n*8\r\n$4\r\nname\r\n$4\r\njson\r\n$3\r\nver\r\n:10002\r\n"
+                          "$4\r\npath\r\n$4\r\njson\r\n$4\r\nargs\r\n*0\r\n");
     expect("MODULE LOAD x",
            "-ERR MODULE command not allowed. This server does not support modules\r\n");
 }
@@ -214,7 +215,9 @@ END_TEST
 START_TEST(unsupported_types_fail_without_the_option)
 {
     replay("SET k v");
-    ck_assert(replay_fails("JSON.SET k $ 1"));
+    engine_counters(world->engine)->replays_redis = true;
+    ck_assert(replay_fails("JSON.SET j $ 1"));
+    ck_assert(!replay_fails("jSoN.set j $ 1"));
     ck_assert(replay_fails("ARSET a 0 v"));
     ck_assert(replay_fails("FT.SUGADD s word 1"));
     ck_assert(replay_fails("RENAME a k"));
@@ -227,6 +230,7 @@ START_TEST(a_skipped_value_leaves_none_of_ours_behind)
 {
     static const char *const lines[] = { "RENAME skipped k", "COPY skipped k REPLACE",
                                          "JSON.MSET j $ 1 k $ 2", "VADD k VALUES 1 1 e" };
+    engine_counters(world->engine)->replays_redis = true;
     skip_unsupported();
     for (size_t i = 0; i < COUNT_OF(lines); i++) {
         replay("SET k v");
@@ -264,7 +268,7 @@ int main(void)
         increx_is_propagated_as_its_result,
         increx_does_not_overflow,
         the_new_commands_notify,
-        there_are_no_modules,
+        the_only_module_is_json,
         clients_do_not_get_what_only_redis_has,
         bitop_selects_bits,
         aggregate_count_adds_the_weights,

@@ -14,7 +14,7 @@
 #define FAR    "\x00\xd8\xc3\x2c\xbb\x03\x00\x00" /* the same, little-endian */
 #define END    "\xff\0\0\0\0\0\0\0\0"
 #define KEY    "\x01k"
-#define JSON   "\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03" /* the id of ReJSON-RL */
+#define JSON   "\x81\x45\xe2\x52\x38\xdf\x91\x2c\x04" /* ReJSON-RL in the encoding of Redis 8.8 */
 #define ITEMS  "\x01\x05\x02\x06\x03....\x04.eight..\x05\x03xyz\x00"
 #define ID_1   "\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\1"
 #define ID_2   "\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0\1"
@@ -251,7 +251,7 @@ START_TEST(unsupported_keys_refuse_the_snapshot_at_its_end_or_are_skipped)
     expect(BYTES(MIXED END), ERR_INVALID,
            "Eir does not support the type or module of 3 keys, which 'skip-unsupported-keys yes' "
            "would drop: "
-           "2 ReJSON-RL (\"\\n\\\"\", \"j\"), 1 array (\"x\")");
+           "2 ReJSON-RL v4 (\"\\n\\\"\", \"j\"), 1 array (\"x\")");
     ck_assert(snapshot_reader_is_refused(reader) && !snapshot_reader_is_complete(reader));
     expect(BYTES(MIXED "\xffnonsense"), ERR_CHECKSUM, "differs");
     ck_assert(!snapshot_reader_is_refused(reader));
@@ -309,7 +309,7 @@ START_TEST(payloads_follow_the_same_rules)
     ck_assert_int_eq(restore(BYTES("\x18" FAR "\x01\x01\x01x\x01v" FOOTER("\x51")), &outcome),
                      ERR_MALFORMED);
     ck_assert_int_eq(restore(BYTES("\x07" JSON ITEMS FOOTER("\x0c")), &outcome), ERR_UNSUPPORTED);
-    ck_assert_str_eq(outcome.unsupported_type, "ReJSON-RL");
+    ck_assert_str_eq(outcome.unsupported_type, "ReJSON-RL v4");
     ck_assert_uint_eq(keyspace_count(options.keyspace, 0), 0);
 
     enum dump_checksum replayed = dump_checksum_rule(false, true);
