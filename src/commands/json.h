@@ -20,6 +20,7 @@
     .complexity = "O(N) where N is the size of what the path visits"
 #define JSON_READS  JSON_ROW, .flags = CMD_READ | CMD_FAST, .keys = KEY_AT(1)
 #define JSON_WRITES JSON_ROW, .keys = KEY_AT(1), .key_flags = KEY_RW | KEY_UPDATE
+#define JSON_SHOWS JSON_ROW, .keys = KEY_AT(1), .key_flags = KEY_RW | KEY_ACCESS | KEY_UPDATE
 #define JSON_POPS   JSON_ROW, .keys = KEY_AT(1), .key_flags = KEY_RW | KEY_ACCESS | KEY_DELETE
 #define JSON_DELETES JSON_ROW, .keys = KEY_AT(1), .key_flags = KEY_RW | KEY_DELETE
 
