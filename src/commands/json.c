@@ -151,7 +151,8 @@ void json_propagate(struct call *call)
     if (call_is_replayed(call) || call->is_propagation_overridden) return;
     char name[sizeof("json.strappend")];
     struct bytes few[8];
-    struct bytes *argv = call->argc <= COUNT_OF(few) ? few : memory_alloc(call->argc * sizeof(*argv));
+    struct bytes *argv =
+        call->argc <= COUNT_OF(few) ? few : memory_alloc(call->argc * sizeof(*argv));
     memcpy(argv, call->argv, call->argc * sizeof(*argv));
     argv[0] = bytes_of(name, strlen(call->command->name));
     ensure(argv[0].size <= sizeof(name));

@@ -9,19 +9,19 @@
 #include "types/json/plan.h"
 #include "types/json/select.h"
 
-#define JSON_WRONG_TYPE "WRONGTYPE Not a JSON document key"
-#define JSON_NO_KEY      "NONEXISTENT Document key does not exist"
-#define JSON_SYNTAX      "SYNTAXERR Command syntax error"
+#define JSON_WRONG_TYPE   "WRONGTYPE Not a JSON document key"
+#define JSON_NO_KEY       "NONEXISTENT Document key does not exist"
+#define JSON_SYNTAX       "SYNTAXERR Command syntax error"
 #define JSON_DEFAULT_PATH BYTES(".")
 
 /* Parts of the rows. */
 #define JSON_ROW                                                                                   \
     .acl = ACL_JSON, .group = GROUP_MODULE, .is_ours = true, .since = "1.0.0",                     \
     .complexity = "O(N) where N is the size of what the path visits"
-#define JSON_READS  JSON_ROW, .flags = CMD_READ | CMD_FAST, .keys = KEY_AT(1)
-#define JSON_WRITES JSON_ROW, .keys = KEY_AT(1), .key_flags = KEY_RW | KEY_UPDATE
-#define JSON_SHOWS JSON_ROW, .keys = KEY_AT(1), .key_flags = KEY_RW | KEY_ACCESS | KEY_UPDATE
-#define JSON_POPS   JSON_ROW, .keys = KEY_AT(1), .key_flags = KEY_RW | KEY_ACCESS | KEY_DELETE
+#define JSON_READS   JSON_ROW, .flags = CMD_READ | CMD_FAST, .keys = KEY_AT(1)
+#define JSON_WRITES  JSON_ROW, .keys = KEY_AT(1), .key_flags = KEY_RW | KEY_UPDATE
+#define JSON_SHOWS   JSON_ROW, .keys = KEY_AT(1), .key_flags = KEY_RW | KEY_ACCESS | KEY_UPDATE
+#define JSON_POPS    JSON_ROW, .keys = KEY_AT(1), .key_flags = KEY_RW | KEY_ACCESS | KEY_DELETE
 #define JSON_DELETES JSON_ROW, .keys = KEY_AT(1), .key_flags = KEY_RW | KEY_DELETE
 
 struct json_request {

@@ -186,11 +186,13 @@ static int64_t index_of(const struct json_request *request, const struct json_va
                         const struct json_value *wanted, int64_t *work)
 {
     int64_t stop = request->numbers[1];
-    struct window window = { MAX(request->numbers[0], 0), stop == 0 || stop == -1 ? INT64_MAX : stop };
+    struct window window = { MAX(request->numbers[0], 0),
+                             stop == 0 || stop == -1 ? INT64_MAX : stop };
     struct json_cursor cursor;
     struct json_value element;
     json_cursor_init(&cursor, array, (size_t)window.start);
-    for (int64_t i = window.start; i < window.end && *work >= 0 && json_cursor_next(&cursor, &element); i++)
+    for (int64_t i = window.start;
+         i < window.end && *work >= 0 && json_cursor_next(&cursor, &element); i++)
         if (json_equal(&element, wanted, work)) return i;
     return -1;
 }

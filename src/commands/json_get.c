@@ -65,6 +65,7 @@ static enum json_fault print_paths(struct json_request *request, const struct ge
     for (uint32_t at = get->first_path, taken; at < call->argc; at += MAX(taken, 1u)) {
         if ((taken = take_option(call, at, &ignored)) > 0) continue;
         if (call_arg(call, at).size > JSON_PATH_SIZE_MAX) return JSON_PATH_TOO_LONG;
+        if (into->size > JSON_SELECTED_SIZE_MAX) return JSON_TOO_COSTLY;
         buffer_append_byte(into, at == get->first_path ? '{' : ',');
         json_string_encode(call_arg(call, at), into);
         buffer_append_byte(into, ':');

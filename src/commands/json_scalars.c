@@ -31,7 +31,8 @@ static enum json_fault plan_results(struct json_request *request,
             arithmetic->compute(json_numeric_of(json_value_text(match)), operand, reply);
         if (fault) return fault;
         if (plan->texts.size > 2 * JSON_SIZE_MAX) return JSON_TOO_LARGE;
-        json_plan_replace(plan, match, json_plan_keep(plan, bytes_from(buffer_bytes(reply), start)));
+        json_plan_replace(plan, match,
+                          json_plan_keep(plan, bytes_from(buffer_bytes(reply), start)));
     }
     if (!is_legacy) buffer_append_byte(reply, ']');
     return json_plan_check(plan, request->document);

@@ -95,7 +95,8 @@ static enum json_fault plan_triple(struct json_request *request, uint32_t at)
 {
     const struct bytes *triple = &request->call->argv[at];
     enum json_fault fault = json_plan_parse(&request->plan, &triple[2], 1, &request->argument);
-    if (fault || request->entry == NULL) return fault ? fault : check_root(request, request->argument);
+    if (fault || request->entry == NULL)
+        return fault ? fault : check_root(request, request->argument);
     fault = select_places(request, triple[1]);
     return fault ? fault : plan_set(request);
 }
@@ -237,7 +238,8 @@ static void merge(struct call *call)
 static bool select_or_nothing(struct json_request *request, bool checks_index)
 {
     struct call *call = request->call;
-    enum json_fault fault = json_request_select(request, json_path_argument(call, 2), JSON_TO_WRITE);
+    enum json_fault fault =
+        json_request_select(request, json_path_argument(call, 2), JSON_TO_WRITE);
     enum json_fault miss = request->selection.miss;
     if (!fault && request->path.is_legacy && miss != JSON_NO_MATCH) fault = miss;
     if (!fault && checks_index && miss == JSON_OUT_OF_BOUNDS) fault = miss;
@@ -274,7 +276,7 @@ static void delete_path(struct json_request *request)
     commit_with_count(request, matches->count, "json.del");
 }
 
-static void delete(struct call *call)
+static void delete (struct call *call)
 {
     json_run(call, 3, delete_path);
 }

@@ -200,8 +200,8 @@ void config_translation_fini(struct config_translation *translation)
 
 /* ---- modules ---- */
 
-/* Redis 8 loads these and JSON whether they are used or not. They only add types and commands, so any
- * use of them fails aloud. An unknown module may authenticate clients or filter commands. */
+/* Redis 8 loads these and JSON whether they are used or not. They only add types and commands, so
+ * any use of them fails aloud. An unknown module may authenticate clients or filter commands. */
 const char *config_redis_module_unused(struct bytes path)
 {
     static const char *const bundled[] = { "redisbloom.so", "redisearch.so", "redistimeseries.so" };

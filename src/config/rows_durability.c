@@ -73,7 +73,7 @@ static const struct config_row rows[] = {
       .text = "Whether a snapshot of an unknown RDB version is rejected (strict) or loaded if "
               "possible (relaxed)." },
     { .name = "json.peers-have-module", .kind = &config_bool,
-      CONFIG_FIELD(json_peers_have_module), .preset = "no", .flags = CONFIG_OURS,
+      CONFIG_FIELD(json.peers_have_module), .preset = "no", .flags = CONFIG_OURS,
       .area = CONFIG_AREA_REPLICATION,
       .text = "Whether replicas that run Valkey have valkey-json, and so may get JSON documents.",
       .more = "Eir cannot find that out. With yes, one that lacks the module loses them." },

@@ -152,11 +152,11 @@ static const struct config_row rows[] = {
       .preset = "3000", .max = INT64_MAX, .area = CONFIG_AREA_ENCODING,
       .text = "Maximum size in bytes of a HyperLogLog in the sparse encoding." },
     { .name = "json.max-document-size", .kind = &config_memory,
-      CONFIG_FIELD(json_max_document_size), .preset = "0", .max = INT64_MAX,
+      CONFIG_FIELD(json.max_document_size_bytes), .preset = "0", .max = INT64_MAX,
       .flags = CONFIG_OURS, .area = CONFIG_AREA_ENCODING,
       .text = "Size in bytes beyond which clients cannot grow the text of a JSON document; 0 "
               "means 512 MB, which is also the most." },
-    { .name = "json.max-path-limit", .kind = &config_int, CONFIG_FIELD(json_max_path_limit),
+    { .name = "json.max-path-limit", .kind = &config_int, CONFIG_FIELD(json.max_path_limit),
       .preset = "128", .max = INT32_MAX, .flags = CONFIG_OURS, .area = CONFIG_AREA_ENCODING,
       .text = "How deep clients may nest arrays and objects in a JSON document; more than 1000 "
               "counts as 1000." },

@@ -201,4 +201,11 @@ struct config_renames {
     size_t count;
 };
 
+/* The options whose names begin with "json.". */
+struct config_json {
+    int64_t max_path_limit;
+    int64_t max_document_size_bytes;
+    bool peers_have_module;
+};
+
 #endif

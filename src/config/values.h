@@ -142,11 +142,8 @@ struct config {
     int64_t zset_max_listpack_entries;
     int64_t zset_max_listpack_value_bytes;
     int64_t hll_sparse_max_bytes;
-    int64_t json_max_path_limit;
-    int64_t json_max_document_size;
-    bool json_peers_have_module;
-    int64_t stream_node_max_bytes;
-    int64_t stream_node_max_entries;
+    int64_t stream_node_max_bytes, stream_node_max_entries;
+    struct config_json json;
 
     /* commands: what they do and what is recorded about them */
     unsigned notify_keyspace_events; /* enum config_notify */

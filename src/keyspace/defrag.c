@@ -83,8 +83,8 @@ bool keyspace_defrag_step(struct keyspace *keyspace, struct defrag_walk *walk, s
             struct visit visit = { .counts = counts, .json_offset = walk->json_offset };
             counts->moved += table_vacate_bucket(table, walk->bucket);
             table_visit_bucket(table, walk->bucket, prefetch_entry, NULL);
-            table_visit_bucket(table, walk->bucket, visit.json_offset == 0 ? settle : settle_document,
-                               &visit);
+            table_visit_bucket(table, walk->bucket,
+                               visit.json_offset == 0 ? settle : settle_document, &visit);
             walk->json_offset = visit.has_more ? visit.json_offset + JSON_VACATE_BYTES : 0;
             if (visit.has_more) return true;
         }

@@ -184,8 +184,8 @@ struct replica_view {
 void replica_look(const struct replica *replica, struct replica_view *view);
 /* Whether the view's state is REPLICA_IDLE, without the cost of a whole view. */
 bool replica_is_idle(const struct replica *replica);
-/* Whether Redis writes the history, or the primary refused REPLCONF version, which Valkey knows from
- * 8.0 on. Only that shows a Redis before 7.4. */
+/* Whether Redis writes the history, or the primary refused REPLCONF version, which Valkey knows
+ * from 8.0 on. Only that shows a Redis before 7.4. */
 bool replica_follows_redis(const struct replica *replica);
 /* The word of ROLE: connect, connecting, handshake, sync, connected. */
 const char *replica_state_text(enum replica_state state);

@@ -1,9 +1,9 @@
-/* Fuzzes the JSON parser, paths and commands. Each line of the input is a command, with tabs between
- * its words, or else a text for the parser alone.
+/* Fuzzes the JSON parser, paths and commands. Each line of the input is a command, with tabs
+ * between its words, or else a text for the parser alone.
  *
  * A primary runs the commands on a small and a large document. A replica gets what it propagates,
- * and has its documents rebuilt from their payloads each time, so that they are cut into other runs.
- * Both must keep the same canonical text, in which every value is found where it stands. */
+ * and has its documents rebuilt from their payloads each time, so that they are cut into other
+ * runs. Both must keep the same canonical text, in which every value is found where it stands. */
 #include "commands/commands.h"
 #include "persist/dump.h"
 #include "types/json/document.h"
@@ -11,7 +11,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-#define WORDS_MAX     12
+#define WORDS_MAX           12
 #define COMMANDS_FUZZED_MAX 12
 #define SIZE_FUZZED_MAX     (64 * KIB)
 
@@ -153,7 +153,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     fill(&pair);
     struct bytes input = bytes_of(data, size), line;
     check_parser(input);
-    for (int i = 0; size > 0 && i < COMMANDS_FUZZED_MAX && bytes_next_part(&input, '\n', &line); i++)
+    for (int i = 0; size > 0 && i < COMMANDS_FUZZED_MAX && bytes_next_part(&input, '\n', &line);
+         i++)
         run_line(&pair, line);
     buffer_fini(&pair.texts);
     world_destroy(pair.primary);

@@ -28,8 +28,9 @@ def value_of(rng: random.Random, size: int) -> Any:
 
 
 def children(value: Any) -> list[Place]:
-    keys = value if isinstance(value, dict) else range(len(value)) if isinstance(value, list) else ()
-    return [(value, key) for key in keys]
+    if isinstance(value, list):
+        return [(value, index) for index in range(len(value))]
+    return [(value, name) for name in value] if isinstance(value, dict) else []
 
 
 def below(value: Any, name: str) -> list[Place]:

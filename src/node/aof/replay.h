@@ -12,8 +12,8 @@ struct key;
 
 struct aof_replay {
     /* Results. */
-    bool has_redis_base; /* a snapshot in a version of Redis */
-    bool has_base_of_other; /* neither Valkey nor Eir wrote it, so its JSON writes are not ours */
+    bool has_redis_base;    /* a snapshot in a version of Redis */
+    bool has_base_of_other; /* neither Valkey nor Eir wrote it */
     bool is_done;
     uint64_t size; /* of all files, up to the end of their valid data */
     uint64_t base_size;

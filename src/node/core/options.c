@@ -69,8 +69,8 @@ struct value_rules options_value_rules(const struct node *node)
         .hll_sparse_max_bytes = (size_t)config->hll_sparse_max_bytes,
         .stream_node_max_bytes = (size_t)config->stream_node_max_bytes,
         .stream_node_max_entries = (size_t)config->stream_node_max_entries,
-        .json_depth_max = (unsigned)config->json_max_path_limit,
-        .json_size_max = (size_t)config->json_max_document_size,
+        .json_depth_max = (unsigned)config->json.max_path_limit,
+        .json_size_max = (size_t)config->json.max_document_size_bytes,
     };
 }
 

@@ -23,14 +23,14 @@ static bool is_unfit_member(const struct node *node, size_t index)
     struct cluster_peer_view peer;
     cluster_peer_view(node->cluster, index, &peer);
     if (!peer.has_answered || peer.knows_json) return false;
-    return peer.is_eir || !node->config->json_peers_have_module;
+    return peer.is_eir || !node->config->json.peers_have_module;
 }
 
 static bool is_unfit(const struct node *node, const struct follower_view *view)
 {
     struct node_id id;
     if (!view->may_lack_json) return false;
-    if (view->is_eir || !node->config->json_peers_have_module) return true;
+    if (view->is_eir || !node->config->json.peers_have_module) return true;
     /* The handshake of release 0.1 is Valkey's. */
     if (node->cluster == NULL || !node_id_parse(bytes_text(view->node_id), &id)) return false;
     ptrdiff_t index = cluster_peer_find(node->cluster, &id);

@@ -1,8 +1,8 @@
 /* Loading the parts of a backup, or only measuring them. */
 #include "node/restore/part.h"
 
-#include "base/error_text.h"
 #include "base/ensure.h"
+#include "base/error_text.h"
 #include "base/memory.h"
 #include "base/number.h"
 #include "cluster/view.h"
@@ -136,7 +136,8 @@ static void take_key(void *context, uint32_t db, const struct entry *entry)
     struct restore_parts *parts = part->parts;
     part->has_finished_value = true;
     measure_key(parts, db, entry);
-    part->has_refused_json |= entry_type(entry) == VALUE_JSON && json_has_unfit_replica(parts->node);
+    part->has_refused_json |=
+        entry_type(entry) == VALUE_JSON && json_has_unfit_replica(parts->node);
     if (parts->is_dry_run)
         drop_key(parts->scratch, db, entry, CHANGE_DELETED);
     else if (part->has_refused_json || is_outdated(part, db, entry_key(entry)))

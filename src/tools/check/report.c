@@ -87,7 +87,8 @@ void check_report_visit(void *context, const struct snapshot_sighting *sighting)
         if (sighting->is_relaxed) report->support->later_version = (int)sighting->number;
         break;
     case SNAPSHOT_SEES_FIELD:
-        if (bytes_equal(sighting->name, BYTES("valkey-ver"))) report->support->has_redis_json = false;
+        if (bytes_equal(sighting->name, BYTES("valkey-ver")))
+            report->support->has_redis_json = false;
         break;
     case SNAPSHOT_SEES_MODULE: break;
     }

@@ -66,7 +66,8 @@ void check_support_add_command(struct check_support *support, uint32_t db, const
 {
     struct bytes name = argv[0];
     struct foreign_write write;
-    if (aof_is_json_write(name) && (!support->has_redis_json || aof_json_write_is_ours(name))) return;
+    if (aof_is_json_write(name) && (!support->has_redis_json || aof_json_write_is_ours(name)))
+        return;
     if (aof_foreign_write(argv, argc, &write)) {
         /* Only Redis 8 has commands of other types that are no module's. */
         support->is_of_redis |= bytes_index_of(name, '.') < 0;

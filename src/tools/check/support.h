@@ -10,7 +10,7 @@
 /* Start with all zero, and set `is_aof`. */
 struct check_support {
     bool is_aof; /* a key may be met many times, so the names of unsupported ones are remembered */
-    bool is_of_redis; /* Redis 7.4 or later has written it, or a part of it */
+    bool is_of_redis;    /* Redis 7.4 or later has written it, or a part of it */
     bool has_redis_json; /* its JSON writes are those of Redis, of any version */
     struct aof_foreign_keys keys;
     struct snapshot_losses losses;

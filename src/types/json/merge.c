@@ -148,7 +148,8 @@ enum json_fault json_plan_merge(struct json_plan *plan, struct json_value *targe
     if (count == 0) return JSON_OK;
     json_values_sort(targets, count);
     if (!is_affordable(targets, count, patch)) return JSON_TOO_COSTLY;
-    for (size_t i = 0; i < count; i++) plan->depth = MAX(plan->depth, targets[i].depth + patch.depth);
+    for (size_t i = 0; i < count; i++)
+        plan->depth = MAX(plan->depth, targets[i].depth + patch.depth);
     if (plan->depth > plan->limits.depth_max) return JSON_TOO_DEEP;
 
     struct nest nest = { .next = targets, .end = targets + count, .whole = patch };

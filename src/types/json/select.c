@@ -302,7 +302,8 @@ static void select_at(struct search *search, const struct json_step *step,
         break;
     case STEP_SLICE:
         if (type != JSON_ARRAY) search->miss = JSON_NOT_ARRAY;
-        if (type == JSON_ARRAY && goes_on(search, work_for(value))) select_slice(search, step, value);
+        if (type == JSON_ARRAY && goes_on(search, work_for(value)))
+            select_slice(search, step, value);
         break;
     case STEP_FILTER:
         if (type == JSON_ARRAY)

@@ -23,10 +23,11 @@ ROWS = [{"id": number, "name": "row %d" % number} for number in range(3000)]
 # Cases that the recording marks as faults of valkey-json, in which Eir answers otherwise.
 DIFFERENT = {
     "parse-041", "parse-048", "parse-049",  # bad or too deep, and refused
-    "number-007", "number-021", "number-022", "number-023",  # 3 is an integer, however it came about
+    "number-007", "number-021", "number-022", "number-023",  # 3 is an integer, whatever made it
     "number-024", "number-028", "number-035", "number-036",  # the reply is the stored number
     "number-031", "array-028", "set-059",  # a write that fails changes nothing
-    "path-007", "path-017", "path-018", "path-019", "path-054", "path-060", "path-113", "filter-062",
+    "path-007", "path-017", "path-018", "path-019", "path-054", "path-060", "path-113",
+    "filter-062",  # malformed, like those
     "filter-029",  # matches come in the order of the document
     "get-021", "key-018",
 }

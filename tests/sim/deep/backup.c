@@ -86,7 +86,8 @@ static void see_record(void *context, const struct snapshot_sighting *sighting)
     struct check *check = context;
     const struct ledger *ledger = check->deep->ledger;
     const struct snapshot_record *record = sighting->record;
-    struct bytes value = record->type == VALUE_JSON ? look_in_document(record->object) : record->text;
+    struct bytes value =
+        record->type == VALUE_JSON ? look_in_document(record->object) : record->text;
     check->key_count++;
     if (check->deep->backup_tool->named_by[record->slot] != check->who + 1)
         deep_violate(check->deep, "wrong snapshot: n%u has a key of another's slot", check->who);
