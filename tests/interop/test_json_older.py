@@ -41,7 +41,7 @@ class Older:
                                    appendonly="no" if name == "snapshot" else "yes")
             shutil.copytree(os.path.join(SAMPLES, name), node.folder, dirs_exist_ok=True)
             node.start(wait=False).process.wait(60)
-            self.assertRegex(node.log(), "(?i)rejson-rl|json.set")
+            self.assertRegex(node.log(), "ReJSON-RL|jSoN.set|2 json")
 
     def test_whichever_comes_first_stays(self):
         ours, older = self.start_server(repl_diskless_sync_delay=0), self.start_older()

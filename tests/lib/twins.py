@@ -13,6 +13,10 @@ import re
 
 from resp_client import Client, Push
 
+# HELLO of Eir names JSON as a second module, which the Valkey of the tests has not loaded.
+JSON_MODULE = re.compile(rb"(modules\r\n)\*2(\r\n.{0,99}?args\r\n\*0\r\n)"
+                         rb"(?:\*8|%4)\r\n\$4\r\nname\r\n\$4\r\njson\r\n.*?\*0\r\n", re.DOTALL)
+
 END = "end-of-the-script"
 IDS_FROM = 300
 
@@ -87,9 +91,14 @@ class Conversation:
             data = re.sub(rb":%d\r\n" % client_id, b":" + label + b"\r\n", data)
             data = re.sub(rb"\bid=%d " % client_id, b"id=" + label + b" ", data)
         data = data.replace(b"127.0.0.1:%d" % self.port, b"addr-of-server")
+        data = without_json_module(data)
         for pattern, text in mask:
             data = re.sub(pattern, text, data)
         return data
+
+
+def without_json_module(data):
+    return JSON_MODULE.sub(rb"\1*1\2", data)
 
 
 def split(request):

@@ -227,8 +227,8 @@ class WritesOfRedis(eirtest.TestCase):
     def follow(self, **options):
         primary = MockPrimary(rdb_files.snapshot(document(b"d", b"[1]"), magic=b"REDIS0012"))
         self.addCleanup(primary.close)
-        replica = self.start_server(replicaof="127.0.0.1 %d" % primary.listener.getsockname()[1],
-                                    **options)
+        replica = self.start_server(replicaof="127.0.0.1 %d" % primary.address[1], **options)
+        primary.accept()
         primary.sync_in_full()
         wait_until(lambda: replica.call("EXISTS", "d"))
         return primary, replica
