@@ -16,7 +16,7 @@
 
 /* Parts of the rows. */
 #define JSON_ROW                                                                                   \
-    .acl = ACL_JSON, .group = GROUP_MODULE, .is_ours = true, .since = "1.0.0",                     \
+    .acl = ACL_JSON, .group = GROUP_MODULE, .since = "1.0.0",                                      \
     .complexity = "O(N) where N is the size of what the path visits"
 #define JSON_READS   JSON_ROW, .flags = CMD_READ | CMD_FAST, .keys = KEY_AT(1)
 #define JSON_WRITES  JSON_ROW, .keys = KEY_AT(1), .key_flags = KEY_RW | KEY_UPDATE

@@ -180,10 +180,10 @@ static void mget(struct call *call)
 const struct command json_get_commands[] = {
     { .name = "json.get", .run = get, .arity = -2, JSON_READS,
       .args = "key [INDENT=indent] [NEWLINE=newline] [SPACE=space] [NOESCAPE] [path...]",
-      .summary = "Returns the values at paths of a document as JSON text." },
+      .summary = "Returns the values at paths of a document as JSON text.", .is_ours = true },
     { .name = "json.mget", .run = mget, .arity = -3, JSON_ROW, .flags = CMD_READ | CMD_FAST,
       .keys = KEY_RANGE(1, -2, 1), .args = "key... path",
-      .summary = "Returns the values at one path of several documents." },
+      .summary = "Returns the values at one path of several documents.", .is_ours = true },
     { 0 },
 };
 /* clang-format on */

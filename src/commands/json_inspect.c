@@ -221,27 +221,27 @@ static void debug_help(struct call *call)
 /* clang-format off */
 static const struct command debug_commands[] = {
     { .name = "depth", .run = debug_depth, .arity = 3, DEBUG_READS, .args = "key",
-      .summary = "Returns how deep the deepest value of a document lies." },
+      .summary = "Returns how deep the deepest value of a document lies.", .is_ours = true },
     { .name = "fields", .run = debug_fields, .arity = -3, DEBUG_READS, .args = "key [path]",
-      .summary = "Returns the number of values inside values of a document." },
+      .summary = "Returns the number of values inside values of a document.", .is_ours = true },
     { .name = "help", .run = debug_help, .arity = 2, JSON_ROW, .flags = CMD_READ,
-      .summary = "Returns helpful text about the different subcommands." },
+      .summary = "Returns helpful text about the different subcommands.", .is_ours = true },
     { .name = "memory", .run = debug_memory, .arity = -3, DEBUG_READS, .args = "key [path]",
-      .summary = "Returns the memory of a document, or of values in it." },
+      .summary = "Returns the memory of a document, or of values in it.", .is_ours = true },
     { 0 },
 };
 
 const struct command json_inspect_commands[] = {
     { .name = "json.debug", .arity = -2, JSON_ROW, .subcommands = debug_commands,
-      .summary = "A container for commands that measure a document." },
+      .summary = "A container for commands that measure a document.", .is_ours = true },
     { .name = "json.objkeys", .run = objkeys, .arity = -2, JSON_READS, .args = "key [path]",
-      .summary = "Returns the names of the members of objects in a document." },
+      .summary = "Returns the names of the members of objects in a document.", .is_ours = true },
     { .name = "json.objlen", .run = objlen, .arity = -2, JSON_READS, .args = "key [path]",
-      .summary = "Returns the number of members of objects in a document." },
+      .summary = "Returns the number of members of objects in a document.", .is_ours = true },
     { .name = "json.resp", .run = resp, .arity = -2, JSON_READS, .args = "key [path]",
-      .summary = "Returns values of a document as nested replies." },
+      .summary = "Returns values of a document as nested replies.", .is_ours = true },
     { .name = "json.type", .run = type, .arity = -2, JSON_READS, .args = "key [path]",
-      .summary = "Returns the type of values in a document." },
+      .summary = "Returns the type of values in a document.", .is_ours = true },
     { 0 },
 };
 /* clang-format on */

@@ -163,18 +163,19 @@ static void strappend(struct call *call)
 /* clang-format off */
 const struct command json_scalar_commands[] = {
     { .name = "json.numincrby", .run = numincrby, .arity = 4, .flags = CMD_WRITE | CMD_FAST,
-      JSON_SHOWS, .args = "key path number:double", .summary = "Adds to numbers in a document." },
+      JSON_SHOWS, .args = "key path number:double", .summary = "Adds to numbers in a document.",
+      .is_ours = true },
     { .name = "json.nummultby", .run = nummultby, .arity = 4, .flags = CMD_WRITE | CMD_FAST,
       JSON_SHOWS, .args = "key path number:double",
-      .summary = "Multiplies numbers in a document." },
+      .summary = "Multiplies numbers in a document.", .is_ours = true },
     { .name = "json.strappend", .run = strappend, .arity = -3,
       .flags = CMD_WRITE | CMD_DENY_OOM | CMD_FAST, JSON_WRITES, .args = "key [path] json",
-      .summary = "Appends a JSON string to strings in a document." },
+      .summary = "Appends a JSON string to strings in a document.", .is_ours = true },
     { .name = "json.strlen", .run = string_length, .arity = -2, JSON_READS, .args = "key [path]",
-      .summary = "Returns the length in bytes of strings in a document." },
+      .summary = "Returns the length in bytes of strings in a document.", .is_ours = true },
     { .name = "json.toggle", .run = toggle, .arity = -2,
       .flags = CMD_WRITE | CMD_DENY_OOM | CMD_FAST, JSON_SHOWS, .args = "key [path]",
-      .summary = "Negates booleans in a document." },
+      .summary = "Negates booleans in a document.", .is_ours = true },
     { 0 },
 };
 /* clang-format on */
