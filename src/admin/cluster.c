@@ -107,6 +107,10 @@ static bool setslot_action(struct call *call, struct cluster_order *order)
         reply_error(call, SETSLOT_MISUSE);
         return false;
     }
+    if (order->set_slot != SET_SLOT_NODE && node_of(call)->config->standalone.proxy_port != 0) {
+        reply_error(call, error_proxy_key_migration);
+        return false;
+    }
     /* Whether this node owns the slot is answered before whether the other one is known, so the
      * core gets what is no id too: cut short, to be nobody's, and named in the refusal. */
     struct bytes text = call_arg(call, 4);

@@ -8,6 +8,7 @@
 
 #include "admin/rows.h"
 #include "base/memory.h"
+#include "engine/intercept.h"
 #include "node/core/state.h"
 
 enum shown {
@@ -42,7 +43,7 @@ static const struct info_section sections[] = {
 };
 
 /* All sections that these words ask for, as a mask. */
-static unsigned sections_wanted(const struct bytes *words, size_t count)
+static unsigned sections_wanted(const struct bytes *words, size_t count, bool is_for_proxy)
 {
     unsigned wanted = 0;
     for (size_t i = 0; i < count; i++) {
@@ -52,6 +53,8 @@ static unsigned sections_wanted(const struct bytes *words, size_t count)
             bool is_named = bytes_is_word(words[i], sections[at].name);
             bool is_in = (is_all && sections[at].shown & SHOWN_BY_ALL) ||
                          (is_default && sections[at].shown & SHOWN_BY_DEFAULT);
+            /* This node's keys are only a part. The proxy adds them up if they are asked for. */
+            if (is_for_proxy && sections[at].print == info_keyspace) is_in = false;
             if (is_named || is_in) wanted |= 1u << at;
         }
     }
@@ -62,7 +65,8 @@ static void print_sections(struct node *node, const struct bytes *words, size_t 
                            struct info_sink sink)
 {
     static const struct bytes by_default = { .data = "default", .size = 7 };
-    unsigned wanted = count > 0 ? sections_wanted(words, count) : sections_wanted(&by_default, 1);
+    unsigned wanted =
+        sections_wanted(count > 0 ? words : &by_default, MAX(count, (size_t)1), sink.is_for_proxy);
     struct buffer *into = sink.info;
     for (size_t at = 0; at < COUNT_OF(sections); at++) {
         if ((wanted & 1u << at) == 0) continue;
@@ -90,7 +94,8 @@ static void run_info(struct call *call)
     int64_t reserved = (int64_t)text.capacity;
     memory_waits(MEMORY_REPLIES, reserved);
     struct info_sink sink = { .info = &text, .hides_cluster = !call_sees_cluster(call),
- .hides_primary = !call_sees_primary(call) };
+                              .hides_primary = !call_sees_primary(call),
+                              .is_for_proxy = call_origin(call) != ORIGIN_DIRECT };
     print_sections(node_of(call), call->argv + 1, call->argc - 1, sink);
     reply_verbatim(call, buffer_bytes(&text));
     memory_waits(MEMORY_REPLIES, -reserved);

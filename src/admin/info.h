@@ -50,6 +50,7 @@ struct info_sink {
     struct metric_page *page; /* NULL: INFO is printed */
     bool hides_cluster;       /* from this reader: see call_sees_cluster */
     bool hides_primary;       /* see call_sees_primary */
+    bool is_for_proxy;        /* to this reader the whole cluster is one primary */
 };
 
 /* A line for each row. */

@@ -10,6 +10,7 @@
 #include "node/core/state.h"
 #include "node/load.h"
 #include "node/migrate/migrate.h"
+#include "node/proxy/proxy.h"
 #include "node/relay/relay.h"
 #include "node/repl/follow.h"
 #include "node/restore/restore.h"
@@ -78,6 +79,46 @@ static void print_relay(const struct node *node, struct info_sink *sink)
     info_add(sink, rows, COUNT_OF(rows));
 }
 
+static void print_proxy(const struct node *node, struct info_sink *sink)
+{
+    if (!config_has_slots(node->config)) return;
+    struct proxy_view proxy = proxy_look(node);
+    const struct traffic *traffic = &node->traffic;
+    const struct info_row rows[] = {
+        { "eir_proxy_served_hops", INT(proxy.served_count),
+          GAUGE("eir_proxy_served_hops",
+                "Connections on which nodes with proxy-port forward to this one; they count in "
+                "connected_clients") },
+        { "eir_proxy_clients", INT(proxy.client_count),
+          GAUGE("eir_proxy_clients", "Clients of this node's proxy-port") },
+        { "eir_proxy_waiting_clients", INT(proxy.waiting_count),
+          GAUGE("eir_proxy_waiting_clients", "Clients of proxy-port that wait for a primary") },
+        { "eir_proxy_hops", INT(proxy.hop_count),
+          GAUGE("eir_proxy_hops",
+                "Connections that this node has opened for them; they count against maxclients") },
+        { "eir_proxy_hops_opened", INT(traffic->proxy_hops_opened),
+          COUNTER("eir_proxy_hops_opened_total", "Connections opened for clients of proxy-port") },
+        { "eir_proxy_hop_failures", INT(traffic->proxy_hop_failures),
+          COUNTER("eir_proxy_hop_failures_total", "Failed attempts to open such a connection") },
+        { "eir_proxy_requests", INT(traffic->proxy_requests),
+          COUNTER("eir_proxy_requests_total", "Requests of proxy-port that were forwarded") },
+        { "eir_proxy_retries", INT(traffic->proxy_retries),
+          COUNTER("eir_proxy_retries_total",
+                  "Forwarded requests that a node has sent back without running them") },
+        { "eir_proxy_timeouts", INT(traffic->proxy_timeouts),
+          COUNTER("eir_proxy_timeouts_total",
+                  "Requests that got MASTERDOWN, having found no primary in proxy-timeout") },
+        { "eir_proxy_lost_clients", INT(traffic->proxy_clients_lost),
+          COUNTER("eir_proxy_lost_clients_total",
+                  "Clients closed because a primary was lost with their write or blocking pop") },
+        { "eir_proxy_lost_subscribers", INT(traffic->proxy_feed_gaps),
+          COUNTER("eir_proxy_lost_subscribers_total",
+                  "Subscribers closed because they may have missed a keyspace notification or a "
+                  "message of a shard channel") },
+    };
+    info_add(sink, rows, node->config->standalone.proxy_port != 0 ? COUNT_OF(rows) : 1);
+}
+
 void info_clients(struct node *node, struct info_sink *sink)
 {
     const struct engine_counters *counters = engine_counters(node->engine);
@@ -120,6 +161,7 @@ void info_clients(struct node *node, struct info_sink *sink)
     print_pause(node, sink);
     info_waits(node, sink);
     print_relay(node, sink);
+    print_proxy(node, sink);
 }
 
 /* ---- Persistence -------------------------------------------------------------------------- */

@@ -192,7 +192,7 @@ void info_replication(struct node *node, struct info_sink *sink)
 {
     struct replica_view view;
     replica_look(node->replica, &view);
-    bool is_replica = view.state != REPLICA_IDLE;
+    bool is_replica = view.state != REPLICA_IDLE && !sink->is_for_proxy;
     const struct info_row rows[] = {
         { "role", TEXT(is_replica || sink->hides_primary ? "slave" : "master") },
         { "master_link_status", TEXT("down") },

@@ -56,6 +56,7 @@ void cluster_group_view(const struct cluster *cluster, struct group_view *view)
     const struct group *group = cluster->group;
     *view = (struct group_view){ .mode = cluster->mode->kind, .reason = reason_of(cluster) };
     view->recoveries = group->recoveries;
+    view->paused_tenure = group->paused_tenure;
     view->is_applicant = group->is_applicant;
     view->hears_leader = group->is_applicant && hears_leader(cluster);
     if (!group_is_active(group)) return;

@@ -5,7 +5,7 @@
 #include "base/number.h"
 #include "commands/patterns.h"
 #include "commands/rows.h"
-#include "engine/call.h"
+#include "engine/intercept.h"
 #include "keyspace/inline.h"
 #include <stdio.h>
 
@@ -130,16 +130,6 @@ static bool cursor_read(struct bytes text, uint64_t *cursor)
     int64_t number;
     if (number_parse(text, &number) && number < 0) return false;
     return number_parse_loose(text, cursor);
-}
-
-static void scan(struct call *call)
-{
-    struct scan scan = { .call = call, .count = SCAN_COUNT_DEFAULT, .slot = -1 };
-    if (!cursor_read(call_arg(call, 1), &scan.cursor)) {
-        reply_error(call, "ERR invalid cursor");
-        return;
-    }
-    if (parse_options(&scan, false)) scan_keys(&scan, pattern_slot(call, scan.pattern));
 }
 
 static void keys(struct call *call)
@@ -273,6 +263,62 @@ static void clusterscan(struct call *call)
         return;
     }
     if (call_slot_is_served(call, cursor.slot)) reply_cluster_scan(&scan, &cursor);
+}
+
+/* --- SCAN -------------------------------------------------------------------------------- */
+
+/* Through the proxy a cursor goes from node to node, and must be exact in JavaScript:
+ *
+ *    52           38 37                14 13     0
+ *   | config epoch  | position in the slot | slot |
+ *
+ * A position depends on the hash key of a process. With another epoch the slot is begun again. */
+#define EPOCH_SHIFT 38
+#define EPOCH_MASK  0x7fff
+
+/* The position's high bits are its fine ones, so they become zero again after some buckets. */
+static bool scan_to_short_position(struct scan *scan, struct cursor *cursor)
+{
+    bool has_more = scan_slots(scan, cursor);
+    for (scan->count = 1; has_more && cursor->place >> EPOCH_SHIFT != 0;)
+        has_more = scan_slots(scan, cursor);
+    return has_more;
+}
+
+static void scan_for_proxy(struct scan *scan)
+{
+    struct call *call = scan->call;
+    uint32_t db = (uint32_t)call->session->db;
+    uint64_t epoch = engine_permit(call->engine)->config_epoch & EPOCH_MASK;
+    struct cursor cursor = { .slot = (uint32_t)(scan->cursor % SLOT_COUNT) };
+    if (scan->cursor >> EPOCH_SHIFT == epoch)
+        cursor.place = scan->cursor & ((UINT64_C(1) << EPOCH_SHIFT) - 1);
+    if (keyspace_is_pinned(call->keyspace, db))
+        scan->slot = (int32_t)(cursor.slot = pinned_slot(db));
+
+    struct output_mark start = resp_begin(call->writer);
+    struct output_mark keys = resp_begin(call->writer);
+    uint64_t next = 0;
+    if (scan_to_short_position(scan, &cursor))
+        next = cursor.place == 0 ? cursor.slot : epoch << EPOCH_SHIFT | cursor.place;
+    resp_end_array(call->writer, keys, scan->found);
+    char text[NUMBER_TEXT_MAX];
+    resp_insert_bulk(call->writer, start, bytes_of(text, number_print_unsigned(next, text)));
+    resp_end_array(call->writer, start, 2);
+}
+
+static void scan(struct call *call)
+{
+    struct scan scan = { .call = call, .count = SCAN_COUNT_DEFAULT, .slot = -1 };
+    if (!cursor_read(call_arg(call, 1), &scan.cursor)) {
+        reply_error(call, "ERR invalid cursor");
+        return;
+    }
+    if (!parse_options(&scan, false)) return;
+    if (call_origin(call) == ORIGIN_HOP)
+        scan_for_proxy(&scan);
+    else
+        scan_keys(&scan, pattern_slot(call, scan.pattern));
 }
 
 /* clang-format off */

@@ -17,6 +17,22 @@ static const char *check_sentinel_name(struct bytes text)
 
 /* clang-format off */
 static const struct config_row rows[] = {
+    { .name = "proxy-port", .kind = &config_int, CONFIG_FIELD(standalone.proxy_port),
+      .preset = "0", .max = 65535, .flags = CONFIG_OURS, .area = CONFIG_AREA_LISTEN,
+      .text = "TCP port on which any client can use a sharded cluster; 0 disables it.",
+      .more = "The node forwards each request to the primary of its slot. It needs consensus "
+              "mode." },
+    { .name = "proxy-split-databases", .kind = &config_database_set,
+      CONFIG_FIELD(standalone.proxy_split_databases), .preset = "", .flags = CONFIG_OURS,
+      .area = CONFIG_AREA_CLIENTS,
+      .text = "Databases in which proxy-port splits MGET, MSET, DEL and similar commands by slot.",
+      .more = "They are not atomic then, and a pipeline keeps its order only for each key. This is "
+              "meant for caches." },
+    { .name = "proxy-timeout", .kind = &config_int, CONFIG_FIELD(standalone.proxy_timeout_ms),
+      .preset = "5000", .min = 100, .max = 3600000, .flags = CONFIG_OURS,
+      .area = CONFIG_AREA_CLIENTS,
+      .text = "Milliseconds for which a request on proxy-port waits for a primary.",
+      .more = "It then gets MASTERDOWN, and has not run." },
     { .name = "primary-port", .kind = &config_int, CONFIG_FIELD(standalone.primary_port),
       .preset = "0", .max = 65535, .flags = CONFIG_OURS, .area = CONFIG_AREA_LISTEN,
       .text = "TCP port that leads to the primary on every node; 0 disables it.",
@@ -44,6 +60,7 @@ const struct config_table config_table_standalone = {
     .rows = rows,
     .count = COUNT_OF(rows),
     .title = "CLIENTS THAT KNOW NO CLUSTER",
-    .intro = "These ports need cluster-client-mode standalone. They listen on the addresses of "
-             "bind, and accept plain connections if port is set and TLS if tls-port is.",
+    .intro = "proxy-port needs cluster-client-mode cluster, and the other two need standalone. "
+             "They listen on the addresses of bind, and accept plain connections if port is set "
+             "and TLS if tls-port is.",
 };

@@ -9,6 +9,9 @@ enum config_client_mode { CONFIG_CLIENTS_CLUSTER, CONFIG_CLIENTS_STANDALONE };
 struct config_standalone {
     enum config_client_mode cluster_client_mode;
     int64_t primary_port;
+    int64_t proxy_port;
+    struct database_set proxy_split_databases;
+    int64_t proxy_timeout_ms;
     int64_t sentinel_port;
     char *sentinel_name;
     struct config_secret sentinel_password; /* empty: none */

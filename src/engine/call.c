@@ -3,6 +3,7 @@
 #include "base/error_text.h"
 #include "base/memory.h"
 #include "base/number.h"
+#include "engine/intercept.h"
 #include "engine/internal.h"
 #include "keyspace/inline.h"
 #include <stdarg.h>
@@ -207,6 +208,9 @@ void reply_error_bytes(struct call *call, struct bytes text, bool is_new)
 
 bool call_is_in_cluster(const struct call *call)
 {
+    if (call_origin(call) == ORIGIN_HOP &&
+        keyspace_is_pinned(call->keyspace, (uint32_t)call->session->db))
+        return false;
     return call->engine->permit.is_cluster;
 }
 
@@ -235,6 +239,7 @@ bool call_may_create_json(struct call *call)
 bool call_sees_cluster(const struct call *call)
 {
     const struct permit *permit = &call->engine->permit;
+    if (call_origin(call) != ORIGIN_DIRECT) return false;
     return permit->is_cluster || (permit->hides_cluster && call->session->has_cluster_view);
 }
 
@@ -336,6 +341,7 @@ bool call_block(struct call *call, enum block_reason reason, time_ms deadline_ms
 {
     if (call->session->kind != SESSION_CLIENT) return false;
     if (call->session->flags & (SESSION_EXECUTING | SESSION_MULTI)) return false;
+    if (deadline_ms != TIME_NEVER) deadline_ms -= call->session->intercept.waited_ms;
     session_block(call->engine, call->session, reason, deadline_ms, timed_out);
     return true;
 }

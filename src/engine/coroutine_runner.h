@@ -50,7 +50,8 @@ static inline bool request_runs_script(const struct session *session,
                                        const struct command_entry *entry)
 {
     if (entry == NULL || !(entry->flags & (CMD_RUNS | CMD_IS_EXEC))) return false;
-    if (session->kind != SESSION_CLIENT) return false;
+    if (session->kind != SESSION_CLIENT || session->intercept.origin == ORIGIN_PROXY_PORT)
+        return false;
     if (entry->flags & CMD_IS_EXEC) return session->queue_flags_any & CMD_RUNS;
     return !(session->flags & SESSION_MULTI);
 }

@@ -2,6 +2,7 @@
 #include "base/ensure.h"
 #include "base/error_text.h"
 #include "base/number.h"
+#include "engine/intercept.h"
 #include "engine/internal.h"
 #include "engine/multi.h"
 #include "engine/wait/synchronous.h"
@@ -121,11 +122,12 @@ static void answer_refusal(struct call *call, const struct refusal *refusal)
 {
     bool is_exec = call->entry->flags & CMD_IS_EXEC;
     note_refusal(call);
-    if (is_exec && refusal->slot < 0 && !refusal->is_redirect) {
+    bool is_taken = session_takes_refusal(call->engine, call->session, refusal->text);
+    if (!is_taken && is_exec && refusal->slot < 0 && !refusal->is_redirect) {
         abort_exec(call, refusal->text);
         return;
     }
-    reply_error(call, refusal->text);
+    if (!is_taken) reply_error(call, refusal->text);
     if (is_exec) multi_discard(call->engine, call->session);
 }
 
@@ -338,6 +340,32 @@ static enum executed check_call(struct engine *engine, struct call *call, struct
     return EXECUTED;
 }
 
+/* The interceptor has the request, and its reply is not this call's to mute. */
+static enum executed leave_to_interceptor(struct engine *engine, struct session *session)
+{
+    session->active_ms = engine->clock.now_ms;
+    session->blocked.wait.previous = WAIT_NONE;
+    session->flags &= ~(uint32_t)SESSION_REPLY_SKIP;
+    return EXECUTED;
+}
+
+static inline void begin_call(struct engine *engine, struct call *call, struct session *session,
+                              const struct batch_item *item, const struct bytes *argv)
+{
+    call_init(call, engine, session, item->entry, argv, item->argc);
+    if (item->key_index > 0) {
+        call->first_key_index = item->key_index;
+        call->key_count = item->key_count;
+        call->key_step = (uint32_t)item->entry->key_step;
+        struct key *keys = &engine->batch.keys[item->key_at];
+        batch_keys_in(engine->keyspace, keys, item->key_count, session);
+        call->first_key = keys;
+    }
+    call->source = batch_item_source(item);
+    prepare_access(engine, session);
+    session->last_command = item->entry;
+}
+
 enum executed engine_run_request(struct engine *engine, struct session *session,
                                  const struct batch_item *item, const struct bytes *argv)
 {
@@ -345,19 +373,8 @@ enum executed engine_run_request(struct engine *engine, struct session *session,
     uint64_t start = engine->ticks_last;
     size_t output_before = session->output.size;
     uint64_t reply_from = session_output_end(session);
-    call_init(&call, engine, session, item->entry, argv, item->argc);
-    if (item->key_index > 0) {
-        call.first_key_index = item->key_index;
-        call.key_count = item->key_count;
-        call.key_step = (uint32_t)item->entry->key_step;
-        struct key *keys = &engine->batch.keys[item->key_at];
-        batch_keys_in(engine->keyspace, keys, item->key_count, session);
-        call.first_key = keys;
-    }
-    call.source = batch_item_source(item);
-    prepare_access(engine, session);
+    begin_call(engine, &call, session, item, argv);
 
-    session->last_command = item->entry;
     struct refusal refusal; /* large: not cleared as a whole */
     refusal.slot = -1;
     refusal.wait = WAIT_NONE;
@@ -370,6 +387,13 @@ enum executed engine_run_request(struct engine *engine, struct session *session,
     /* Rights come first: who lacks them waits for nothing, and no key is evicted for it. */
     struct acl_verdict permissions = { ACL_ALLOWED, 0 };
     if (session->flags & SESSION_RESTRICTED && is_sound) permissions = acl_check_call(&call);
+    if (session->intercept.by != NULL) {
+        enum offer offer =
+            session->intercept.by->offer(&call, is_sound && !permissions.reason, &refusal);
+        if (offer == OFFER_WAITS) return MUST_WAIT;
+        if (offer == OFFER_TAKEN) return leave_to_interceptor(engine, session);
+        is_checked = offer == OFFER_DECLINED;
+    }
     if (is_sound && is_checked && !permissions.reason &&
         check_call(engine, &call, &refusal) == MUST_WAIT)
         return MUST_WAIT;

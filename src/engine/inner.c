@@ -19,14 +19,30 @@ static const char *refused_by_cluster(const struct permit *permit, uint32_t flag
     return NULL;
 }
 
+/* A client of the proxy does not know which slots share a node. What would work only until the next
+ * slot move must fail at once. */
+static const char *refused_on_hop(const struct engine *engine, const struct call *call,
+                                  const struct slot_keys *keys)
+{
+    const struct command_entry *entry = call->entry;
+    if (keys->slot >= 0) {
+        bool is_declared = keys->slot == call->slot && !engine->running->intercept.has_slot;
+        return is_declared && !keys->is_crossing ? NULL : error_proxy_script_key;
+    }
+    bool uses_keys = entry->flags & (CMD_READ | CMD_WRITE) && entry->acl & ACL_KEYSPACE;
+    return uses_keys && entry->key_shape == KEYS_ABSENT ? error_proxy_whole_database : NULL;
+}
+
 /* On entry call->slot is the slot of the declared keys; on return it is that of the call's keys. */
 static const char *refused_by_slot(struct engine *engine, struct call *call, struct inner *inner)
 {
     if (!engine->permit.is_cluster) return NULL;
     struct slot_keys keys =
         refusal_slot_of(engine, (uint32_t)call->session->db, call->entry, call->argv, call->argc);
-    if (keys.slot < 0) return NULL;
-    const char *text = refused_by_cluster(&engine->permit, call->entry->flags);
+    bool is_on_hop = engine->running->intercept.origin == ORIGIN_HOP;
+    const char *text = is_on_hop ? refused_on_hop(engine, call, &keys) : NULL;
+    if (text != NULL || keys.slot < 0) return text;
+    text = refused_by_cluster(&engine->permit, call->entry->flags);
     /* A script that began under the lease reads data that were current when it was called. */
     if (text == NULL && engine->permit.reads_need_lease &&
         !engine_coroutine(engine)->began_leased &&

@@ -6,6 +6,7 @@
 #include "base/ensure.h"
 #include "base/error_text.h"
 #include "base/number.h"
+#include "engine/intercept.h"
 #include "engine/internal.h"
 #include "engine/multi.h"
 #include <stdarg.h>
@@ -137,6 +138,11 @@ static struct slot_keys slot_find(struct engine *engine, const struct call *call
         slot_of_request(engine, db, call->entry, call->argv, call->argc, &keys);
     }
     return keys;
+}
+
+struct slot_keys refusal_slot_of_call(const struct call *call)
+{
+    return slot_find(call->engine, call);
 }
 
 static uint32_t missing_of_request(struct engine *engine, uint32_t db,
@@ -344,6 +350,8 @@ static void decide_cluster(struct engine *engine, const struct call *call, uint3
     bool is_write = flags & CMD_WRITE;
     bool has_lease = permit_has_lease(permit, call->now_ms);
     struct slot_keys keys = slot_find(engine, call);
+    const struct interception *intercept = &call->session->intercept;
+    if (keys.slot < 0 && intercept->has_slot) slot_add(&keys, intercept->slot);
     refusal->slot = keys.slot;
     /* A script that does not say whether it writes cannot wait once it has begun. */
     bool may_write = flags & (CMD_RUNS | CMD_IS_EXEC) && flags & CMD_MAY_REPLICATE;
@@ -405,6 +413,7 @@ void refusal_set_unserved(struct refusal *refusal, bool is_write, const char *wh
 bool call_sees_primary(const struct call *call)
 {
     const struct permit *permit = &call->engine->permit;
+    if (call_origin(call) != ORIGIN_DIRECT) return true;
     if (permit->is_replica) return false;
     if (!permit->hides_cluster || call->session->has_cluster_view) return true;
     return refusal_why_unserved(permit, true) == NULL &&
@@ -483,8 +492,10 @@ bool call_slot_is_served(struct call *call, unsigned slot)
 bool call_is_slot_here(const struct call *call, unsigned slot)
 {
     struct refusal refusal;
+    /* The proxy follows no ASK, and so would miss the keys that have left. */
+    if (call_origin(call) == ORIGIN_HOP) return call->engine->permit.verdicts[slot] == SLOT_SERVED;
     decide_lone_slot(call, slot, &refusal);
-    return refusal.text[0] == '\0';
+    return refusal.text[0] == '\0' && refusal.wait == WAIT_NONE;
 }
 
 /* --- the state of the server ------------------------------------------------------------- */
@@ -492,6 +503,22 @@ bool call_is_slot_here(const struct call *call, unsigned slot)
 static bool session_is_listener(const struct session *session)
 {
     return session->flags & SESSION_MONITOR || session->kind == SESSION_REPLICA;
+}
+
+static bool is_barred_subscriber(const struct session *session, uint32_t flags)
+{
+    return session->writer.protocol == 2 && session_is_subscriber(session) &&
+           !(flags & CMD_IN_PUBSUB);
+}
+
+bool refusal_of_subscriber(const struct call *call, struct refusal *refusal)
+{
+    if (!is_barred_subscriber(call->session, call->entry->flags)) return false;
+    refuse_format(refusal,
+                  "ERR Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT "
+                  "/ RESET are allowed in this context",
+                  call->entry->name);
+    return true;
 }
 
 uint32_t refusal_stops(const struct engine *engine)
@@ -540,7 +567,7 @@ static const char *refused_by_state(const struct engine *engine, const struct se
     if (permit->lacks_replicas && is_write && !permit->is_replica) return too_few_replicas;
     if (permit->is_replica && permit->is_replica_read_only && is_write)
         return "READONLY You can't write against a read only replica.";
-    if (session->writer.protocol == 2 && session_is_subscriber(session) && !(flags & CMD_IN_PUBSUB))
+    if (is_barred_subscriber(session, flags))
         return ""; /* the text names the command */
     if (permit->is_stale && !is_stale_ok)
         return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
@@ -665,12 +692,6 @@ void refusal_find(struct engine *engine, const struct call *call, struct refusal
         return;
     }
     refusal->wait = WAIT_NONE;
-    if (text[0] != '\0') {
-        refuse(refusal, text);
-        return;
-    }
-    refuse_format(refusal,
-                  "ERR Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT "
-                  "/ RESET are allowed in this context",
-                  call->entry->name);
+    refuse(refusal, text);
+    if (text[0] == '\0') (void)refusal_of_subscriber(call, refusal);
 }

@@ -32,6 +32,8 @@ uint32_t database_after(const struct keyspace *keyspace, uint32_t db,
 struct slot_keys refusal_slot_of(struct engine *engine, uint32_t db,
                                  const struct command_entry *entry, const struct bytes *argv,
                                  uint32_t argc);
+/* The same for a call. An EXEC stands for its transaction. */
+struct slot_keys refusal_slot_of_call(const struct call *call);
 bool refusal_serves(struct engine *engine, const struct call *call, const struct slot_keys *keys);
 /* The command flags that the server's state may refuse or delay. A command with none of them is
  * checked only for its slot, on the slow path as on the fast one. A condition that is missing here

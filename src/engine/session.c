@@ -1,5 +1,6 @@
 /* What happens to a session while it lives: offered for sending, blocked, closed, listed. */
 #include "base/ensure.h"
+#include "engine/intercept.h"
 #include "engine/internal.h"
 
 void session_has_output(struct engine *engine, struct session *session)
@@ -18,6 +19,9 @@ void session_close(struct engine *engine, struct session *session, enum session_
 void session_end_input(struct engine *engine, struct session *session)
 {
     session->has_ended = true;
+    const struct interceptor *interceptor = session->intercept.by;
+    if (interceptor != NULL && interceptor->end_input != NULL)
+        interceptor->end_input(engine, session);
     /* A worker that gave up during CLIENT PAUSE or a failover could not tell that from waiting for
      * an element; Valkey pops nothing for it either. */
     bool is_paused = session->blocked.reason == BLOCK_PAUSED &&
@@ -37,6 +41,7 @@ bool session_has_requests(const struct session *session)
 {
     if (session->kind != SESSION_CLIENT || session->close != SESSION_STAYS) return false;
     if (session->flags & (SESSION_IMPORTS | SESSION_EXPORTS)) return false;
+    if (session->intercept.forwarded_count > 0) return true;
     switch ((enum block_reason)session->blocked.reason) {
     case BLOCK_NONE: return list_link_is_in(&session->work_link);
     case BLOCK_KEYS:
@@ -44,6 +49,7 @@ bool session_has_requests(const struct session *session)
     case BLOCK_PAUSED:
     case BLOCK_LAST:
     case BLOCK_SCRIPT:
+    case BLOCK_PROXY:
     case BLOCK_HOST: return true;
     }
     ensure_unreachable();
@@ -82,6 +88,7 @@ const char *session_user_name(const struct session *session)
 /* With BLOCK_PAUSED and BLOCK_SCRIPT the caller knows the wait reason, and counts it. */
 static const uint8_t wait_of_block[] = {
     [BLOCK_LAST] = WAIT_END_OF_TURN,
+    [BLOCK_PROXY] = WAIT_PROXY,
     [BLOCK_KEYS] = WAIT_KEYS,
     [BLOCK_WAIT] = WAIT_ACKS,
     [BLOCK_HOST] = WAIT_DEFERRED_REPLY,
@@ -147,7 +154,8 @@ size_t session_memory(const struct session *session)
     size_t texts = text_memory(session->name) + text_memory(session->library_name) +
                    text_memory(session->library_version);
     return sizeof(*session) + texts + session->input.capacity + output_memory(&session->output) +
-           session->queue_bytes + session->held_bytes + session->watch_bytes;
+           session->queue_bytes + session->held_bytes + session->watch_bytes +
+           session->intercept.reply_bytes;
 }
 
 /* --- by id ------------------------------------------------------------------------------- */

@@ -13,6 +13,7 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "base/output.h"
+#include "engine/interception.h"
 #include "engine/wait/statistics.h"
 #include "keyspace/watch.h"
 #include "resp/reply.h"
@@ -70,6 +71,7 @@ enum session_flag {
     SESSION_REPLICATES = 1 << 25,
     SESSION_IMPORTS = 1 << 26, /* connections of slot migrations: their bytes are the node's */
     SESSION_EXPORTS = 1 << 27,
+    SESSION_INTERCEPTED = 1 << 28, /* no request takes the fast path: intercept.h */
     SESSION_MEMBER = 1 << 29,     /* logged in as ENGINE_MEMBER: may also run CMD_IMPORTS */
     SESSION_RESTRICTED = 1 << 30, /* its user may not do everything: engine/acl/acl.h */
 };
@@ -96,6 +98,7 @@ enum block_reason {
     BLOCK_PAUSED, /* its next command waits, unparsed, for a reason of wait/reasons.h */
     BLOCK_LAST,   /* the same, until the turn ends: CMD_LAST */
     BLOCK_SCRIPT, /* the same, until scripts let it; or its own is suspended (coroutine.h) */
+    BLOCK_PROXY,  /* the same, until other nodes have answered: intercept.h */
     BLOCK_KEYS,   /* BLPOP and its family */
     BLOCK_WAIT,   /* WAIT, WAITAOF */
     BLOCK_HOST,   /* a row of the folders above answers later */
@@ -177,6 +180,7 @@ struct session {
     uint32_t shard_channel_count;        /* SSUBSCRIBE */
     struct tracking_client *tracking;    /* owned; NULL: it does not track */
     struct blocked blocked;
+    struct interception intercept;
     struct deferred_reply *deferred; /* owned; NULL: none, see wait/deferred.h */
 
     /* For WAIT: where the stream stood after its last write; set by whoever streams. */

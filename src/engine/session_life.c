@@ -1,6 +1,7 @@
 /* How a session begins and ends, and how RESET makes a new one of an old one. */
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "engine/intercept.h"
 #include "engine/internal.h"
 #include "engine/multi.h"
 #include "engine/wait/deferred.h"
@@ -79,7 +80,7 @@ void session_reset_state(struct engine *engine, struct session *session)
     monitor_forget(engine, session);
     tracking_stop(engine, session);
     session->flags &= SESSION_UNIX | SESSION_TLS | SESSION_CAPA_REDIRECT | SESSION_KNOWS_MULTI |
-                      SESSION_REPLICATES;
+                      SESSION_REPLICATES | SESSION_INTERCEPTED;
     session->db = 0;
     session->writer.protocol = 2;
     char *name = session->name;
@@ -105,6 +106,8 @@ static void leave_to_script(struct engine *engine, struct session *session)
 void session_destroy(struct engine *engine, struct session *session)
 {
     ensure(session->magic == SESSION_MAGIC);
+    if (session->intercept.by != NULL) session->intercept.by->destroy(engine, session);
+    session->intercept.by = NULL;
     if (session->is_suspended) {
         leave_to_script(engine, session);
         return;

@@ -12,6 +12,7 @@
 #include "base/memory.h"
 #include "base/number.h"
 #include "engine/input.h"
+#include "engine/intercept.h"
 #include "engine/internal.h"
 #include "engine/words.h"
 #include "resp/plain.h"
@@ -255,7 +256,9 @@ static void refuse_input(struct engine *engine, struct feed *feed, const struct 
     batch_run(engine);
     if (feed->is_halted) return;
     feed->is_halted = true;
-    if (session->is_suspended) { /* it is read again behind the script */
+    bool is_forwarding = session->intercept.forwarded_count > 0;
+    if (is_forwarding) session_await_proxy(engine, session);
+    if (session->is_suspended || is_forwarding) { /* it is read again behind their replies */
         request_parser_fini(&session->parser);
         request_parser_init(&session->parser);
         return;

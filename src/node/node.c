@@ -52,6 +52,7 @@
 #include "node/core/switches.h"
 #include "node/load.h"
 #include "node/migrate/migrate.h"
+#include "node/proxy/proxy.h"
 #include "node/relay/relay.h"
 #include "node/repl/compat.h"
 #include "node/repl/cutover.h"
@@ -130,10 +131,12 @@ static const struct service *const services[] = {
     &snapshot_jobs_service, /* gives those that have just started their first slice */
 
     &relay_service, /* before clients, to which it hands connections and their first bytes */
+    &proxy_service, /* before clients too: it lets those go on whose replies have come */
 
     /* Nothing depends on the order among these. */
     &clients_service,
     &relay_hop_service,
+    &proxy_hop_service,
     &role_change_service,
     &limits_service,
     &limit_events_service,

@@ -27,6 +27,7 @@
 #include "node/core/permit.h"
 #include "node/core/state.h"
 #include "node/migrate/quiesce.h"
+#include "node/proxy/proxy.h"
 #include "node/relay/relay.h"
 #include "node/repl/feed.h"
 #include "node/snapshot/snapshots.h"
@@ -37,6 +38,8 @@
 /* In consensus mode any node then passes on the leadership and its vote, in a second each. The core
  * keeps those limits itself, so this one has a margin. */
 #define PASS_ON_MS 2500
+/* For other nodes' proxies to learn which of their requests have not run. */
+#define LAST_REPLIES_MS 100
 /* Between two saves that fail: this, and as long as the last one took, for those who read. */
 #define SAVE_AGAIN_MS 1000
 
@@ -192,6 +195,7 @@ static bool stop_must_wait(struct node *node)
     struct stop *stop = &node->stop;
     time_ms now_ms = node->clock.now_ms;
     if (!stop->hand_over_done && now_ms < stop->hand_over_by_ms) return true;
+    if (proxy_prepare_stop(node) && now_ms < stop->hand_over_by_ms + LAST_REPLIES_MS) return true;
     if (relay_delays_stop(node) && now_ms < stop->hand_over_by_ms) return true;
     if (!wait_is_set(node->engine, WAIT_SHUTDOWN) || node_is_replica(node)) return false;
     struct catching_up replicas = look_at_replicas(node, false);

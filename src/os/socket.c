@@ -214,6 +214,12 @@ enum err socket_read_pipe(int fd, char *into, size_t capacity, size_t *got)
     return read_result(read(fd, into, capacity), got);
 }
 
+void socket_reset_at_close(int fd)
+{
+    struct linger linger = { .l_onoff = 1, .l_linger = 0 };
+    (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger));
+}
+
 void socket_end_output(int fd)
 {
     (void)shutdown(fd, SHUT_WR); /* if it is broken, reading will tell */

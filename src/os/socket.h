@@ -21,6 +21,8 @@ NODISCARD enum err socket_set_nonblocking(int fd);
 void socket_set_keepalive(int fd, int seconds);
 /* The socket takes no more while so many bytes have not left it. */
 void socket_limit_unsent(int fd, int size);
+/* Closing it sends a reset, and discards what has not been sent. */
+void socket_reset_at_close(int fd);
 /* The peer reads an end of file behind what has been sent. */
 void socket_end_output(int fd);
 

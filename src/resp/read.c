@@ -101,27 +101,47 @@ static enum resp_result payload_read(struct bytes input, const struct resp_head 
     return RESP_READY;
 }
 
+/* The usual reply, a bulk string, without the checks that other heads need. 0: it is another. */
+static size_t short_bulk_size(struct bytes input)
+{
+    if (input.size < 6 || input.data[0] != '$' || input.data[1] == '0') return 0;
+    size_t at = 1, size = 0;
+    for (; at < 9 && at < input.size - 2 && input.data[at] >= '0' && input.data[at] <= '9'; at++)
+        size = size * 10 + (size_t)(input.data[at] - '0');
+    size_t total = at + size + 4;
+    if (at == 1 || total > input.size || memcmp(input.data + at, "\r\n", 2) != 0) return 0;
+    return memcmp(input.data + total - 2, "\r\n", 2) == 0 ? total : 0;
+}
+
+enum resp_result resp_skip_on(struct bytes input, struct resp_progress *progress, size_t *consumed)
+{
+    /* No stack is needed to count the values. */
+    for (size_t pending = progress->pending + 1; pending > 0; progress->pending = pending - 1) {
+        struct bytes rest = bytes_from(input, progress->size);
+        size_t total = short_bulk_size(rest);
+        if (total == 0) {
+            struct resp_head head;
+            struct bytes payload;
+            enum resp_result result = resp_head_read(rest, &head);
+            if (result != RESP_READY) return result;
+            total = head.consumed;
+            if (has_payload(head.type) && !is_null(&head))
+                result = payload_read(rest, &head, &payload, &total);
+            if (result != RESP_READY) return result;
+            if (is_aggregate(head.type)) pending += item_count(&head);
+            if (head.type == RESP_ATTRIBUTE) pending++;
+        }
+        progress->size += total;
+        pending--;
+    }
+    *consumed = progress->size;
+    *progress = (struct resp_progress){ 0 };
+    return RESP_READY;
+}
+
 enum resp_result resp_skip(struct bytes input, size_t *consumed)
 {
-    size_t at = 0;
-    size_t pending = 1; /* values that must still come; no stack is needed to count them */
-    while (pending > 0) {
-        struct resp_head head;
-        struct bytes rest = bytes_from(input, at);
-        enum resp_result result = resp_head_read(rest, &head);
-        if (result != RESP_READY) return result;
-        size_t total = head.consumed;
-        if (has_payload(head.type) && !is_null(&head)) {
-            struct bytes payload;
-            result = payload_read(rest, &head, &payload, &total);
-            if (result != RESP_READY) return result;
-        }
-        at += total;
-        if (is_aggregate(head.type)) pending += item_count(&head);
-        if (head.type != RESP_ATTRIBUTE) --pending;
-    }
-    *consumed = at;
-    return RESP_READY;
+    return resp_skip_on(input, &(struct resp_progress){ 0 }, consumed);
 }
 
 /* --- Values --- */

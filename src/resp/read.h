@@ -55,6 +55,13 @@ enum resp_result resp_head_read(struct bytes input, struct resp_head *head);
 /* Finds the end of the first reply in `input`; attributes belong to the reply behind them. Keeps
  * nothing: what is incomplete is looked at again from its start. */
 enum resp_result resp_skip(struct bytes input, size_t *consumed);
+/* The same for a reply that comes in pieces, each of which is looked at once. `input` is the reply
+ * so far. `progress` is all zero at first, and again after RESP_READY. */
+struct resp_progress {
+    size_t size;    /* of the values that are complete */
+    size_t pending; /* values that must still come, less one */
+};
+enum resp_result resp_skip_on(struct bytes input, struct resp_progress *progress, size_t *consumed);
 
 /* A reply as a tree. Nulls of RESP2 ($-1, *-1) are of type RESP_NULL too. */
 struct resp_value {

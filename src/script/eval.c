@@ -32,17 +32,16 @@ static bool compile(struct scripts *scripts, struct compilation *compilation)
     return script_prepare(&scripts->eval, compile_in_lua, compilation, COMPILE_TIMEOUT_MS);
 }
 
-struct script *script_make(struct call *call, struct bytes text, const char *digest, bool is_kept)
+/* NULL: see scripts->error. */
+static struct script *make(struct scripts *scripts, struct bytes text, const char *digest,
+                           bool is_kept)
 {
-    struct scripts *scripts = call_scripts(call);
     uint32_t flags;
     struct compilation compilation;
     buffer_clear(&scripts->error);
     if (!first_line_read(text, &flags, &compilation.code, &scripts->error) ||
-        !compile(scripts, &compilation)) {
-        reply_error_bytes(call, buffer_bytes(&scripts->error), true);
+        !compile(scripts, &compilation))
         return NULL;
-    }
     struct script *script = memory_alloc(sizeof(*script));
     *script = (struct script){ .text = bytes_copy_text(text),
                                .size = text.size,
@@ -52,6 +51,33 @@ struct script *script_make(struct call *call, struct bytes text, const char *dig
     memcpy(script->digest, digest, sizeof(script->digest));
     cache_add(&scripts->cache, &scripts->eval, script);
     return script;
+}
+
+struct script *script_make(struct call *call, struct bytes text, const char *digest, bool is_kept)
+{
+    struct scripts *scripts = call_scripts(call);
+    struct script *script = make(scripts, text, digest, is_kept);
+    if (script == NULL) reply_error_bytes(call, buffer_bytes(&scripts->error), true);
+    return script;
+}
+
+bool scripts_add_source(struct scripts *scripts, struct bytes text)
+{
+    char digest[DIGEST_SIZE + 1];
+    script_digest(text, digest);
+    struct script *script = cache_find(&scripts->cache, bytes_of(digest, DIGEST_SIZE));
+    if (script == NULL) return make(scripts, text, digest, false) != NULL;
+    cache_use(&scripts->cache, script);
+    return true;
+}
+
+bool scripts_find_source(struct scripts *scripts, struct bytes digest, struct bytes *text)
+{
+    struct script *script = cache_find(&scripts->cache, digest);
+    if (script == NULL) return false;
+    cache_use(&scripts->cache, script);
+    *text = bytes_of(script->text, script->size);
+    return true;
 }
 
 /* --- a script as a command ---------------------------------------------------------------- */

@@ -19,6 +19,12 @@ void scripts_destroy(struct scripts *scripts);
  * that is less. */
 void scripts_limit_memory(struct scripts *scripts, size_t bytes, size_t memory_total);
 
+/* Caches a script as EVAL would, and returns false if it does not compile. No script may be
+ * suspended. */
+bool scripts_add_source(struct scripts *scripts, struct bytes text);
+/* The source of a cached script, borrowed until the cache changes. It counts as a use. */
+bool scripts_find_source(struct scripts *scripts, struct bytes digest, struct bytes *text);
+
 /* Function libraries are part of the dataset: they are saved, loaded and dropped with the keys. */
 /* Returns the source of each library; borrowed until a library changes. */
 const struct bytes *scripts_libraries(struct scripts *scripts, size_t *count);

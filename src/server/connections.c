@@ -104,11 +104,12 @@ static bool send_plain(struct server *server, struct connection *connection)
     }
 }
 
-/* Where a change of role closes clients, they may be in the middle of a pipeline. */
+/* Clients that a failover closes may be in the middle of a pipeline. */
 static void end_flushed(struct server *server, struct connection *connection)
 {
-    if (config_hides_cluster(node_config(server->node)) &&
-        (connection_is_of_client(connection) || connection->kind == CONNECTION_RELAY)) {
+    if (connection->kind == CONNECTION_PROXIED ||
+        (config_hides_cluster(node_config(server->node)) &&
+         (connection_is_of_client(connection) || connection->kind == CONNECTION_RELAY))) {
         if (connection->secure != NULL) secure_shutdown(server, connection);
         lingering_adopt(server, connection->handle);
         connection->handle = LOOP_HANDLE_NONE;
@@ -151,7 +152,7 @@ static bool wants_tls(struct server *server, const struct connection *connection
     const struct config *config = node_config(server->node);
     if (connection->kind == CONNECTION_PRIMARY || connection->kind == CONNECTION_SOURCE)
         return config->tls_replication;
-    if (connection->kind == CONNECTION_RELAY) return effect->is_tls;
+    if (connection_kind_is_hop(connection->kind)) return effect->is_tls;
     if (connection->kind != CONNECTION_BUS) return config->tls_cluster;
     return config->tls_cluster || bus_gate_requires_tls(server, connection->peer);
 }
@@ -312,6 +313,7 @@ static void accept_tls(struct server *server, struct connection *connection,
 static enum connection_kind kind_of_listener(uint64_t tag)
 {
     if (tag == TAG_PRIMARY_LISTENER) return CONNECTION_RELAYED;
+    if (tag == TAG_PROXY_LISTENER) return CONNECTION_PROXIED;
     if (tag == TAG_SENTINEL_LISTENER) return CONNECTION_SENTINEL;
     return tag == TAG_BUS_LISTENER ? CONNECTION_BUS : CONNECTION_CLIENT;
 }
@@ -320,9 +322,8 @@ void connection_accepted(struct server *server, const struct loop_event *event)
 {
     const struct config *config = node_config(server->node);
     enum connection_kind kind = kind_of_listener(event->tag);
-    /* These two speak what the client ports speak. If that is both, the first byte tells. */
-    bool may_be_tls =
-        (kind == CONNECTION_RELAYED || kind == CONNECTION_SENTINEL) && config->tls_port != 0;
+    /* The others speak what the client ports speak. If that is both, the first byte tells. */
+    bool may_be_tls = kind != CONNECTION_CLIENT && kind != CONNECTION_BUS && config->tls_port != 0;
     struct endpoint_names *names = names_of(server, event);
     names->is_tls = event->tag == TAG_TLS_LISTENER || (may_be_tls && config->port == 0);
     if ((names->is_tls || may_be_tls) && server->encryption.keyring.setup == NULL) {
@@ -374,13 +375,15 @@ static void connection_made(struct server *server, struct connection *connection
                             const struct loop_event *event)
 {
     int64_t keepalive_s = node_config(server->node)->tcp_keepalive_s;
-    if (connection->kind != CONNECTION_RELAY)
+    if (!connection_kind_is_hop(connection->kind))
         loop_prefer(server->loop, event->handle); /* a link of the bus, or to our primary */
     else if (keepalive_s > 0)
         loop_set_keepalive(server->loop, event->handle, (int)keepalive_s);
     dialing_destroy(connection->dialing);
     connection->dialing = NULL;
     struct endpoint_names *names = names_of(server, event);
+    /* Short-lived clients would leave all local ports in TIME_WAIT. */
+    if (connection->kind == CONNECTION_HOP) socket_reset_at_close(names->fd);
     names->is_tls = connection->secure != NULL;
     if (names->is_tls)
         secure_begin(server, connection, names);

@@ -17,8 +17,9 @@
 #define TAG_BUS_LISTENER    (UINT64_MAX - 1)
 #define TAG_TLS_LISTENER    (UINT64_MAX - 3)
 #define TAG_PRIMARY_LISTENER  (UINT64_MAX - 4)
-#define TAG_SENTINEL_LISTENER (UINT64_MAX - 5)
-#define TAG_LINGERING (UINT64_MAX - 6)
+#define TAG_PROXY_LISTENER    (UINT64_MAX - 5)
+#define TAG_SENTINEL_LISTENER (UINT64_MAX - 6)
+#define TAG_LINGERING (UINT64_MAX - 7)
 #define TAG_IS_LISTENER(tag) ((tag) >= TAG_SENTINEL_LISTENER)
 
 /* In questions to the resolver: the rest is the token of NODE_RESOLVE, no connection number. */
@@ -58,6 +59,7 @@ enum purpose {
     FOR_TLS,
     FOR_UNIX,
     FOR_PRIMARY,
+    FOR_PROXY,
     FOR_SENTINEL,
     FOR_BUS,
     FOR_FORMER_BUS,

@@ -26,7 +26,8 @@ static bool may_move(const struct connection *connection)
 {
     bool is_of_application = connection->kind == CONNECTION_CLIENT ||
                              connection->kind == CONNECTION_RELAYED ||
-                             connection->kind == CONNECTION_RELAY;
+                             connection->kind == CONNECTION_PROXIED ||
+                             connection_kind_is_hop(connection->kind);
     return is_of_application && connection->is_up && !connection->stays_on_main;
 }
 

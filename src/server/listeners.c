@@ -41,6 +41,7 @@ static int64_t port_of(const struct config *config, enum purpose purpose)
     if (purpose == FOR_BUS) return config->cluster_enabled ? config_bus_port(config) : 0;
     if (purpose == FOR_FORMER_BUS) return config_other_bus_port(config);
     if (purpose == FOR_PRIMARY) return config->standalone.primary_port;
+    if (purpose == FOR_PROXY) return config->standalone.proxy_port;
     if (purpose == FOR_SENTINEL) return config->standalone.sentinel_port;
     return purpose == FOR_TLS ? config->tls_port : config->port;
 }
@@ -68,6 +69,7 @@ static enum err listeners_add(void *context, const struct socket_address *addres
                                      [FOR_TLS] = TAG_TLS_LISTENER,
                                      [FOR_UNIX] = TAG_CLIENT_LISTENER,
                                      [FOR_PRIMARY] = TAG_PRIMARY_LISTENER,
+                                     [FOR_PROXY] = TAG_PROXY_LISTENER,
                                      [FOR_SENTINEL] = TAG_SENTINEL_LISTENER,
                                      [FOR_BUS] = TAG_BUS_LISTENER,
                                      [FOR_FORMER_BUS] = TAG_BUS_LISTENER };
@@ -165,6 +167,7 @@ static bool listeners_add_unix(struct server *server)
 static const char *const port_names[] = {
     [FOR_CLIENTS] = "tcp", [FOR_TLS] = "tls", [FOR_BUS] = "cluster",
     [FOR_PRIMARY] = "primary-port", [FOR_SENTINEL] = "sentinel-port",
+    [FOR_PROXY] = "proxy-port",
 };
 
 static bool port_is_allowed(const struct config *config, enum purpose purpose)
@@ -179,6 +182,10 @@ static bool port_is_allowed(const struct config *config, enum purpose purpose)
     if (port != 0 && (purpose == FOR_PRIMARY || purpose == FOR_SENTINEL) && !is_standalone) {
         log_warning("Option %s needs cluster-enabled yes and cluster-client-mode standalone",
                     port_names[purpose]);
+        return false;
+    }
+    if (port != 0 && purpose == FOR_PROXY && !config_has_slots(config)) {
+        log_warning("Option proxy-port needs cluster-enabled yes and cluster-client-mode cluster");
         return false;
     }
     return true;

@@ -67,7 +67,8 @@ static void handshake_destroy(struct node_job *job)
 void secure_attach(struct server *server, struct connection *connection, struct tls_link *link)
 {
     ensure(connection->secure == NULL);
-    bool is_client = connection_is_of_client(connection) || connection->kind == CONNECTION_RELAY;
+    bool is_client =
+        connection_is_of_client(connection) || connection_kind_is_hop(connection->kind);
     struct handshake *handshake = memory_alloc(sizeof(*handshake));
     *handshake = (struct handshake){
         .job = { .queue = is_client ? QUEUE_CLIENT_HANDSHAKES : QUEUE_PEER_HANDSHAKES,

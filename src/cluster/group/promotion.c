@@ -31,6 +31,7 @@ static void request_promotion(struct cluster *cluster, const struct metadata_sha
     if (position_exists(cluster))
         request.position =
             (struct shard_position){ cluster->facts.epoch.config_epoch, cluster->facts.offset };
+    cluster->group->paused_tenure = kind == PROMOTION_PLANNED ? shard->primary.version : 0;
     request_submit(cluster, PURPOSE_PROMOTION, &request);
 }
 

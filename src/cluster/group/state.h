@@ -220,6 +220,7 @@ struct group {
     uint64_t consent_tenure;  /* the version of the tenure that it is to replace */
     time_ms files_noted_ms;
     uint64_t recoveries;
+    uint64_t paused_tenure; /* see group_view.h */
     struct in_sync_state in_sync;
     struct sync_record sync_record;
     struct durability durability;

@@ -86,6 +86,14 @@ bool acl_session_log_in(struct engine *engine, struct session *session, struct b
     return true;
 }
 
+void acl_session_assume(struct session *session, const struct acl_user *user)
+{
+    session->user = NULL;
+    session->flags &= ~(uint32_t)SESSION_RESTRICTED;
+    if (user != NULL) session_set_user(session, user);
+    session->is_authenticated = session->has_logged_in = true;
+}
+
 void acl_session_certified(struct engine *engine, struct session *session, struct bytes names)
 {
     struct bytes last = BYTES_EMPTY;

@@ -73,6 +73,8 @@ void acl_session_begin(struct engine *engine, struct session *session);
 /* Returns false, and leaves the session unchanged, if authentication fails. */
 bool acl_session_log_in(struct engine *engine, struct session *session, struct bytes name,
                         struct bytes password);
+/* For a session of another node, which has authenticated the client. NULL: no user at all. */
+void acl_session_assume(struct session *session, const struct acl_user *user);
 /* Authenticates a session by its verified TLS certificate. `names` are the certificate's names,
  * each followed by a zero byte; the first that is an enabled user is taken. */
 void acl_session_certified(struct engine *engine, struct session *session, struct bytes names);

@@ -106,6 +106,16 @@ static bool is_priority(const struct session *session)
     return session->is_priority;
 }
 
+static bool is_of_proxy_port(const struct session *session)
+{
+    return session->intercept.origin == ORIGIN_PROXY_PORT;
+}
+
+static bool is_of_proxy(const struct session *session)
+{
+    return session->intercept.origin == ORIGIN_HOP || session->intercept.origin == ORIGIN_FEED;
+}
+
 /* In the order of CLIENT LIST. Letters of things that do not exist here may be asked for. */
 static const struct flag_letter flag_letters[] = {
     { 'O', is_monitor },     { 'S', is_replica },
@@ -119,6 +129,7 @@ static const struct flag_letter flag_letters[] = {
     { 'T', is_no_touch },    { 'I', is_import_source },
     { 'i', imports },        { 'E', exports },
     { 'y', is_synchronous }, { 'H', is_priority },
+    { 'X', is_of_proxy_port }, { 'h', is_of_proxy },
 };
 
 static void print_flags(const struct session *session, struct buffer *into)
@@ -551,6 +562,7 @@ static bool matches(const struct client_filter *filter, const struct call *call,
 {
     if (filter->skips_me && session == call->session) return false;
     if (session->kind == SESSION_SCRIPT || session->kind == SESSION_LOADING) return false;
+    if (is_of_proxy(session) && is_of_proxy(call->session)) return false;
     for (uint32_t i = 0; i < filter->count; i++) {
         const struct client_condition *condition = &filter->conditions[i];
         if (condition_holds(condition, call->now_ms, session) == condition->is_negated)

@@ -97,6 +97,16 @@ struct subscription *pubsub_find(const struct pubsub *pubsub, enum pubsub_kind k
 
 /* --- subscribing ------------------------------------------------------------------------- */
 
+static bool is_feed(const struct session *session)
+{
+    return session->intercept.origin == ORIGIN_FEED;
+}
+
+const struct pubsub *engine_pubsub(const struct engine *engine)
+{
+    return &engine->pubsub;
+}
+
 uint32_t *pubsub_count_of(struct session *session, enum pubsub_kind kind)
 {
     if (kind == PUBSUB_CHANNEL) return &session->channel_count;
@@ -124,6 +134,8 @@ void pubsub_subscribe(struct engine *engine, struct session *session, enum pubsu
     list_append(&channel->subscribers, &subscription->in_channel);
     list_append(&session->subscriptions->lists[kind], &subscription->in_session);
     channel->subscriber_count++;
+    channel->feed_count += is_feed(session);
+    pubsub->fed_count += is_feed(session);
     (*pubsub_count_of(session, kind))++;
     uint64_t hash =
         hash_bytes(&pubsub->subscription_rules.hash_key, subscription_key_of(subscription));
@@ -148,8 +160,17 @@ void pubsub_unsubscribe(struct pubsub *pubsub, enum pubsub_kind kind,
     memory_free(subscription);
     ensure(*pubsub_count_of(session, kind) > 0);
     (*pubsub_count_of(session, kind))--;
+    channel->feed_count -= is_feed(session);
+    pubsub->fed_count -= is_feed(session);
     if (--channel->subscriber_count == 0) channel_drop(pubsub, kind, channel);
     if (!session_is_subscriber(session)) pubsub->client_count--;
+}
+
+void pubsub_forget(struct engine *engine, struct session *session, enum pubsub_kind kind,
+                   struct bytes name)
+{
+    struct subscription *subscription = pubsub_find(&engine->pubsub, kind, session, name);
+    if (subscription != NULL) pubsub_unsubscribe(&engine->pubsub, kind, subscription);
 }
 
 void pubsub_drop_session(struct engine *engine, struct session *session)
@@ -177,6 +198,7 @@ struct shared_payload {
 struct message {
     struct bytes name;
     struct bytes payload;
+    unsigned audience;
     struct shared_payload *copy; /* one reference; NULL: none yet */
 };
 
@@ -208,21 +230,34 @@ static void write_message(struct resp_writer *writer, struct message *message)
                      bytes_of(message->copy->text, message->copy->size));
 }
 
+/* Returns how many subscribers have got it. */
+static size_t deliver(struct engine *engine, enum pubsub_kind kind, const struct channel *channel,
+                      struct message *message)
+{
+    static const char *const words[] = { "message", "pmessage", "smessage" };
+    size_t count = 0;
+    LIST_EACH(&channel->subscribers, struct subscription, subscription, in_channel)
+    {
+        if (!(message->audience & 1u << subscription->session->intercept.origin)) continue;
+        struct resp_writer *writer = session_push_writer(engine, subscription->session);
+        resp_push(writer, kind == PUBSUB_PATTERN ? 4 : 3);
+        resp_bulk_text(writer, words[kind]);
+        if (kind == PUBSUB_PATTERN) resp_bulk(writer, channel_name(channel));
+        write_message(writer, message);
+        count++;
+    }
+    return count;
+}
+
 static size_t publish_plain(struct engine *engine, enum pubsub_kind kind, struct message *message)
 {
     struct bytes name = message->name;
     struct channel *channel = pubsub_channel_find(&engine->pubsub, kind, name);
     if (channel == NULL) return 0;
-    LIST_EACH(&channel->subscribers, struct subscription, subscription, in_channel)
-    {
-        struct resp_writer *writer = session_push_writer(engine, subscription->session);
-        resp_push(writer, 3);
-        resp_bulk_text(writer, kind == PUBSUB_SHARD ? "smessage" : "message");
-        write_message(writer, message);
-    }
+    size_t count = deliver(engine, kind, channel, message);
     if (kind == PUBSUB_SHARD && engine->observers & OBSERVER_SLOTS)
-        slot_counts_message(engine, name, message->payload, channel->subscriber_count);
-    return channel->subscriber_count;
+        slot_counts_message(engine, name, message->payload, count);
+    return count;
 }
 
 static size_t publish_to_patterns(struct engine *engine, struct message *message)
@@ -230,18 +265,16 @@ static size_t publish_to_patterns(struct engine *engine, struct message *message
     size_t count = 0;
     LIST_EACH(&engine->pubsub.spaces[PUBSUB_PATTERN].order, struct channel, pattern, order)
     {
-        if (!glob_matches(channel_name(pattern), message->name)) continue;
-        LIST_EACH(&pattern->subscribers, struct subscription, subscription, in_channel)
-        {
-            struct resp_writer *writer = session_push_writer(engine, subscription->session);
-            resp_push(writer, 4);
-            resp_bulk_text(writer, "pmessage");
-            resp_bulk(writer, channel_name(pattern));
-            write_message(writer, message);
-        }
-        count += pattern->subscriber_count;
+        if (glob_matches(channel_name(pattern), message->name))
+            count += deliver(engine, PUBSUB_PATTERN, pattern, message);
     }
     return count;
+}
+
+static void message_fini(struct message *message)
+{
+    if (message->copy != NULL)
+        shared_leave(&message->copy->shared, MEMORY_REPLIES, message->copy->size);
 }
 
 bool pubsub_has_listeners(const struct pubsub *pubsub)
@@ -249,15 +282,33 @@ bool pubsub_has_listeners(const struct pubsub *pubsub)
     return pubsub->spaces[PUBSUB_CHANNEL].count > 0 || pubsub->spaces[PUBSUB_PATTERN].count > 0;
 }
 
+size_t pubsub_publish(struct engine *engine, bool is_sharded, unsigned audience,
+                      struct bytes channel, struct bytes payload)
+{
+    struct message message = { .name = channel, .payload = payload, .audience = audience };
+    size_t count = publish_plain(engine, is_sharded ? PUBSUB_SHARD : PUBSUB_CHANNEL, &message);
+    if (!is_sharded) count += publish_to_patterns(engine, &message);
+    message_fini(&message);
+    return count;
+}
+
 size_t engine_publish(struct engine *engine, bool is_sharded, struct bytes channel,
                       struct bytes payload)
 {
-    struct message message = { .name = channel, .payload = payload };
-    size_t count = publish_plain(engine, is_sharded ? PUBSUB_SHARD : PUBSUB_CHANNEL, &message);
-    if (!is_sharded) count += publish_to_patterns(engine, &message);
-    if (message.copy != NULL)
-        shared_leave(&message.copy->shared, MEMORY_REPLIES, message.copy->size);
-    return count;
+    unsigned audience = AUDIENCE_DIRECT | (is_sharded ? 0 : AUDIENCE_PROXY_PORT);
+    return pubsub_publish(engine, is_sharded, audience, channel, payload);
+}
+
+void pubsub_deliver_fed(struct engine *engine, enum pubsub_kind kind, struct bytes subscribed,
+                        struct bytes channel, struct bytes payload)
+{
+    const struct channel *found = pubsub_channel_find(&engine->pubsub, kind, subscribed);
+    if (found == NULL) return;
+    struct message message = { .name = channel,
+                               .payload = payload,
+                               .audience = AUDIENCE_PROXY_PORT };
+    (void)deliver(engine, kind, found, &message);
+    message_fini(&message);
 }
 
 void pubsub_carry(struct pubsub *pubsub, bool is_sharded, struct bytes channel,

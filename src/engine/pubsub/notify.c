@@ -41,8 +41,16 @@ void engine_notify(struct engine *engine, uint32_t classes)
     engine_tell_kinds(engine);
 }
 
-static void publish(struct engine *engine, const char *space, int32_t db, struct bytes name,
-                    struct bytes payload)
+struct notification {
+    uint32_t class;
+    const char *event;
+    int32_t db;
+    struct bytes key;
+    bool is_dropped; /* the key lives on at another node */
+};
+
+static void publish(struct engine *engine, unsigned audience, const char *space, int32_t db,
+                    const struct bytes name_and_payload[2])
 {
     struct buffer *channel = &engine->notify_channel;
     char number[NUMBER_TEXT_MAX];
@@ -50,19 +58,33 @@ static void publish(struct engine *engine, const char *space, int32_t db, struct
     buffer_append_text(channel, space);
     buffer_append(channel, bytes_of(number, number_print(db, number)));
     buffer_append_text(channel, "__:");
-    buffer_append(channel, name);
-    engine_publish(engine, false, buffer_bytes(channel), payload);
+    buffer_append(channel, name_and_payload[0]);
+    (void)pubsub_publish(engine, false, audience, buffer_bytes(channel), name_and_payload[1]);
 }
 
-static void tell(struct engine *engine, uint32_t class, const char *event, int32_t db,
-                 struct bytes key)
+/* Every copy of a key has its events. Feeds get those of the one that counts. */
+static bool is_for_feeds(const struct engine *engine, const struct notification *notification)
 {
-    if (!(engine->notified & class) || !pubsub_has_listeners(&engine->pubsub)) return;
+    if (engine->pubsub.fed_count == 0 || notification->is_dropped) return false;
+    uint32_t slot =
+        keyspace_slot_of(engine->keyspace, (uint32_t)notification->db, notification->key);
+    enum slot_verdict verdict = engine->permit.verdicts[slot];
+    return verdict == SLOT_SERVED || verdict == SLOT_MIGRATING_AWAY || verdict == SLOT_WAIT;
+}
+
+static void tell(struct engine *engine, const struct notification *notification)
+{
+    int32_t db = notification->db;
+    struct bytes key = notification->key;
+    if (!(engine->notified & notification->class) || !pubsub_has_listeners(&engine->pubsub)) return;
     /* The owner of a hidden key publishes its events. */
     if (keyspace_key_is_hidden(engine->keyspace, (uint32_t)db, key)) return;
-    struct bytes name = bytes_text(event);
-    if (engine->notified & NOTIFY_KEYSPACE) publish(engine, "__keyspace@", db, key, name);
-    if (engine->notified & NOTIFY_KEYEVENT) publish(engine, "__keyevent@", db, name, key);
+    unsigned audience = AUDIENCE_DIRECT | (is_for_feeds(engine, notification) ? AUDIENCE_FEEDS : 0);
+    struct bytes name = bytes_text(notification->event);
+    if (engine->notified & NOTIFY_KEYSPACE)
+        publish(engine, audience, NOTIFY_KEYSPACE_PREFIX, db, (struct bytes[]){ key, name });
+    if (engine->notified & NOTIFY_KEYEVENT)
+        publish(engine, audience, NOTIFY_KEYEVENT_PREFIX, db, (struct bytes[]){ name, key });
 }
 
 void notify_of_changes(struct engine *engine)
@@ -71,8 +93,9 @@ void notify_of_changes(struct engine *engine)
     for (; engine->changes_notified < changes->count; engine->changes_notified++) {
         const struct change *change = &changes->items[engine->changes_notified];
         if ((size_t)change->kind >= COUNT_OF(told) || told[change->kind].event == NULL) continue;
-        tell(engine, told[change->kind].class, told[change->kind].event, (int32_t)change->db,
-             changes_key(changes, change));
+        tell(engine, &(struct notification){ told[change->kind].class, told[change->kind].event,
+                                             (int32_t)change->db, changes_key(changes, change),
+                                             false });
     }
 }
 
@@ -83,11 +106,11 @@ bool engine_notifies(const struct engine *engine)
 
 void engine_notify_dropped(struct engine *engine, uint32_t db, struct bytes key)
 {
-    tell(engine, NOTIFY_GENERIC, "del", (int32_t)db, key);
+    tell(engine, &(struct notification){ NOTIFY_GENERIC, "del", (int32_t)db, key, true });
 }
 
 void notify_event(struct call *call, uint32_t class, const char *event, const struct key *key)
 {
     notify_of_changes(call->engine); /* they happened before */
-    tell(call->engine, class, event, (int32_t)key->db, key->bytes);
+    tell(call->engine, &(struct notification){ class, event, (int32_t)key->db, key->bytes, false });
 }

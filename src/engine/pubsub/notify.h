@@ -10,6 +10,9 @@
 
 struct engine;
 
+#define NOTIFY_KEYSPACE_PREFIX "__keyspace@"
+#define NOTIFY_KEYEVENT_PREFIX "__keyevent@"
+
 /* The classes of notify-keyspace-events, in the order of CONFIG_NOTIFY_LETTERS. */
 enum notify_class {
     NOTIFY_KEYSPACE = 1 << 0, /* K: publish to __keyspace@<db>__:<key> */

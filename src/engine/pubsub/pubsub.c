@@ -62,11 +62,9 @@ static void unsubscribe_all(struct call *call, enum pubsub_kind kind)
         unsubscribe_every(call, kind);
         return;
     }
-    struct pubsub *pubsub = &call->engine->pubsub;
     for (uint32_t i = 1; i < call->argc; i++) {
         struct bytes name = call_arg(call, i);
-        struct subscription *subscription = pubsub_find(pubsub, kind, call->session, name);
-        if (subscription != NULL) pubsub_unsubscribe(pubsub, kind, subscription);
+        pubsub_forget(call->engine, call->session, kind, name);
         tell(call->session, unsubscribe_words[kind], &name, kind);
     }
 }
@@ -129,12 +127,14 @@ void engine_slots_changed(struct engine *engine)
         struct buffer name = { 0 };
         buffer_append(&name, channel_name(channel));
         struct bytes text = buffer_bytes(&name);
-        size_t left = channel->subscriber_count;
-        while (left-- > 0) {
-            struct subscription *first =
-                LIST_FIRST(&channel->subscribers, struct subscription, in_channel);
-            struct session *session = first->session;
-            pubsub_unsubscribe(&engine->pubsub, PUBSUB_SHARD, first);
+        /* The channel goes with its last subscriber, so the walk must not come back to it. */
+        struct list_link *next = channel->subscribers.head.next;
+        for (size_t left = channel->subscriber_count; left > 0; left--) {
+            struct subscription *subscription = CONTAINER_OF(next, struct subscription, in_channel);
+            struct session *session = subscription->session;
+            next = next->next;
+            if (session->intercept.origin != ORIGIN_DIRECT) continue;
+            pubsub_unsubscribe(&engine->pubsub, PUBSUB_SHARD, subscription);
             tell(session, unsubscribe_words[PUBSUB_SHARD], &text, PUBSUB_SHARD);
             session_has_output(engine, session);
         }
@@ -148,7 +148,8 @@ void engine_slots_changed(struct engine *engine)
 static void publish_as(struct call *call, bool is_sharded)
 {
     struct bytes channel = call_arg(call, 1), payload = call_arg(call, 2);
-    size_t count = engine_publish(call->engine, is_sharded, channel, payload);
+    unsigned audience = AUDIENCE_DIRECT | (is_sharded ? AUDIENCE_FEEDS : AUDIENCE_PROXY_PORT);
+    size_t count = pubsub_publish(call->engine, is_sharded, audience, channel, payload);
     if (call->engine->permit.is_cluster)
         pubsub_carry(&call->engine->pubsub, is_sharded, channel, payload);
     else
@@ -168,12 +169,19 @@ static void spublish(struct call *call)
 
 /* --- PUBSUB ------------------------------------------------------------------------------ */
 
+/* A feed only repeats the subscriptions of another node's clients. */
+static size_t client_count_of(const struct channel *channel)
+{
+    return channel == NULL ? 0 : channel->subscriber_count - channel->feed_count;
+}
+
 static void list_channels(struct call *call, enum pubsub_kind kind)
 {
     struct output_mark mark = resp_begin(call->writer);
     size_t count = 0;
     LIST_EACH(&call->engine->pubsub.spaces[kind].order, struct channel, channel, order)
     {
+        if (client_count_of(channel) == 0) continue;
         if (call->argc > 2 && !glob_matches(call_arg(call, 2), channel_name(channel))) continue;
         reply_bytes(call, channel_name(channel));
         count++;
@@ -188,7 +196,7 @@ static void count_subscribers(struct call *call, enum pubsub_kind kind)
         const struct channel *channel =
             pubsub_channel_find(&call->engine->pubsub, kind, call_arg(call, i));
         reply_bytes(call, call_arg(call, i));
-        reply_integer(call, channel == NULL ? 0 : (int64_t)channel->subscriber_count);
+        reply_integer(call, (int64_t)client_count_of(channel));
     }
 }
 
@@ -220,7 +228,14 @@ static void pubsub_shardnumsub(struct call *call)
 
 static void pubsub_numpat(struct call *call)
 {
-    reply_integer(call, (int64_t)call->engine->pubsub.spaces[PUBSUB_PATTERN].count);
+    const struct pubsub *pubsub = &call->engine->pubsub;
+    size_t count = pubsub->spaces[PUBSUB_PATTERN].count;
+    if (pubsub->fed_count > 0)
+        LIST_EACH(&pubsub->spaces[PUBSUB_PATTERN].order, struct channel, pattern, order)
+        {
+            count -= client_count_of(pattern) == 0;
+        }
+    reply_integer(call, (int64_t)count);
 }
 
 static void pubsub_help(struct call *call)

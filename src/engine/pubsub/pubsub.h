@@ -27,6 +27,7 @@ struct pubsub {
     struct table_rules channel_rules;
     struct table_rules subscription_rules;
     size_t client_count; /* sessions with at least one subscription */
+    size_t fed_count;    /* subscriptions of sessions with ORIGIN_FEED */
     /* What the bus must carry. */
     struct publication_record *publications; /* owned */
     size_t publication_count;
@@ -41,6 +42,7 @@ struct channel {
     struct list subscribers; /* of struct subscription, in the order they came */
     struct list_link order;
     size_t subscriber_count;
+    size_t feed_count; /* of those, the sessions with ORIGIN_FEED */
     size_t name_size;
     char name[];
 };
@@ -77,10 +79,29 @@ void pubsub_subscribe(struct engine *engine, struct session *session, enum pubsu
                       struct bytes name);
 void pubsub_unsubscribe(struct pubsub *pubsub, enum pubsub_kind kind,
                         struct subscription *subscription);
+/* The same by name, if the session has that subscription. */
+void pubsub_forget(struct engine *engine, struct session *session, enum pubsub_kind kind,
+                   struct bytes name);
 /* Silently: the connection is gone, or RESET. */
 void pubsub_drop_session(struct engine *engine, struct session *session);
 /* Is there anybody whom a message could reach? */
 bool pubsub_has_listeners(const struct pubsub *pubsub);
+
+/* Who gets a message. What the bus does not carry to all nodes reaches the clients of proxy-port
+ * through a feed from the node where it arises, and in no other way, or they would get it twice. */
+enum audience {
+    AUDIENCE_DIRECT = 1 << ORIGIN_DIRECT,
+    AUDIENCE_PROXY_PORT = 1 << ORIGIN_PROXY_PORT,
+    AUDIENCE_FEEDS = 1 << ORIGIN_FEED,
+};
+/* As engine_publish, for a mask of enum audience. */
+size_t pubsub_publish(struct engine *engine, bool is_sharded, unsigned audience,
+                      struct bytes channel, struct bytes payload);
+/* A feed has brought a message for the subscribers of this channel or pattern. */
+void pubsub_deliver_fed(struct engine *engine, enum pubsub_kind kind, struct bytes subscribed,
+                        struct bytes channel, struct bytes payload);
+const struct pubsub *engine_pubsub(const struct engine *engine);
+
 /* The bus must carry this. */
 void pubsub_carry(struct pubsub *pubsub, bool is_sharded, struct bytes channel,
                   struct bytes payload);

@@ -1,5 +1,6 @@
 /* Waiting for keys: blocked, served, timed out, sent away. */
 #include "base/ensure.h"
+#include "engine/intercept.h"
 #include "engine/internal.h"
 #include "engine/wait/blocking.h"
 #include "engine/wait/uncommitted.h"
@@ -61,7 +62,7 @@ bool call_block_on_keys(struct call *call, const struct block_wish *wish)
 
 void session_refuse_blocked(struct engine *engine, struct session *session, const char *error)
 {
-    bool is_muted = session->blocked.is_muted;
+    bool is_muted = session->blocked.is_muted || session_takes_refusal(engine, session, error);
     session_unblock(engine, session);
     count_waited(engine, session);
     session->last_command->statistics.rejected++;

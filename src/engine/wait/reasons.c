@@ -74,6 +74,10 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
     [WAIT_BARRIER] = {
         .name = "barrier", .decided_by = "synchronous_admit",
         .summary = "The connection has too many synchronous replies that are not confirmed yet." },
+    [WAIT_PROXY] = {
+        .name = "proxy", .decided_by = "session_await_proxy",
+        .summary = "A request on proxy-port waits for the replies to earlier ones, or for the "
+                   "primaries to take a subscription." },
     [WAIT_KEYS] = {
         .name = "keys", .decided_by = "call_block_on_keys",
         .summary = "A command such as BLPOP or XREAD is blocked on keys." },

@@ -29,6 +29,7 @@ enum wait_reason {
     WAIT_COPIES,
     WAIT_BARRIER,
     /* The command has run, and blocks its client. */
+    WAIT_PROXY,
     WAIT_KEYS,
     WAIT_ACKS,
     WAIT_DEFERRED_REPLY,

@@ -108,7 +108,7 @@ struct authenticator *secret_password(struct node *node, enum auth_kind kind)
     buffer_append(&text, password);
     sha256(buffer_bytes(&text), authenticator->secrets[0]);
     buffer_fini(&text);
-    authenticator->count = is_requirepass ? password.size > 0 : config_hides_cluster(config);
+    authenticator->count = !is_requirepass || password.size > 0;
     authenticator->id = *cluster_peer_id(node->cluster, 0);
     return authenticator;
 }

@@ -139,7 +139,7 @@ static void clients_accept(struct node *node, struct link *link)
 
 void clients_adopt(struct node *node, struct link *link, const struct primary_client *client)
 {
-    ensure(link->kind == CONNECTION_RELAYED && link->output.size == 0);
+    ensure(link->session == NULL && link->output.size == 0);
     node_link_change_kind(node, link, CONNECTION_CLIENT);
     output_fini(&link->output);
     link->wants_primary = link->has_spoken = true;
@@ -171,7 +171,7 @@ static void client_forget(struct node *node, struct link *link)
 static bool take_first_bytes(struct node *node, struct link *link, struct bytes bytes)
 {
     link->has_spoken = true;
-    if (!config_hides_cluster(node->config) || link->session->close != SESSION_STAYS) return true;
+    if (node->cluster == NULL || link->session->close != SESSION_STAYS) return true;
     if (!bytes_starts_with(bytes, bytes_of(&(char){ CLIENTS_RELAY_BYTE }, 1))) {
         acl_store_on_certificate(node, link->session, buffer_bytes(&link->input));
         buffer_fini(&link->input);
@@ -237,7 +237,9 @@ static void clients_ended(struct node *node, struct link *link)
 static void clients_closed(struct node *node, struct link *link, enum close_cause cause)
 {
     link->is_gone = true;
-    if (stays_for_requests(node, link))
+    /* The proxy has told its client that these requests are in doubt, and later ones may follow. */
+    bool is_hop = link->session->intercept.origin == ORIGIN_HOP;
+    if (!is_hop && stays_for_requests(node, link))
         link->session->flags |= SESSION_REPLY_OFF;
     else
         clients_close(node, link);
@@ -350,7 +352,8 @@ static void clients_create(struct node *node)
  * names no user, and each relayed connection would add an entry to ACL LOG. */
 static void clients_secured(struct node *node, struct link *link, struct bytes names)
 {
-    if (config_hides_cluster(node->config))
+    link->session->flags |= SESSION_TLS;
+    if (node->cluster != NULL && !link->has_spoken)
         buffer_append(&link->input, names);
     else
         acl_store_on_certificate(node, link->session, names);

@@ -17,18 +17,18 @@ struct clients {
     struct list ended; /* links whose input has ended and whose requests wait; oldest first */
 };
 
-/* No request begins with this byte, which is not in UTF-8. In standalone client mode, a connection
- * that begins with it comes from another node's relay, and changes to CONNECTION_RELAYED. */
+/* No request begins with this byte, which is not in UTF-8. In a cluster, a connection that begins
+ * with it comes from a node's relay or proxy, and changes to CONNECTION_RELAYED. */
 #define CLIENTS_RELAY_BYTE '\xfe'
 
-/* A client of primary-port, this node's or another's. */
+/* A client of primary-port or proxy-port, this node's or another's. */
 struct primary_client {
     struct bytes greeting; /* sent before anything else */
     struct bytes users;    /* that its certificate names, a zero behind each */
     bool is_relayed;
     bool has_remote_hop;
 };
-/* Serves a CONNECTION_RELAYED as a new client with the addresses in link->names. */
+/* Serves a connection of another kind as a new client with the addresses in link->names. */
 void clients_adopt(struct node *node, struct link *link, const struct primary_client *client);
 /* More connections are open than maxclients allows beside its reserve, if `more` are added. */
 bool clients_exceed_limit(const struct node *node, unsigned more);

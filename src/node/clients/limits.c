@@ -67,7 +67,7 @@ static size_t counted(const struct node *node, const struct session *session)
     if (node->debug->counts_output_as_list) return output_memory(&session->output);
     struct output_shape shape;
     output_measure(&session->output, &shape);
-    return shape.more_memory;
+    return shape.more_memory + session->intercept.reply_bytes;
 }
 
 static bool output_is_over(struct node *node, struct link *link, size_t size)
@@ -88,7 +88,8 @@ static bool output_is_over(struct node *node, struct link *link, size_t size)
 bool limits_are_passed(struct node *node, struct link *link)
 {
     struct session *session = link->session;
-    if (output_memory(&session->output) <= OUTPUT_SMALL) return false; /* one block at most */
+    if (output_memory(&session->output) + session->intercept.reply_bytes <= OUTPUT_SMALL)
+        return false; /* one block at most */
     size_t size = counted(node, session);
     session->output_peak = MAX(session->output_peak, size);
     return session->kind == SESSION_CLIENT && output_is_over(node, link, size);
@@ -143,12 +144,14 @@ static void check_idle(struct node *node)
     for (struct session *session = engine_session_next(node->engine, NULL); session != NULL;
          session = engine_session_next(node->engine, session)) {
         /* Its idle time begins with the reply. Not now_ms, which marks a request of this turn. */
-        if (is_transferring(session) ||
+        if (is_transferring(session) || session->intercept.forwarded_count > 0 ||
             session_depends_on(node->engine, session, DEPENDS_ON_BARRIER))
             session->active_ms = MAX(session->active_ms, node->clock.now_ms - 1);
         if (node->clock.now_ms - session->active_ms <= timeout_ms) continue;
         if (session->kind != SESSION_CLIENT || session_is_subscriber(session)) continue;
         if (session->flags & SESSION_MONITOR || is_moving_backup(node, session)) continue;
+        if (session->intercept.origin == ORIGIN_HOP || session->intercept.origin == ORIGIN_FEED)
+            continue;
         if (session->blocked.reason != BLOCK_NONE || session->close != SESSION_STAYS) continue;
         log_verbose("Closing idle client");
         session_close(node->engine, session, SESSION_CLOSES_NOW);

@@ -13,6 +13,7 @@
 
 struct session;
 struct follower;
+struct proxy_hop;
 struct relayed;
 
 /* One connection. */
@@ -64,6 +65,7 @@ struct link {
     struct link_secret *secret; /* BUS: owned; NULL until authentication needs it */
     uint64_t repl_link;         /* PRIMARY: the replica core's number */
     struct relayed *relayed;    /* RELAYED, which owns it, and RELAY */
+    struct proxy_hop *hop;      /* HOP */
     uint32_t next_free;         /* while free */
 
     struct link_admission *admission; /* BUS: owned; NULL where there is nothing to decide */
@@ -74,7 +76,7 @@ struct links {
     uint32_t count;
     uint32_t first_free;
     uint32_t bus_count;       /* of bus links, inbound and outbound */
-    uint32_t relay_count;     /* of kind RELAYED or RELAY */
+    uint32_t relay_count;     /* of kind RELAYED, RELAY or HOP */
     uint32_t sentinel_count;  /* of clients of sentinel-port */
     struct number_list sends; /* connections with something to send this turn */
 };
@@ -102,6 +104,13 @@ struct traffic {
     uint64_t relay_refusals;    /* of other nodes' relays, by this one */
     uint64_t relay_to_primary;  /* bytes */
     uint64_t relay_to_clients;
+    uint64_t proxy_requests;        /* that were forwarded */
+    uint64_t proxy_retries;         /* parts of them that came back without having run */
+    uint64_t proxy_timeouts;        /* requests that got MASTERDOWN */
+    uint64_t proxy_hops_opened;
+    uint64_t proxy_hop_failures;  /* attempts to open one */
+    uint64_t proxy_clients_lost;  /* closed, because the outcome of a write was unknown */
+    uint64_t proxy_feed_gaps;     /* subscribers closed, because they may have missed messages */
     uint64_t clients_stalled;     /* closed, see clients/stalled.c */
     uint64_t replies_unconfirmed; /* replaced by UNCONFIRMED, see commit.c */
 };
@@ -114,7 +123,7 @@ static inline bool node_link_is_open_bus(const struct link *link)
 
 static inline bool connection_kind_is_relay(enum connection_kind kind)
 {
-    return kind == CONNECTION_RELAYED || kind == CONNECTION_RELAY;
+    return kind == CONNECTION_RELAYED || connection_kind_is_hop(kind);
 }
 
 void node_links_init(struct node *node);

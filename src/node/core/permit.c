@@ -171,6 +171,7 @@ void permit_refresh_cluster(struct node *node)
     struct cluster_status status;
     cluster_status(node->cluster, &status);
     permit->is_cluster_down = !status.is_ok;
+    permit->config_epoch = status.config_epoch;
     /* A shard has got its first slot, or lost its last: other promises count from now on. */
     if (status.size != node->lease.voters && permit_has_lease(permit, node->clock.now_ms))
         permit_await_lease(node);

@@ -28,8 +28,8 @@ static void add_connections(struct services *services, const struct connection_h
 {
     ensure(handler->kind < CONNECTION_KIND_COUNT);
     ensure(services->connections[handler->kind] == NULL);
-    ensure(handler->received != NULL);
-    ensure(handler->closed != NULL);
+    ensure(handler->received != NULL || handler->kind == CONNECTION_PROXIED);
+    ensure(handler->closed != NULL || handler->kind == CONNECTION_PROXIED);
     services->connections[handler->kind] = handler;
 }
 

@@ -42,7 +42,8 @@ enum config_stage {
     CONFIG_STAGE_FINAL,  /* the command is over, and node->config stays as it is */
 };
 
-/* What happens on the connections of one kind. `received` and `closed` are required. */
+/* What happens on the connections of one kind. `received` and `closed` are required, unless
+ * `accepted` gives the link another kind. */
 struct connection_handler {
     enum connection_kind kind;
     /* Between turns, so it must not add effects. Required if the shell listens for this kind. */

@@ -31,8 +31,16 @@ enum connection_kind {
     CONNECTION_RELAYED,  /* a client for the primary, not served here (yet): node/relay/ */
     CONNECTION_RELAY,    /* made to the primary's client port, for one that is RELAYED */
     CONNECTION_SENTINEL, /* accepted on sentinel-port */
+    CONNECTION_PROXIED,  /* accepted on proxy-port; to the node it is a client from then on */
+    CONNECTION_HOP,      /* made to a member's client port, for such clients: node/proxy/ */
     CONNECTION_KIND_COUNT
 };
+
+/* Made on behalf of a client, whose traffic it carries. */
+static inline bool connection_kind_is_hop(enum connection_kind kind)
+{
+    return kind == CONNECTION_RELAY || kind == CONNECTION_HOP;
+}
 
 struct endpoint_names {
     char remote_ip[46];
@@ -110,7 +118,7 @@ struct node_effect {
     enum connection_kind kind;
     char host[256]; /* CONNECT: address or name; RESOLVE: name */
     uint16_t port;
-    bool is_tls; /* CONNECT, of CONNECTION_RELAY; the options decide for the other kinds */
+    bool is_tls; /* CONNECT, of a hop; the options decide for the other kinds */
     uint32_t token;
     int count;
     void *garbage;

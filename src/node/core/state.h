@@ -83,6 +83,7 @@ struct node {
     struct migrations *migrations;
     struct long_script *long_script;
     struct peer_table *peer_table; /* bus/peer_stats.c */
+    struct proxy *proxy;
     struct relay *relay;
     struct secret *secret;
     struct sentinel_port *sentinel; /* sentinel/sentinel.c */

@@ -22,11 +22,12 @@ static void take_hello(struct node *node, struct relayed *relayed)
 {
     struct link *link = relayed->client;
     struct bytes input = buffer_bytes(&relayed->early);
-    if (!bytes_starts_with(RELAY_HELLO, input)) {
+    struct bytes hello = config_hides_cluster(node->config) ? RELAY_HELLO : PROXY_HELLO;
+    if (!bytes_starts_with(hello, input)) {
         refuse(node, relayed, "ERR ", "Protocol error: invalid greeting of a relay");
         return;
     }
-    if (input.size < RELAY_HELLO.size) return;
+    if (input.size < hello.size) return;
     char challenge[RELAY_CHALLENGE_SIZE + 1];
     relay_challenge_print(link->number, challenge);
     output_append(&link->output, BYTES("+"));
@@ -37,6 +38,28 @@ static void take_hello(struct node *node, struct relayed *relayed)
     relayed_move(node, relayed, RELAYED_CHALLENGED);
 }
 
+const struct auth *relay_find_key(struct node *node, const struct node_id *peer, time_ms *asked_ms)
+{
+    struct auth *key = &node->relay->own_key;
+    if (!node_id_equal(peer, cluster_peer_id(node->cluster, 0)))
+        return login_find_key(node, peer, asked_ms);
+    for (size_t at = 0; !key->is_proved && at < sizeof(key->key); at += sizeof(uint64_t)) {
+        uint64_t bits =
+            node->options.entropy != NULL ? node->options.entropy() : node->options.seed;
+        memcpy(key->key + at, &bits, sizeof(bits));
+    }
+    key->is_proved = true;
+    return key;
+}
+
+static bool is_own(const struct node *node, const struct introduction *introduction)
+{
+    uint8_t right[SHA256_SIZE];
+    if (!node->relay->own_key.is_proved) return false;
+    auth_sign(&node->relay->own_key, introduction->signed_text, right);
+    return digest_equal(right, introduction->signature, sizeof(right));
+}
+
 static bool is_proved(struct node *node, struct relayed *relayed,
                       const struct introduction *introduction)
 {
@@ -44,6 +67,10 @@ static bool is_proved(struct node *node, struct relayed *relayed,
     char challenge[RELAY_CHALLENGE_SIZE + 1];
     relay_challenge_print(link->number, challenge);
     if (memcmp(challenge, introduction->challenge, RELAY_CHALLENGE_SIZE) != 0) return false;
+    relayed->trust = TRUST_SECRET;
+    if (is_own(node, introduction)) return true;
+    if (introduction->kind != AUTH_BY_SECRET)
+        relayed->trust = introduction->kind == AUTH_BY_PASSWORD ? TRUST_REQUIREPASS : TRUST_NONE;
     enum login_proof proof =
         login_check_signature(node, introduction->kind, introduction->signed_text,
                               introduction->signature, &relayed->member);
@@ -143,6 +170,9 @@ const char *arrival_why_orphaned(const struct node *node, struct relayed *relaye
     cluster_peer_view(node->cluster, (size_t)index, &member);
     if (member.flags & (NODE_PFAIL | NODE_FAIL)) return "the relaying node does not answer";
     /* A host that reboots quickly is never marked, and has closed nothing. */
+    if (relayed->member_incarnation == 0) relayed->member_incarnation = member.incarnation;
+    if (member.incarnation != 0 && member.incarnation != relayed->member_incarnation)
+        return "the relaying node has restarted";
     const struct node_id *run_id = &member.standalone.run_id;
     if (node_id_is_none(&relayed->member_run_id)) relayed->member_run_id = *run_id;
     if (node_id_is_none(run_id) || node_id_equal(run_id, &relayed->member_run_id)) return NULL;

@@ -12,6 +12,7 @@
 #include "node/core/shard_primary.h"
 #include "node/core/state.h"
 #include "node/relay/protocol.h"
+#include "node/relay/relay.h"
 
 /* A frozen primary is replaced in a little over two seconds. */
 #define RELAY_WAIT_MS 5000
@@ -47,7 +48,9 @@ struct relayed {
     struct node_id primary;               /* where the hop leads */
     char challenge[RELAY_CHALLENGE_SIZE]; /* the hop's name there */
     struct node_id member;                /* that relays it to this node; none: no other does */
-    struct node_id member_run_id;         /* of that member's process; none: not heard yet */
+    uint64_t member_incarnation;          /* of that member's process; 0: not heard yet */
+    struct node_id member_run_id;         /* likewise, from a node in standalone client mode */
+    enum hop_trust trust;                 /* ADMITTED */
 
     struct buffer early;             /* what the client has sent before it had a primary */
     struct buffer users;             /* that its certificate names, a zero behind each */
@@ -75,6 +78,7 @@ struct relay {
     time_ms doubted_ms;     /* since when that one has been in doubt; 0: it is not */
     time_ms asked_ms;       /* for login_find_key */
     time_ms warned_ms;
+    struct auth own_key; /* for hops from this node to itself; made when first needed */
 };
 
 /* ---- connection.c ---- */

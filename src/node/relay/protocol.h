@@ -27,6 +27,10 @@
 #define RELAY_HELLO                                                                                \
     BYTES("\xfe"                                                                                   \
           "EIR-RELAY-1\r\n")
+/* In its place, from the proxy of a sharded cluster (node/proxy/protocol.h). */
+#define PROXY_HELLO                                                                                \
+    BYTES("\xfe"                                                                                   \
+          "EIR-PROXY-1\r\n")
 #define RELAY_ACCEPTED         BYTES("+OK\r\n")
 #define RELAY_CHALLENGE_SIZE   16
 #define RELAY_USERS_MAX        4096

@@ -98,19 +98,35 @@ static void serve_here(struct node *node, struct relayed *relayed)
 {
     struct link *link = relayed->client;
     bool is_relayed = relayed->state == RELAYED_ADMITTED;
+    bool is_greeted = is_relayed && config_hides_cluster(node->config);
     relayed_move(node, relayed, RELAYED_SERVED);
     relayed_read_again(node, link);
     list_remove(&relayed->in_held);
     relayed->served = link->number;
     relayed->client = NULL;
     link->relayed = NULL;
-    struct primary_client client = { .greeting = is_relayed ? RELAY_ACCEPTED : BYTES_EMPTY,
+    struct primary_client client = { .greeting = is_greeted ? RELAY_ACCEPTED : BYTES_EMPTY,
                                      .users = buffer_bytes(&relayed->users),
                                      .is_relayed = is_relayed,
                                      .has_remote_hop = relayed->has_remote_hop };
     clients_adopt(node, link, &client);
     if (relayed->early.size > 0)
         node->services.connections[link->kind]->received(node, link, buffer_bytes(&relayed->early));
+}
+
+struct session *relay_take_hop(struct node *node, enum hop_trust *trust)
+{
+    if (node->relay->counts[RELAYED_ADMITTED] == 0 || config_hides_cluster(node->config))
+        return NULL;
+    EACH_IN(RELAYED_ADMITTED)
+    {
+        struct link *link = relayed->client;
+        if (link->output.size > 0) continue; /* the loop has not reported the challenge as sent */
+        *trust = relayed->trust;
+        serve_here(node, relayed);
+        return link->session;
+    }
+    return NULL;
 }
 
 /* The engine has taken their first bytes. */
@@ -266,11 +282,11 @@ static void relay_turn(struct node *node)
     if (!list_is_empty(&relay->held)) relayed_resume_drained(node);
     if (!is_due && !has_unplaced(relay)) return;
     relay->is_due = false;
+    if (is_due) arrival_close_orphans(node);
     if (!config_hides_cluster(node->config)) return;
     struct shard_primary primary;
     shard_primary_find(node, &primary);
     follow_primary(node, &primary);
-    if (is_due) arrival_close_orphans(node);
     check_draining(node);
     check_attempts(node, &primary, RELAYED_CONNECTING);
     check_attempts(node, &primary, RELAYED_INTRODUCED);
@@ -280,7 +296,8 @@ static void relay_turn(struct node *node)
 
 static void relay_note_change(struct node *node)
 {
-    node->relay->is_due = config_hides_cluster(node->config);
+    node->relay->is_due =
+        config_hides_cluster(node->config) || node->relay->counts[RELAYED_WATCHED] > 0;
 }
 
 static void close_overdue(struct node *node, enum relayed_state state, time_ms timeout_ms)
@@ -300,6 +317,7 @@ static void relay_cron(struct node *node)
         close_overdue(node, RELAYED_SILENT, node->config->timeout_s * 1000);
     close_overdue(node, RELAYED_ARRIVING, RELAY_WAIT_MS);
     close_overdue(node, RELAYED_CHALLENGED, BUSY_WAIT_MS);
+    if (!config_hides_cluster(node->config)) close_overdue(node, RELAYED_ADMITTED, RELAY_WAIT_MS);
     relay_check_stalled(node);
 }
 

@@ -5,11 +5,24 @@
 
 #include "node/core/service.h"
 
+struct auth;
+struct node_id;
+struct session;
+
 struct relay_view {
     size_t relayed_count; /* clients whose bytes this node passes on */
     size_t waiting_count; /* connections that have no primary yet */
 };
 struct relay_view relay_look(const struct node *node);
+
+/* The proxy introduces its clients in the same way, but has authenticated them itself. So it
+ * matters what its node has proved. */
+enum hop_trust { TRUST_NONE, TRUST_REQUIREPASS, TRUST_SECRET };
+/* As login_find_key, and also for this node itself. */
+const struct auth *relay_find_key(struct node *node, const struct node_id *peer, time_ms *asked_ms);
+/* The next hop of a proxy that has been introduced, or NULL. It is a client now, and awaits
+ * RELAY_ACCEPTED unless it was refused as such. */
+struct session *relay_take_hop(struct node *node, enum hop_trust *trust);
 
 /* While this node stops: replies are still on their way through it. */
 bool relay_delays_stop(const struct node *node);

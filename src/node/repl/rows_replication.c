@@ -3,6 +3,7 @@
 #include "node/repl/rows_replication.h"
 #include "base/error_text.h"
 #include "base/log.h"
+#include "engine/intercept.h"
 #include "node/core/commit.h"
 #include "node/core/effects.h"
 #include "node/core/events.h"
@@ -203,7 +204,7 @@ static void run_role(struct call *call)
     replica_look(node->replica, &view);
     const struct lineage *lineage = backlog_lineage(node->backlog);
     bool follows = view.state != REPLICA_IDLE;
-    if (follows || !call_sees_primary(call)) {
+    if (!call_sees_primary(call) || (follows && call_origin(call) == ORIGIN_DIRECT)) {
         reply_array(call, 5);
         reply_text(call, "slave");
         reply_text(call, view.host);

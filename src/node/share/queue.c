@@ -89,6 +89,11 @@ enum share_route share_route(const struct node *node, const char *setting)
     return is_alone ? ROUTE_LOCAL : ROUTE_BLOCKED;
 }
 
+bool share_is_shared(const struct node *node, const char *setting)
+{
+    return share_route(node, setting) == ROUTE_SHARED;
+}
+
 /* --- the queue --- */
 
 static size_t size_of_words(const struct share_command *model)

@@ -1,0 +1,29 @@
+/* What an interceptor needs of the engine's own state. */
+#include "engine/intercept.h"
+
+#include "engine/internal.h"
+
+void session_await_proxy(struct engine *engine, struct session *session)
+{
+    session_block(engine, session, BLOCK_PROXY, TIME_NEVER, NULL);
+}
+
+void session_note_remote_watch(struct engine *engine, struct session *session)
+{
+    session->flags |= SESSION_KNOWS_MULTI;
+    if (session->watch_count++ == 0) engine->counters.clients_watching++;
+}
+
+uint32_t session_blocked_request(const struct session *session, const struct bytes **argv)
+{
+    const struct waiter *waiter = session->blocked.waiter;
+    if (waiter == NULL) return 0;
+    *argv = waiter->argv;
+    return waiter->argc;
+}
+
+enum session_origin call_origin(const struct call *call)
+{
+    const struct session *caller = call->engine->running;
+    return (caller != NULL ? caller : call->session)->intercept.origin;
+}

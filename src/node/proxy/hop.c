@@ -1,0 +1,328 @@
+/* A connection to a member's client port: introduces a client as the relay does, and cuts what
+ * comes back into whole replies.
+ *
+ * A hop is always read. Holding it would deadlock a client that writes its whole pipeline before it
+ * reads. Only whole replies are passed on, so that a read can be repeated after any loss, and a
+ * Pub/Sub message never lands inside a reply. */
+#include "node/proxy/internal.h"
+
+#include "base/log.h"
+#include "base/memory.h"
+#include "cluster/view.h"
+#include "node/core/effects.h"
+#include "node/proxy/proxy.h"
+#include "node/relay/protocol.h"
+
+#define RETRY_MS       10
+#define WARN_PERIOD_MS 10000
+
+static const char why_no_key[] = "the nodes have no bus link, or have not proved the same "
+                                 "cluster-secret, requirepass or primaryauth";
+
+bool proxy_may_warn(struct node *node)
+{
+    struct proxy *proxy = node->proxy;
+    if (proxy->warned_ms != 0 && node->clock.now_ms - proxy->warned_ms < WARN_PERIOD_MS)
+        return false;
+    proxy->warned_ms = node->clock.now_ms;
+    return true;
+}
+
+/* ---- opening ------------------------------------------------------------------------------- */
+
+static const struct endpoint_names *names_of(const struct proxy_client *client)
+{
+    const struct link *link = client->session->host;
+    return &link->names;
+}
+
+/* This node is reached where its clients reach it: the address that it announces may lead through a
+ * NAT, or be unknown. */
+static struct address address_of(const struct node *node, const struct cluster_peer_view *view,
+                                 bool is_myself)
+{
+    if (!is_myself) return view->address;
+    struct address address = { .port = (uint16_t)node->config->port,
+                               .port_other = (uint16_t)node->config->tls_port };
+    bytes_to_text(bytes_text(node->proxy->own_ip), address.ip, sizeof(address.ip));
+    return address;
+}
+
+static struct link *connect_to(struct node *node, const struct address *address, bool is_tls)
+{
+    struct link *link = node_link_create(node, CONNECTION_HOP);
+    struct node_effect *effect = node_add_effect(node, NODE_CONNECT);
+    effect->connection = link->number;
+    effect->kind = CONNECTION_HOP;
+    effect->port = is_tls ? address->port_other : address->port;
+    effect->is_tls = is_tls;
+    bytes_to_text(bytes_text(address->ip), effect->host, sizeof(effect->host));
+    return link;
+}
+
+static const char *why_no_attempt(struct node *node, struct proxy_peer *peer)
+{
+    if (node->clock.now_ms < peer->retry_ms) return peer->failure;
+    if (clients_exceed_limit(node, 1)) return "the node of proxy-port has reached maxclients";
+    return relay_find_key(node, &peer->id, &peer->asked_ms) == NULL ? why_no_key : NULL;
+}
+
+struct proxy_hop *proxy_hop_create(struct node *node, struct proxy_peer *peer,
+                                   struct proxy_client *client, const char **why)
+{
+    const struct config *config = node->config;
+    ptrdiff_t index = cluster_peer_find(node->cluster, &peer->id);
+    *why = index < 0 ? "the node was removed from the cluster" : why_no_attempt(node, peer);
+    if (*why != NULL) return NULL;
+    struct cluster_peer_view view;
+    cluster_peer_view(node->cluster, (size_t)index, &view);
+    struct address address = address_of(node, &view, peer->is_myself);
+    bool is_tls = config->tls_replication || config->tls_cluster || address.port == 0 ||
+                  (client != NULL && names_of(client)->is_tls);
+    if (is_tls && address.port_other == 0) {
+        *why = "the primary has no tls-port";
+        return NULL;
+    }
+    if (peer->retry_ms != 0) peer->retry_ms = node->clock.now_ms + RETRY_MS;
+
+    struct proxy_hop *hop = memory_alloc(sizeof(*hop));
+    *hop = (struct proxy_hop){ .link = connect_to(node, &address, is_tls),
+                               .peer = peer,
+                               .incarnation = view.incarnation,
+                               .active_ms = node->clock.now_ms,
+                               .client = client };
+    hop->link->hop = hop;
+    list_init(&hop->sent);
+    list_link_init(&hop->in_client);
+    if (client != NULL) list_append(&client->hops, &hop->in_client);
+    list_append(&peer->hops, &hop->in_peer);
+    list_append(&node->proxy->opening, &hop->in_proxy);
+    node->proxy->hop_count++;
+    return hop;
+}
+
+static void hop_connected(struct node *node, struct link *link)
+{
+    link->is_up = true;
+    output_append(&link->output, PROXY_HELLO);
+    node_link_wants_send(node, link);
+}
+
+/* A feed has no client, and stands for itself. */
+static bool introduce(struct node *node, struct proxy_hop *hop, struct bytes challenge)
+{
+    const struct auth *key = relay_find_key(node, &hop->peer->id, &hop->peer->asked_ms);
+    if (key == NULL) return false;
+    struct introduction introduction = { .users = BYTES_EMPTY };
+    struct endpoint_names *names = &introduction.names;
+    if (hop->client != NULL) {
+        *names = *names_of(hop->client);
+    } else {
+        const struct endpoint_names *own = &hop->link->names;
+        *names = (struct endpoint_names){ .remote_port = own->local_port,
+                                          .local_port = own->remote_port,
+                                          .is_tls = own->is_tls };
+        memcpy(names->remote_ip, own->local_ip, sizeof(names->remote_ip));
+        memcpy(names->local_ip, own->remote_ip, sizeof(names->local_ip));
+        names->has_certificate =
+            own->is_tls && node->config->tls_auth_clients == CONFIG_TLS_AUTH_YES;
+    }
+    memcpy(introduction.challenge, challenge.data, RELAY_CHALLENGE_SIZE);
+    struct buffer bytes = { 0 };
+    introduction_write(&introduction, key, &bytes);
+    output_append(&hop->link->output, buffer_bytes(&bytes));
+    node_link_wants_send(node, hop->link);
+    buffer_fini(&bytes);
+    hop->phase = HOP_INTRODUCED;
+    return true;
+}
+
+/* ---- the end ------------------------------------------------------------------------------- */
+
+void proxy_hop_destroy(struct node *node, struct proxy_hop *hop)
+{
+    list_remove(&hop->in_peer);
+    list_remove(&hop->in_proxy);
+    list_remove(&hop->in_client);
+    node->proxy->hop_count--;
+    node_link_close(node, hop->link);
+    memory_free_sized(hop, sizeof(*hop));
+}
+
+static void end_hop(struct node *node, struct proxy_hop *hop, enum hop_end end, const char *why)
+{
+    hop->user->ended(node, hop, end, why);
+    ensure(list_is_empty(&hop->sent));
+    proxy_hop_destroy(node, hop);
+}
+
+void proxy_hop_drop(struct node *node, struct proxy_hop *hop, const char *why)
+{
+    end_hop(node, hop, hop->phase == HOP_OPEN ? HOP_IN_DOUBT : HOP_NOT_RUN, why);
+}
+
+static void fail_attempt(struct node *node, struct proxy_hop *hop, struct bytes why)
+{
+    struct proxy_peer *peer = hop->peer;
+    ensure(hop->phase != HOP_OPEN);
+    node->traffic.proxy_hop_failures++;
+    peer->retry_ms = node->clock.now_ms + RETRY_MS;
+    bytes_to_text(why, peer->failure, sizeof(peer->failure));
+    end_hop(node, hop, HOP_NOT_RUN, peer->failure);
+}
+
+void proxy_hops_drop_overdue(struct node *node)
+{
+    LIST_EACH(&node->proxy->opening, struct proxy_hop, hop, in_proxy)
+    {
+        if (node->clock.now_ms - hop->active_ms < proxy_timeout_ms(node)) return;
+        fail_attempt(node, hop, BYTES("the primary does not answer on its client port"));
+    }
+}
+
+bool proxy_hops_close_idle(struct node *node, size_t look_count, time_ms idle_ms)
+{
+    struct list *open = &node->proxy->open;
+    for (; look_count > 0 && !list_is_empty(open); look_count--) {
+        struct proxy_hop *hop = LIST_FIRST(open, struct proxy_hop, in_proxy);
+        list_remove(&hop->in_proxy);
+        list_append(open, &hop->in_proxy);
+        bool is_used = hop->client == NULL || hop->is_watching || !list_is_empty(&hop->sent);
+        if (is_used || node->clock.now_ms - hop->active_ms < idle_ms) continue;
+        end_hop(node, hop, HOP_NOT_RUN, "the hop was idle");
+        return true;
+    }
+    return false;
+}
+
+static void hop_closed(struct node *node, struct link *link, enum close_cause cause)
+{
+    link->is_gone = true;
+    if (link->hop->phase == HOP_OPEN)
+        proxy_hop_drop(node, link->hop, "the connection to the primary was lost");
+    else
+        fail_attempt(node, link->hop,
+                     link->is_up ? BYTES("the primary has closed the connection")
+                                 : BYTES("the primary's client port cannot be reached"));
+}
+
+/* ---- bytes --------------------------------------------------------------------------------- */
+
+void proxy_hop_send(struct node *node, struct proxy_hop *hop, struct bytes bytes)
+{
+    ensure(hop->phase == HOP_OPEN);
+    if (hop->is_ending) return;
+    hop->active_ms = node->clock.now_ms;
+    output_append(&hop->link->output, bytes);
+    node_link_wants_send(node, hop->link);
+}
+
+void proxy_hop_tell(struct node *node, struct proxy_hop *hop, const struct hop_message *message)
+{
+    struct buffer bytes = { 0 };
+    hop_message_write(message, &bytes);
+    proxy_hop_send(node, hop, buffer_bytes(&bytes));
+    buffer_fini(&bytes);
+}
+
+/* False: the hop is gone. */
+static bool take_reply(struct node *node, struct proxy_hop *hop, struct bytes reply)
+{
+    struct frame frame;
+    if (frame_is(reply) && frame_read(reply, &frame) && frame.type == FRAME_CLOSING) {
+        end_hop(node, hop, HOP_NOT_RUN, "the primary is stopping, or short of connections");
+        return false;
+    }
+    if (hop->user->take(node, hop, reply)) return true;
+    proxy_hop_drop(node, hop, "the primary has sent an unexpected reply");
+    return false;
+}
+
+/* `bytes` are new, unless they are the link's input. */
+static void take_replies(struct node *node, struct proxy_hop *hop, struct bytes bytes)
+{
+    struct buffer *input = &hop->link->input;
+    size_t used = 0, size;
+    enum resp_result result = RESP_MORE;
+    while (used < bytes.size &&
+           (result = resp_skip_on(bytes_from(bytes, used), &hop->progress, &size)) == RESP_READY) {
+        if (!take_reply(node, hop, bytes_of(bytes.data + used, size))) return;
+        used += size;
+    }
+    if (result == RESP_BROKEN) {
+        proxy_hop_drop(node, hop, "the primary has sent a malformed reply");
+        return;
+    }
+    if (input->size == 0 && used == bytes.size) return;
+    if (input->size == 0)
+        buffer_append(input, bytes_from(bytes, used));
+    else if (used > 0)
+        buffer_consume(input, used);
+    if (input->size == 0) buffer_fini(input);
+    if (hop->user->buffered != NULL) hop->user->buffered(node, hop);
+}
+
+static void become_open(struct node *node, struct proxy_hop *hop)
+{
+    struct buffer *input = &hop->link->input;
+    hop->phase = HOP_OPEN;
+    hop->peer->retry_ms = 0;
+    list_remove(&hop->in_proxy);
+    list_append(&node->proxy->open, &hop->in_proxy);
+    node->traffic.proxy_hops_opened++;
+    hop->user->opened(node, hop);
+    buffer_consume(input, RELAY_ACCEPTED.size);
+    if (input->size == 0)
+        buffer_fini(input);
+    else
+        take_replies(node, hop, buffer_bytes(input));
+}
+
+static void take_answer(struct node *node, struct proxy_hop *hop)
+{
+    struct bytes input = buffer_bytes(&hop->link->input);
+    struct relay_answer answer;
+    enum relay_read result = relay_answer_read(input, &answer);
+    if (result == RELAY_READ_MORE) return;
+    bool is_read = result == RELAY_READ_DONE;
+    if (is_read && answer.is_error && !bytes_starts_with(answer.text, BYTES("ERR unknown"))) {
+        bool has_code = bytes_starts_with(answer.text, BYTES(RELAY_AGAIN));
+        fail_attempt(node, hop, bytes_from(answer.text, has_code ? strlen(RELAY_AGAIN) : 0));
+    } else if (hop->phase == HOP_INTRODUCED && bytes_starts_with(input, RELAY_ACCEPTED)) {
+        become_open(node, hop);
+    } else if (!is_read || answer.is_error || hop->phase != HOP_CONNECTING ||
+               answer.text.size != RELAY_CHALLENGE_SIZE || answer.size != input.size) {
+        fail_attempt(node, hop, BYTES("the primary runs a release without proxy-port"));
+    } else if (introduce(node, hop, answer.text)) {
+        buffer_clear(&hop->link->input);
+    } else {
+        fail_attempt(node, hop, bytes_text(why_no_key));
+    }
+}
+
+static void hop_received(struct node *node, struct link *link, struct bytes bytes)
+{
+    struct proxy_hop *hop = link->hop;
+    if (hop->phase != HOP_OPEN || link->input.size > 0) {
+        buffer_append(&link->input, bytes);
+        bytes = buffer_bytes(&link->input);
+    }
+    if (hop->phase != HOP_OPEN) {
+        take_answer(node, hop);
+        return;
+    }
+    hop->active_ms = node->clock.now_ms;
+    take_replies(node, hop, bytes);
+}
+
+static const struct connection_handler hop_connections = {
+    .kind = CONNECTION_HOP,
+    .connected = hop_connected,
+    .received = hop_received,
+    .closed = hop_closed,
+};
+
+const struct service proxy_hop_service = {
+    .name = "proxy_hop",
+    .connections = &hop_connections,
+};

@@ -1,0 +1,460 @@
+/* A request of a client of proxy-port: runs here, is refused, or becomes parts for the pipeline.
+ *
+ * Whatever this node answers itself waits for all earlier replies. That keeps the replies in order,
+ * and the session unchanged while any request is on its way. */
+#include "node/proxy/internal.h"
+
+#include "base/error_text.h"
+#include "base/memory.h"
+#include "base/number.h"
+#include "cluster/consensus/shared.h"
+#include "engine/acl/acl.h"
+#include "engine/coroutine.h"
+#include "engine/multi.h"
+#include "node/auth/secret.h"
+#include "node/proxy/split.h"
+#include "node/share/share.h"
+#include "script/scripts.h"
+#include <stdio.h>
+
+struct intake {
+    struct node *node;
+    struct proxy_client *client;
+    struct call *call;
+    const struct route *route;
+    struct refusal *refusal;
+};
+
+/* True if the request has to wait for room in the pipeline, and does. */
+static bool must_wait(const struct intake *intake, uint32_t flags)
+{
+    struct proxy_client *client = intake->client;
+    if (pipeline_has_room(&client->pipeline, flags)) return false;
+    client->awaited_flags = flags;
+    session_await_proxy(intake->node->engine, client->session);
+    return true;
+}
+
+static enum offer run_here(const struct intake *intake, enum offer offer)
+{
+    return must_wait(intake, FORWARD_ALONE) ? OFFER_WAITS : offer;
+}
+
+/* A "%s" in the error is `word`. */
+static enum offer refuse_with(const struct intake *intake, const char *error, const char *word)
+{
+    struct refusal *refusal = intake->refusal;
+    const char *gap = strstr(error, "%s");
+    if (gap == NULL)
+        (void)snprintf(refusal->text, sizeof(refusal->text), "%s", error);
+    else
+        (void)snprintf(refusal->text, sizeof(refusal->text), "%.*s%s%s", (int)(gap - error), error,
+                       word, gap + 2);
+    refusal->is_redirect = true; /* EXEC gets it as it is */
+    return run_here(intake, OFFER_UNCHECKED);
+}
+
+static enum offer refuse(const struct intake *intake, const char *error)
+{
+    return refuse_with(intake, error, intake->call->entry->name);
+}
+
+static bool is_pinned(const struct intake *intake)
+{
+    return keyspace_is_pinned(intake->node->keyspace, (uint32_t)intake->call->session->db);
+}
+
+static bool is_split(const struct node *node, uint32_t db)
+{
+    return database_set_contains(&node->config->standalone.proxy_split_databases, db) &&
+           !keyspace_is_pinned(node->keyspace, db);
+}
+
+/* ---- forwarding ---------------------------------------------------------------------------- */
+
+static uint32_t flags_of_row(const struct intake *intake)
+{
+    const struct call *call = intake->call;
+    uint32_t row = call->entry->flags, flags = 0;
+    if (row & CMD_WRITE || (row & CMD_MAY_REPLICATE && !(row & CMD_READ))) flags |= FORWARD_WRITES;
+    if (is_split(intake->node, (uint32_t)call->session->db)) flags |= FORWARD_PARALLEL;
+    if (!(row & CMD_BLOCKING)) return flags;
+    /* XREAD from "$" would skip what is added before it is sent again. */
+    for (uint32_t i = 1; row & CMD_READ && i < call->argc; i++)
+        if (bytes_equal(call->argv[i], BYTES("$"))) flags |= FORWARD_ONCE;
+    return flags | FORWARD_BLOCKS | FORWARD_ALONE;
+}
+
+static enum offer add(const struct intake *intake, struct proxy_request *request, uint32_t flags,
+                      enum merge merge)
+{
+    if (intake->call->session->flags & (SESSION_REPLY_OFF | SESSION_REPLY_SKIP))
+        flags |= FORWARD_MUTED;
+    request->flags |= flags;
+    request->merge = (uint8_t)merge;
+    forward_add(intake->node, intake->client, request);
+    return OFFER_TAKEN;
+}
+
+/* The text is in the draft. */
+static enum offer add_whole(const struct intake *intake, int32_t slot, uint32_t flags)
+{
+    struct draft *draft = &intake->node->proxy->draft;
+    draft_add_part(draft, (struct draft_part){ .size = draft->text.size,
+                                               .slot = slot,
+                                               .detail = intake->client->watch_hop });
+    return add(intake, proxy_request_create(draft), flags, MERGE_NONE);
+}
+
+/* Clients send a script once, and its digest from then on, whatever the key. So this node keeps the
+ * source, for members that lack it. Returns false if it has none for a digest. */
+static bool note_script(struct node *node, const struct command_entry *entry,
+                        const struct bytes *argv)
+{
+    const struct route *route = route_find(&node->proxy->routes, entry);
+    struct bytes source;
+    if (route->has_source && !coroutine_is_unfinished(engine_coroutine(node->engine)))
+        (void)scripts_add_source(node->scripts, argv[1]);
+    return !route->has_digest || scripts_find_source(node->scripts, argv[1], &source);
+}
+
+static void write_message(struct buffer *text, enum hop_message_type type)
+{
+    hop_message_write(&(struct hop_message){ .type = type }, text);
+}
+
+static int32_t slot_for_keyless(const struct intake *intake)
+{
+    if (is_pinned(intake)) return (int32_t)pinned_slot((uint32_t)intake->call->session->db);
+    return proxy_any_slot(intake->node->proxy);
+}
+
+static enum offer forward_call(const struct intake *intake, int32_t slot, uint32_t flags)
+{
+    const struct call *call = intake->call;
+    struct buffer *text = &intake->node->proxy->draft.text;
+    if (must_wait(intake, flags)) return OFFER_WAITS;
+    if (call->entry->flags & CMD_RUNS && !note_script(intake->node, call->entry, call->argv))
+        write_message(text, HOP_NO_SOURCE);
+    resp_write_command(text, call->argc, call->argv);
+    return add_whole(intake, slot, flags);
+}
+
+static enum offer forward_keyless(const struct intake *intake, int32_t slot)
+{
+    return forward_call(intake, slot, flags_of_row(intake) | FORWARD_NAMES_SLOT | FORWARD_ALONE);
+}
+
+static bool has_whole_pairs(const struct route *route, uint32_t argc)
+{
+    return route->key_step == 0 || (argc - 1) % route->key_step == 0;
+}
+
+static enum offer forward_keys(const struct intake *intake)
+{
+    const struct call *call = intake->call;
+    struct slot_keys keys = refusal_slot_of_call(call);
+    uint32_t flags = flags_of_row(intake);
+    if (keys.slot < 0) return forward_keyless(intake, slot_for_keyless(intake));
+    if (!keys.is_crossing) return forward_call(intake, keys.slot, flags);
+    if (!(flags & FORWARD_PARALLEL) || intake->route->key_step == 0)
+        return refuse(intake, error_proxy_cross_slot);
+    if (!has_whole_pairs(intake->route, call->argc))
+        return refuse(intake, "ERR wrong number of arguments for '%s' command");
+    if (must_wait(intake, flags)) return OFFER_WAITS;
+    struct draft *draft = &intake->node->proxy->draft;
+    struct split_command command = { intake->route, call->argv, call->argc, 0 };
+    split_commands(draft, &command, 1, BYTES_EMPTY, BYTES_EMPTY);
+    return add(intake, proxy_request_create(draft), flags, MERGE_PLAN);
+}
+
+/* If `shared` is not empty, the members get that, and this node also gets the request itself. */
+static enum offer fan_out(const struct intake *intake, enum reach reach, struct bytes shared)
+{
+    const struct call *call = intake->call;
+    struct draft *draft = &intake->node->proxy->draft;
+    uint32_t flags = flags_of_row(intake) | FORWARD_ALONE | FORWARD_PARALLEL | FORWARD_NAMES_SLOT;
+    if (reach == REACH_MEMBERS) flags &= ~(uint32_t)FORWARD_WRITES;
+    if (must_wait(intake, flags)) return OFFER_WAITS;
+    buffer_append(&draft->text, shared);
+    resp_write_command(&draft->text, call->argc, call->argv);
+    if (shared.size > 0) draft->own_size = draft->text.size - shared.size;
+    return add(intake, fanout_create(intake->node, intake->client, reach), flags,
+               intake->route->merge);
+}
+
+/* ---- transactions -------------------------------------------------------------------------- */
+
+static enum offer queue(const struct intake *intake)
+{
+    enum route_kind kind = intake->route->kind;
+    if (!intake->route->is_queued) return refuse(intake, error_proxy_in_transaction);
+    if (kind >= ROUTE_SCAN && !is_pinned(intake)) return refuse(intake, error_proxy_whole_database);
+    return run_here(intake, OFFER_UNCHECKED);
+}
+
+static enum offer watch(const struct intake *intake)
+{
+    const struct proxy_client *client = intake->client;
+    if (must_wait(intake, FORWARD_ALONE)) return OFFER_WAITS;
+    struct slot_keys keys = refusal_slot_of_call(intake->call);
+    if (keys.is_crossing || (client->watch_hop != 0 && keys.slot != client->watch_slot))
+        return refuse(intake, error_proxy_cross_slot);
+    return forward_call(intake, keys.slot, FORWARD_ALONE | FORWARD_WATCHES);
+}
+
+/* False: one of them may not stand in a transaction that is split. */
+static bool collect_queued(const struct intake *intake, struct split_command *commands)
+{
+    const struct session *session = intake->call->session;
+    for (const struct queued_command *queued = session->queue_first; queued != NULL;
+         queued = queued->next) {
+        const struct route *route = route_find(&intake->node->proxy->routes, queued->entry);
+        struct slot_keys keys = refusal_slot_of(intake->node->engine, (uint32_t)session->db,
+                                                queued->entry, queued->argv, queued->argc);
+        if (!route->is_cache || keys.slot < 0 || !has_whole_pairs(route, queued->argc))
+            return false;
+        if (keys.is_crossing && route->key_step == 0) return false;
+        *commands++ = (struct split_command){ route, queued->argv, queued->argc, keys.slot };
+    }
+    return true;
+}
+
+static enum offer split_transaction(const struct intake *intake, uint32_t flags)
+{
+    const struct call *call = intake->call;
+    uint32_t count = call->session->queue_count;
+    if (!(flags & FORWARD_PARALLEL) || flags & FORWARD_WATCHED || multi_has_conditions(call))
+        return refuse(intake, error_proxy_cross_slot);
+    struct split_command *commands = memory_alloc(count * sizeof(*commands));
+    if (!collect_queued(intake, commands)) {
+        memory_free(commands);
+        return refuse(intake, error_proxy_cross_slot);
+    }
+    struct draft *draft = &intake->node->proxy->draft;
+    struct buffer before = { 0 }, after = { 0 };
+    write_message(&before, HOP_MULTI);
+    resp_write_command(&after, call->argc, call->argv);
+    split_commands(draft, commands, count, buffer_bytes(&before), buffer_bytes(&after));
+    buffer_fini(&before);
+    buffer_fini(&after);
+    memory_free(commands);
+    return add(intake, proxy_request_create(draft), flags, MERGE_TRANSACTION);
+}
+
+static enum offer forward_transaction(const struct intake *intake, int32_t slot, uint32_t flags)
+{
+    const struct call *call = intake->call;
+    struct buffer *text = &intake->node->proxy->draft.text;
+    const struct queued_command *queued;
+    bool has_sources = true;
+    for (queued = call->session->queue_first; queued != NULL; queued = queued->next)
+        has_sources &= note_script(intake->node, queued->entry, queued->argv);
+    if (!has_sources) write_message(text, HOP_NO_SOURCE);
+    write_message(text, HOP_MULTI);
+    for (queued = call->session->queue_first; queued != NULL; queued = queued->next)
+        resp_write_command(text, queued->argc, queued->argv);
+    resp_write_command(text, call->argc, call->argv);
+    return add_whole(intake, slot, flags);
+}
+
+static enum offer exec(const struct intake *intake)
+{
+    const struct proxy_client *client = intake->client;
+    struct session *session = client->session;
+    if (must_wait(intake, FORWARD_ALONE)) return OFFER_WAITS;
+    if (!(session->flags & SESSION_MULTI) || multi_is_lost(session)) return OFFER_UNCHECKED;
+
+    uint32_t flags = flags_of_row(intake);
+    if (session->queue_flags_any & (CMD_WRITE | CMD_MAY_REPLICATE)) flags |= FORWARD_WRITES;
+    struct slot_keys keys = refusal_slot_of_call(intake->call);
+    if (client->watch_hop != 0) {
+        flags |= FORWARD_WATCHED | FORWARD_ALONE;
+        keys.is_crossing |= keys.slot >= 0 && keys.slot != client->watch_slot;
+    }
+    if (keys.slot < 0) {
+        flags |= FORWARD_NAMES_SLOT | FORWARD_ALONE;
+        keys.slot = client->watch_hop != 0 ? client->watch_slot : slot_for_keyless(intake);
+    }
+    enum offer offer = keys.is_crossing ? split_transaction(intake, flags)
+                                        : forward_transaction(intake, keys.slot, flags);
+    if (offer == OFFER_TAKEN) multi_discard(intake->node->engine, session);
+    return offer;
+}
+
+/* ---- commands without keys ----------------------------------------------------------------- */
+
+static enum offer scan(const struct intake *intake)
+{
+    uint64_t cursor = 0;
+    (void)number_parse_loose(intake->call->argv[1], &cursor); /* the primary refuses any other */
+    int32_t slot = (int32_t)(cursor % SLOT_COUNT);
+    return forward_keyless(intake, is_pinned(intake) ? slot_for_keyless(intake) : slot);
+}
+
+/* The shards are flushed one by one. Only a cache can take that. */
+static enum offer flush(const struct intake *intake)
+{
+    const struct node *node = intake->node;
+    const struct database_layout *layout = keyspace_layout(node->keyspace);
+    bool is_all = intake->call->command->databases == DATABASES_ALL;
+    if (!is_all && is_pinned(intake)) return forward_keys(intake);
+    uint32_t first = is_all ? 0 : (uint32_t)intake->call->session->db;
+    for (uint32_t db = first; db < (is_all ? layout->count : first + 1); db++)
+        if (database_layout_kind(layout, db) == DATABASE_ORDINARY && !is_split(node, db))
+            return refuse(intake, error_proxy_flush);
+    return fan_out(intake, REACH_PRIMARIES, BYTES_EMPTY);
+}
+
+/* Clients use INFO as a check of readiness, so it waits for no shard unless it asks for keys. */
+static enum offer info(const struct intake *intake)
+{
+    const struct call *call = intake->call;
+    for (uint32_t i = 1; i < call->argc; i++) {
+        if (!call_arg_is(call, i, "keyspace")) continue;
+        struct buffer shared = { 0 };
+        if (call->argc > 2)
+            resp_write_command(&shared, 2, (struct bytes[]){ call->argv[0], call->argv[i] });
+        enum offer offer = fan_out(intake, REACH_PRIMARIES, buffer_bytes(&shared));
+        buffer_fini(&shared);
+        return offer;
+    }
+    return run_here(intake, OFFER_DECLINED);
+}
+
+static enum offer wait_for_copies(const struct intake *intake)
+{
+    const struct call *call = intake->call;
+    struct proxy_client *client = intake->client;
+    if (must_wait(intake, FORWARD_ALONE)) return OFFER_WAITS;
+    client->wait_local = client->wait_replicas = 0;
+    if (call->argc > 3) (void)number_parse(call->argv[1], &client->wait_local);
+    (void)number_parse(call->argv[call->argc - 2], &client->wait_replicas);
+    return fan_out(intake, REACH_WRITTEN, BYTES_EMPTY);
+}
+
+static enum offer subscribe(const struct intake *intake)
+{
+    struct node *node = intake->node;
+    struct proxy_client *client = intake->client;
+    if (must_wait(intake, FORWARD_ALONE)) return OFFER_WAITS;
+    const char *why = feeds_prepare(node, intake->call);
+    if (client->subscribing_ms == 0) client->subscribing_ms = node->clock.now_ms;
+    if (why != NULL && node->clock.now_ms - client->subscribing_ms < proxy_timeout_ms(node)) {
+        list_remove(&client->in_subscribing);
+        list_append(&node->proxy->feeds.subscribing, &client->in_subscribing);
+        session_await_proxy(node->engine, client->session);
+        return OFFER_WAITS;
+    }
+    client->subscribing_ms = 0;
+    if (why != NULL)
+        (void)snprintf(intake->refusal->text, sizeof(intake->refusal->text), "%s%s",
+                       error_no_primary, why);
+    return OFFER_UNCHECKED;
+}
+
+/* A change of this node alone would hold for some connections and not for others. A shared one only
+ * asks the voters, so a replica can make it too. */
+static enum offer change_shared(const struct intake *intake, const char *setting)
+{
+    struct node *node = intake->node;
+    if (setting != NULL && !share_is_shared(node, setting))
+        return refuse_with(intake, error_proxy_not_shared, setting);
+    if (must_wait(intake, FORWARD_ALONE)) return OFFER_WAITS;
+    intake->client->has_changed_settings = true;
+    intake->client->state_version++;
+    bool is_free = node->has_begun && !coroutine_is_unfinished(engine_coroutine(node->engine));
+    return is_free ? OFFER_UNCHECKED : OFFER_DECLINED;
+}
+
+static enum offer set_options(const struct intake *intake)
+{
+    const struct call *call = intake->call;
+    for (uint32_t i = 2; i < call->argc; i += 2) {
+        const struct config_row *row = config_row_find(call->argv[i]);
+        if (row != NULL && !share_is_shared(intake->node, row->name))
+            return change_shared(intake, row->name);
+    }
+    return change_shared(intake, NULL);
+}
+
+/* ---- the decision -------------------------------------------------------------------------- */
+
+/* A member takes the user's name on trust, and must mean the same user by it. */
+static bool is_user_known_everywhere(const struct intake *intake)
+{
+    struct proxy_client *client = intake->client;
+    const struct node *node = intake->node;
+    if (client->checked_version == client->state_version) return true;
+    if (client->session->user != engine_acl(node->engine)->default_user &&
+        !(node->secret->authenticator.count > 0 && share_is_shared(node, SHARED_USERS)))
+        return false;
+    client->checked_version = client->state_version;
+    return true;
+}
+
+static enum offer change_connection(const struct intake *intake)
+{
+    enum offer offer = run_here(intake, OFFER_UNCHECKED);
+    if (offer != OFFER_WAITS && intake->call->command->group != GROUP_TRANSACTIONS)
+        intake->client->state_version++;
+    return offer;
+}
+
+static enum offer follow_route(const struct intake *intake)
+{
+    switch ((enum route_kind)intake->route->kind) {
+    case ROUTE_CONNECTION: return change_connection(intake);
+    case ROUTE_HERE: return run_here(intake, OFFER_DECLINED);
+    case ROUTE_SUBSCRIBE: return subscribe(intake);
+    case ROUTE_USERS: return change_shared(intake, SHARED_USERS);
+    case ROUTE_OPTIONS: return set_options(intake);
+    case ROUTE_REFUSED: return refuse(intake, error_proxy_refused);
+    case ROUTE_NO_CLUSTER: return refuse(intake, "ERR This instance has cluster support disabled");
+    case ROUTE_INFO: return info(intake);
+    case ROUTE_KEYS: return forward_keys(intake);
+    case ROUTE_WATCH: return watch(intake);
+    case ROUTE_EXEC: return exec(intake);
+    case ROUTE_FUNCTIONS: return change_shared(intake, SHARED_FUNCTIONS);
+    case ROUTE_WAIT: return wait_for_copies(intake);
+    case ROUTE_MEMBERS: return fan_out(intake, REACH_MEMBERS, BYTES_EMPTY);
+    case ROUTE_SCAN: return scan(intake);
+    case ROUTE_DATABASE:
+        return is_pinned(intake) ? forward_keys(intake)
+                                 : fan_out(intake, REACH_PRIMARIES, BYTES_EMPTY);
+    case ROUTE_FLUSH: return flush(intake);
+    }
+    ensure_unreachable();
+}
+
+enum offer intake_offer(struct call *call, bool is_valid, struct refusal *refusal)
+{
+    struct session *session = call->session;
+    struct node *node = node_of(call);
+    struct intake intake = { node, session->intercept.state, call, NULL, refusal };
+    struct proxy_client *client = intake.client;
+    if (node->proxy->why_closed != NULL) { /* forward_settle closes it */
+        forward_make_due(node, client);
+        client->awaited_flags = FORWARD_ALONE;
+        session_await_proxy(node->engine, session);
+        return OFFER_WAITS;
+    }
+    /* The engine ends watches in many ways, and the member learns of all of them here. */
+    if (client->watch_hop != 0 && session->watch_count == 0) {
+        if (must_wait(&intake, FORWARD_ALONE)) return OFFER_WAITS;
+        forward_unwatch(node, client);
+    }
+    if (!is_valid || engine_permit(node->engine)->not_admitting != NULL)
+        return run_here(&intake, OFFER_UNCHECKED);
+    if (session_is_subscriber(session) && refusal_of_subscriber(call, refusal))
+        return run_here(&intake, OFFER_UNCHECKED);
+
+    intake.route = route_find(&node->proxy->routes, call->entry);
+    enum route_kind kind = intake.route->kind;
+    bool is_refused = kind == ROUTE_REFUSED || kind == ROUTE_NO_CLUSTER;
+    if (session->flags & SESSION_MULTI && !(call->entry->flags & CMD_NOT_QUEUED) && !is_refused)
+        return queue(&intake);
+    if (kind >= ROUTE_KEYS && !is_user_known_everywhere(&intake))
+        return refuse(&intake, error_proxy_user);
+    return follow_route(&intake);
+}

@@ -1,0 +1,77 @@
+/* The requests of one client that are on their way: in which order their parts may be sent, and
+ * when again. It is pure, and knows a member only as an address.
+ *
+ * Three rules keep a pipeline in order, and each request from running twice:
+ *
+ *   1. A part is sent again only if the member says that it has not run, or if it only reads.
+ *   2. A member that has not run a part runs no later one of that hop. All outstanding parts come
+ *      back before any is sent again, in the original order.
+ *   3. A new slot map is used only when no part is outstanding. Otherwise a request could reach the
+ *      new owner while an earlier one is still on its way back from the old. */
+#ifndef EIR_NODE_PROXY_PIPELINE_H
+#define EIR_NODE_PROXY_PIPELINE_H
+
+#include "node/proxy/request.h"
+
+/* One request may exceed them, if it is the last that is taken. */
+#define PIPELINE_PARTS_MAX 1024
+#define PIPELINE_SIZE_MAX  MIB
+
+struct pipeline {
+    struct list requests; /* owned; oldest first */
+    struct list unsent;   /* parts, in order; of no use while `must_resend` */
+    uint32_t part_count;
+    uint32_t sent_count; /* of outstanding parts */
+    size_t size;         /* of the requests */
+    uint64_t generation; /* of the slot map that the outstanding parts were sent by */
+    const void *member;  /* that has all of them; NULL: several have */
+    bool must_resend;
+    bool is_broken;    /* nothing is sent any more: the outcome of a write is unknown */
+    unsigned attempts; /* since a request was last answered */
+    time_ms resend_ms;
+    time_ms stalled_ms; /* since when a part has waited for a member; 0: none does */
+};
+
+void pipeline_init(struct pipeline *pipeline);
+/* No part may be in another list any more. */
+void pipeline_fini(struct pipeline *pipeline);
+
+static inline struct proxy_request *pipeline_first(const struct pipeline *pipeline)
+{
+    return LIST_FIRST(&pipeline->requests, struct proxy_request, link);
+}
+
+/* Whether a request with these flags may be added now. */
+bool pipeline_has_room(const struct pipeline *pipeline, uint32_t flags);
+void pipeline_add(struct pipeline *pipeline, struct proxy_request *request);
+/* Puts a request in the place of the only one, of which no part is outstanding. Returns that. */
+struct proxy_request *pipeline_replace(struct pipeline *pipeline, struct proxy_request *request);
+/* The oldest request, if all its parts are answered; else NULL. */
+struct proxy_request *pipeline_take_answered(struct pipeline *pipeline);
+
+/* Begins a round of sending by the slot map of this generation. False: nothing may be sent now. */
+bool pipeline_may_send(struct pipeline *pipeline, uint64_t generation, time_ms now_ms);
+/* The next part of the round, or NULL. It is passed to one of the four functions below, unless the
+ * round ends because pipeline_allows says no. */
+static inline struct part *pipeline_next(const struct pipeline *pipeline)
+{
+    return LIST_FIRST(&pipeline->unsent, struct part, link);
+}
+bool pipeline_allows(const struct pipeline *pipeline, const struct part *part, const void *member);
+
+/* The part is in no list afterwards. */
+void pipeline_on_sent(struct pipeline *pipeline, struct part *part, const void *member);
+/* It has not run: no member could be found for it, or it has come back. */
+void pipeline_on_not_run(struct pipeline *pipeline, struct part *part, time_ms now_ms);
+void pipeline_on_answer(struct pipeline *pipeline, struct part *part);
+/* It may have run, and there will be no answer. */
+void pipeline_on_doubt(struct pipeline *pipeline, struct part *part);
+
+/* A part waits for a hop to open, or for a member that need not answer. */
+void pipeline_note_stall(struct pipeline *pipeline, time_ms now_ms);
+/* What has come back had reached its primary, or lacked only a script: waiting begins anew. */
+void pipeline_note_progress(struct pipeline *pipeline);
+/* True if the oldest request will never be answered. */
+bool pipeline_is_stuck(const struct pipeline *pipeline);
+
+#endif

@@ -1,0 +1,183 @@
+/* Messages and frames, to and from bytes.
+ *
+ *   message   *n  "\xfe"  name  text  number ...
+ *   frame     >3  name  text  request
+ *
+ * All elements are bulk strings, and numbers are decimal. A reader ignores further numbers, so a
+ * later release can add some. */
+#include "node/proxy/protocol.h"
+
+#include "base/digest.h"
+#include "base/number.h"
+#include "resp/read.h"
+
+#define MARK BYTES("\xfe") /* not UTF-8, so nobody renames a command to it */
+
+enum { AT_NAME = 1, AT_TEXT, AT_NUMBERS };
+enum {
+    AT_DB,
+    AT_FLAGS,
+    AT_SYNC,
+    AT_VERSION,
+    AT_SLOT,
+    AT_DIGEST,
+    AT_TENURE,
+    AT_WAITED,
+    STATE_NUMBER_COUNT
+};
+enum { IS_USER_OPEN = 1, IS_PINNED = 2, IS_RESP3 = 4, IS_NO_TOUCH = 8, HAS_SLOT = 16 };
+
+static const struct {
+    const char *name;
+    uint32_t number_count;
+} messages[HOP_MESSAGE_TYPE_COUNT] = {
+    [HOP_STATE] = { "state", STATE_NUMBER_COUNT },
+    [HOP_MULTI] = { "multi", 0 },
+    [HOP_UNWATCH] = { "unwatch", 0 },
+    [HOP_SCRIPT] = { "script", 0 },
+    [HOP_NO_SOURCE] = { "no-source", 0 },
+    [HOP_SUBSCRIBE] = { "subscribe", 1 },
+    [HOP_UNSUBSCRIBE] = { "unsubscribe", 1 },
+    [HOP_SYNC] = { "sync", 1 },
+};
+
+static const char *const frame_names[FRAME_TYPE_COUNT] = {
+    [FRAME_NOT_RUN] = "not-run", [FRAME_UNBLOCKED] = "unblocked", [FRAME_NO_SCRIPT] = "no-script",
+    [FRAME_CLOSING] = "closing", [FRAME_SYNCED] = "synced",
+};
+
+/* ---- messages ------------------------------------------------------------------------------ */
+
+static void state_to_numbers(const struct hop_state *state, uint64_t *numbers)
+{
+    numbers[AT_DB] = state->db;
+    numbers[AT_FLAGS] = (state->is_user_open ? IS_USER_OPEN : 0) |
+                        (state->is_pinned ? IS_PINNED : 0) | (state->is_resp3 ? IS_RESP3 : 0) |
+                        (state->is_no_touch ? IS_NO_TOUCH : 0) | (state->has_slot ? HAS_SLOT : 0);
+    numbers[AT_SYNC] = state->sync;
+    numbers[AT_VERSION] = state->version;
+    numbers[AT_SLOT] = state->slot;
+    numbers[AT_DIGEST] = state->digest;
+    numbers[AT_TENURE] = state->tenure;
+    numbers[AT_WAITED] = (uint64_t)MIN(state->waited_ms, (time_ms)UINT32_MAX * 1000);
+}
+
+static bool state_of_numbers(const uint64_t *numbers, struct hop_state *state)
+{
+    if (numbers[AT_DB] > INT32_MAX || numbers[AT_SYNC] > HOP_SYNC_OFF) return false;
+    if (numbers[AT_SLOT] >= SLOT_COUNT || numbers[AT_WAITED] > (uint64_t)UINT32_MAX * 1000)
+        return false;
+    uint64_t flags = numbers[AT_FLAGS];
+    *state = (struct hop_state){ .is_user_open = flags & IS_USER_OPEN,
+                                 .db = (uint32_t)numbers[AT_DB],
+                                 .is_pinned = flags & IS_PINNED,
+                                 .is_resp3 = flags & IS_RESP3,
+                                 .is_no_touch = flags & IS_NO_TOUCH,
+                                 .sync = (enum hop_sync)numbers[AT_SYNC],
+                                 .version = numbers[AT_VERSION],
+                                 .has_slot = flags & HAS_SLOT,
+                                 .slot = (uint16_t)numbers[AT_SLOT],
+                                 .digest = numbers[AT_DIGEST],
+                                 .tenure = numbers[AT_TENURE],
+                                 .waited_ms = (time_ms)numbers[AT_WAITED] };
+    return true;
+}
+
+void hop_message_write(const struct hop_message *message, struct buffer *into)
+{
+    enum hop_message_type type = message->type;
+    uint64_t numbers[STATE_NUMBER_COUNT] = { type == HOP_SYNC ? message->number : message->kind };
+    if (type == HOP_STATE) state_to_numbers(&message->state, numbers);
+    struct bytes argv[AT_NUMBERS + STATE_NUMBER_COUNT] = { MARK, bytes_text(messages[type].name),
+                                                           type == HOP_STATE ? message->state.user
+                                                                             : message->text };
+    char texts[STATE_NUMBER_COUNT][NUMBER_TEXT_MAX];
+    for (uint32_t i = 0; i < messages[type].number_count; i++)
+        argv[AT_NUMBERS + i] = bytes_of(texts[i], number_print_unsigned(numbers[i], texts[i]));
+    resp_write_command(into, AT_NUMBERS + messages[type].number_count, argv);
+}
+
+bool hop_message_is(const struct bytes *argv)
+{
+    return bytes_equal(argv[0], MARK);
+}
+
+bool hop_message_read(const struct bytes *argv, uint32_t argc, struct hop_message *message)
+{
+    if (argc < AT_NUMBERS) return false;
+    enum hop_message_type type = 0;
+    while (type < HOP_MESSAGE_TYPE_COUNT && !bytes_is_word(argv[AT_NAME], messages[type].name))
+        type++;
+    if (type == HOP_MESSAGE_TYPE_COUNT || argc < AT_NUMBERS + messages[type].number_count)
+        return false;
+    uint64_t numbers[STATE_NUMBER_COUNT] = { 0 };
+    for (uint32_t i = 0; i < messages[type].number_count; i++)
+        if (!number_parse_unsigned(argv[AT_NUMBERS + i], &numbers[i])) return false;
+
+    *message = (struct hop_message){ .type = type, .text = argv[AT_TEXT], .number = numbers[0] };
+    if (type == HOP_SUBSCRIBE || type == HOP_UNSUBSCRIBE) {
+        if (numbers[0] >= PUBSUB_KIND_COUNT) return false;
+        message->kind = (enum pubsub_kind)numbers[0];
+    }
+    if (type == HOP_STATE && !state_of_numbers(numbers, &message->state)) return false;
+    message->state.user = argv[AT_TEXT];
+    return true;
+}
+
+/* ---- frames -------------------------------------------------------------------------------- */
+
+void frame_write(const struct frame *frame, struct output *into)
+{
+    struct resp_writer writer = { .output = into, .protocol = 3 };
+    resp_push(&writer, 3);
+    resp_bulk_text(&writer, frame_names[frame->type]);
+    resp_bulk(&writer, frame->text);
+    resp_bulk(&writer, frame->request);
+}
+
+/* Returns the number of elements, or 0 unless they are at most `capacity` bulk strings. */
+static size_t read_bulks(struct bytes reply, enum resp_type type, struct bytes *items,
+                         size_t capacity)
+{
+    struct resp_head head;
+    if (resp_head_read(reply, &head) != RESP_READY || head.type != type) return 0;
+    if (head.number < 0 || (size_t)head.number > capacity) return 0;
+    size_t count = (size_t)head.number;
+    reply = bytes_from(reply, head.consumed);
+    for (size_t i = 0; i < count; i++) {
+        if (resp_head_read(reply, &head) != RESP_READY || head.type != RESP_BULK) return 0;
+        if (head.number < 0 || reply.size - head.consumed < (size_t)head.number + 2) return 0;
+        items[i] = bytes_of(reply.data + head.consumed, (size_t)head.number);
+        reply = bytes_from(reply, head.consumed + items[i].size + 2);
+    }
+    return count;
+}
+
+bool frame_read(struct bytes reply, struct frame *frame)
+{
+    struct bytes items[3];
+    if (read_bulks(reply, RESP_PUSH, items, COUNT_OF(items)) != COUNT_OF(items)) return false;
+    for (enum frame_type type = 0; type < FRAME_TYPE_COUNT; type++) {
+        *frame = (struct frame){ type, items[1], items[2] };
+        if (bytes_is_word(items[0], frame_names[type])) return true;
+    }
+    return false;
+}
+
+bool fed_message_read(struct bytes reply, struct fed_message *message)
+{
+    struct bytes items[4];
+    size_t count = read_bulks(reply, RESP_ARRAY, items, COUNT_OF(items));
+    if (count < 3) return false;
+    bool is_shard = bytes_is_word(items[0], "smessage");
+    enum pubsub_kind kind = count == 4 ? PUBSUB_PATTERN : is_shard ? PUBSUB_SHARD : PUBSUB_CHANNEL;
+    *message = (struct fed_message){ kind, items[1], items[count - 2], items[count - 1] };
+    return true;
+}
+
+uint64_t slots_digest_add(uint64_t digest, unsigned first, unsigned end)
+{
+    const uint8_t run[] = { (uint8_t)(first >> 8), (uint8_t)first, (uint8_t)(end >> 8),
+                            (uint8_t)end };
+    return crc64(digest, bytes_of(run, sizeof(run))) | 1;
+}

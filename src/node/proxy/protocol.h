@@ -1,0 +1,97 @@
+/* What two nodes say on a hop or a feed, beside a client's requests and their replies.
+ *
+ * After the relay's introduction (relay/protocol.h) the connection is a session at the member, and
+ * speaks RESP. The proxy sends *messages*: requests whose first word is no command. They get no
+ * reply, and neither do the commands of a transaction, so each forwarded request has one answer.
+ * The member sends *frames*: pushes, in RESP2 too. No command or script can produce a push on such
+ * a session, so a client's data are never mistaken for one. */
+#ifndef EIR_NODE_PROXY_PROTOCOL_H
+#define EIR_NODE_PROXY_PROTOCOL_H
+
+#include "base/buffer.h"
+#include "engine/pubsub/pubsub.h"
+
+enum hop_message_type {
+    HOP_STATE, /* `state` holds from now on, and requests run again after a not-run */
+    HOP_MULTI, /* the following commands are queued */
+    HOP_UNWATCH,
+    HOP_SCRIPT,    /* `text` is the source of a script that the member lacked */
+    HOP_NO_SOURCE, /* the proxy lacks a script of the next request too: NOSCRIPT is the reply */
+    HOP_SUBSCRIBE, /* `kind` and `text`. It makes the connection a feed, as does HOP_SYNC */
+    HOP_UNSUBSCRIBE,
+    HOP_SYNC, /* `number` comes back in FRAME_SYNCED */
+    HOP_MESSAGE_TYPE_COUNT
+};
+
+enum hop_sync { HOP_SYNC_DEFAULT, HOP_SYNC_ON, HOP_SYNC_OFF };
+
+/* The client's session. It holds no password. */
+struct hop_state {
+    struct bytes user; /* borrowed */
+    bool is_user_open; /* at the proxy, anybody may be this user */
+    uint32_t db;
+    bool is_pinned; /* at the proxy */
+    bool is_resp3;
+    bool is_no_touch;
+    enum hop_sync sync;
+    uint64_t version; /* of the metadata, which the member must have: they hold shared settings */
+    /* These are about one request, which is alone on its way. */
+    bool has_slot; /* it runs only where `slot` is served, although it names no key */
+    uint16_t slot;
+    uint64_t digest; /* not 0: only if the member serves exactly these slots */
+    uint64_t tenure; /* not 0: WAIT is about writes of this tenure of the shard */
+    time_ms waited_ms;
+};
+
+struct hop_message {
+    enum hop_message_type type;
+    struct hop_state state;
+    enum pubsub_kind kind;
+    struct bytes text; /* borrowed */
+    uint64_t number;
+};
+
+void hop_message_write(const struct hop_message *message, struct buffer *into);
+/* Whether a request that is no command is meant as a message. */
+bool hop_message_is(const struct bytes *argv);
+/* False: it is malformed. */
+bool hop_message_read(const struct bytes *argv, uint32_t argc, struct hop_message *message);
+
+/* The first three stand in place of a reply: the request has not run, and no later one runs until
+ * the next HOP_STATE. */
+enum frame_type {
+    FRAME_NOT_RUN,   /* `text` says why; it is empty for the later ones */
+    FRAME_UNBLOCKED, /* it had been blocked. `request` is to be sent in its place, if not empty */
+    FRAME_NO_SCRIPT, /* `text` is the digest of the script that it needs */
+    FRAME_CLOSING,   /* no request without an answer has run or will, and no message was lost */
+    FRAME_SYNCED,    /* `text` is the number of a HOP_SYNC */
+    FRAME_TYPE_COUNT
+};
+
+struct frame {
+    enum frame_type type;
+    struct bytes text, request; /* borrowed */
+};
+
+static inline bool frame_is(struct bytes reply)
+{
+    return reply.data[0] == '>';
+}
+
+void frame_write(const struct frame *frame, struct output *into);
+/* `reply` is one whole RESP value. False: it is malformed. */
+bool frame_read(struct bytes reply, struct frame *frame);
+
+/* A message that a feed brings. All of it is borrowed. */
+struct fed_message {
+    enum pubsub_kind kind;
+    struct bytes subscribed; /* the channel or pattern */
+    struct bytes channel, payload;
+};
+bool fed_message_read(struct bytes reply, struct fed_message *message);
+
+/* Adds the slots from `first` to before `end`. Start with 0, and give the longest runs, in order.
+ * The result is never 0. */
+uint64_t slots_digest_add(uint64_t digest, unsigned first, unsigned end);
+
+#endif

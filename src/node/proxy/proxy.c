@@ -1,0 +1,260 @@
+/* The proxy service: accepts the clients of proxy-port and the hops of other nodes, gives the
+ * clients their turns, and keeps the connections within maxclients. */
+#include "node/proxy/proxy.h"
+
+#include "base/error_text.h"
+#include "base/log.h"
+#include "base/memory.h"
+#include "cluster/group_view.h"
+#include "node/proxy/internal.h"
+
+#define HOP_IDLE_MS 60000
+/* The cron looks at this part of the hops, so at each one about every ten seconds. */
+#define HOP_LOOK_PART 100
+/* Idle hops are closed while less than this part of maxclients is free. */
+#define HEADROOM_PART  8
+#define SHORTAGE_LOOKS 32
+/* A client that has closed its side after waiting so long has given up. It may repeat its requests
+ * elsewhere, and they must not run after those. `echo SET a 1 | nc` closes at once. */
+#define HALF_CLOSE_MS 100
+
+/* ---- clients ------------------------------------------------------------------------------- */
+
+static void client_end_input(struct engine *engine, struct session *session)
+{
+    struct node *node = engine_host(engine);
+    struct proxy_client *client = session->intercept.state;
+    time_ms stalled_ms = client->pipeline.stalled_ms;
+    if (stalled_ms != 0 && node->clock.now_ms - stalled_ms >= HALF_CLOSE_MS)
+        session_close(engine, session, SESSION_CLOSES_FLUSHED);
+    forward_make_due(node, client);
+}
+
+static void client_destroy(struct engine *engine, struct session *session)
+{
+    struct node *node = engine_host(engine);
+    struct proxy_client *client = session->intercept.state;
+    forward_fini(node, client);
+    list_remove(&client->in_proxy);
+    list_remove(&client->in_subscribing);
+    node->proxy->client_count--;
+    memory_free(client);
+}
+
+static const struct interceptor interceptor = {
+    .offer = intake_offer,
+    .end_input = client_end_input,
+    .destroy = client_destroy,
+};
+
+static void client_create(struct node *node, struct session *session)
+{
+    struct proxy_client *client = memory_alloc_zero(sizeof(*client));
+    client->session = session;
+    client->state_version = 1;
+    pipeline_init(&client->pipeline);
+    heap_node_init(&client->timer);
+    list_init(&client->hops);
+    list_link_init(&client->in_due);
+    list_link_init(&client->in_subscribing);
+    list_append(&node->proxy->clients, &client->in_proxy);
+    node->proxy->client_count++;
+    session->flags |= SESSION_INTERCEPTED;
+    session->intercept =
+        (struct interception){ .by = &interceptor, .state = client, .origin = ORIGIN_PROXY_PORT };
+}
+
+static void refuse_client(struct node *node, struct session *session, const char *error,
+                          const char *reason)
+{
+    resp_error_format(&session->writer, "%s%s", error, reason);
+    session_close(node->engine, session, SESSION_CLOSES_FLUSHED);
+    node->traffic.connections_rejected++;
+}
+
+static void proxy_accepted(struct node *node, struct link *link)
+{
+    struct proxy *proxy = node->proxy;
+    clients_adopt(node, link,
+                  &(struct primary_client){ .greeting = BYTES_EMPTY, .users = BYTES_EMPTY });
+    struct session *session = link->session;
+    if (session->close != SESSION_STAYS) return;
+    /* If clients took all connections, none of them could open a hop. */
+    if ((int64_t)proxy->client_count >= node->config->maxclients - node->config->maxclients / 4)
+        refuse_client(node, session, error_proxy_full, "");
+    else if (proxy->why_closed != NULL)
+        refuse_client(node, session, error_no_primary, proxy->why_closed);
+    else
+        client_create(node, session);
+    if (link->names.local_ip[0] != '\0')
+        memcpy(proxy->own_ip, link->names.local_ip, sizeof(proxy->own_ip));
+}
+
+/* ---- turns --------------------------------------------------------------------------------- */
+
+static bool is_in_use(const struct proxy *proxy)
+{
+    return proxy->client_count + proxy->hop_count > 0;
+}
+
+static void settle_clients(struct node *node)
+{
+    struct proxy *proxy = node->proxy;
+    if (!is_in_use(proxy)) return;
+    if (proxy->is_map_stale) proxy_peers_refresh(node);
+    feeds_turn(node);
+    struct heap_node *timer;
+    while ((timer = heap_take_due(&proxy->timers, node->clock.now_ms)) != NULL)
+        forward_make_due(node, CONTAINER_OF(timer, struct proxy_client, timer));
+    while (!list_is_empty(&proxy->due))
+        forward_settle(node, LIST_FIRST(&proxy->due, struct proxy_client, in_due));
+}
+
+/* A hop that this node serves is gone only in the next turn, so those are counted here. */
+static void make_room(struct node *node)
+{
+    const struct proxy *proxy = node->proxy;
+    unsigned wanted = (unsigned)(node->config->maxclients / HEADROOM_PART) + 1;
+    bool has_own = proxy->hop_count > 0, has_served = proxy->served_count > 0;
+    while ((has_own || has_served) && wanted > 0 && clients_exceed_limit(node, wanted)) {
+        has_own = has_own && proxy_hops_close_idle(node, SHORTAGE_LOOKS, 0);
+        has_served = has_served && served_close_idle(node, SHORTAGE_LOOKS);
+        wanted -= has_served;
+    }
+}
+
+static void send_clients_away(struct node *node, const char *why)
+{
+    struct proxy *proxy = node->proxy;
+    bool is_new = proxy->why_closed == NULL && why != NULL;
+    proxy->why_closed = why;
+    if (!is_new) return;
+    if (proxy->client_count > 0)
+        log_notice("Closing %zu clients of proxy-port: %s", proxy->client_count, why);
+    LIST_EACH(&proxy->clients, struct proxy_client, client, in_proxy)
+    forward_make_due(node, client);
+}
+
+static void proxy_before_clients(struct node *node)
+{
+    struct proxy *proxy = node->proxy;
+    if (proxy->served_count + proxy->hop_count > 0) make_room(node);
+    struct session *session;
+    enum hop_trust trust;
+    while ((session = relay_take_hop(node, &trust)) != NULL)
+        if (session->close == SESSION_STAYS) served_adopt(node, session, trust);
+    if (node->is_stopping) send_clients_away(node, "this node is stopping");
+    settle_clients(node);
+}
+
+static const char *why_in_doubt(const struct node *node)
+{
+    if (!node->has_begun) return "this node is loading its data";
+    struct group_view group;
+    cluster_group_view(node->cluster, &group);
+    if (group.mode != MODE_CONSENSUS) return "proxy-port needs a cluster in consensus mode";
+    if (!group.is_member) return "this node is not a member of the cluster";
+    return group.has_quorum ? NULL : "this node has no quorum";
+}
+
+/* A node that is cut off hears of no failover. After a lasting doubt it lets its clients go, so
+ * that they can try another node. */
+static void review_quorum(struct node *node)
+{
+    struct proxy *proxy = node->proxy;
+    const char *why = why_in_doubt(node);
+    if (why == NULL || proxy->doubted_ms == 0)
+        proxy->doubted_ms = why != NULL ? node->clock.now_ms : 0;
+    if (why != NULL && node->clock.now_ms - proxy->doubted_ms < proxy_timeout_ms(node)) why = NULL;
+    if (!node->is_stopping) send_clients_away(node, why);
+}
+
+static void proxy_cron(struct node *node)
+{
+    struct proxy *proxy = node->proxy;
+    if (node->config->standalone.proxy_port == 0 && !is_in_use(proxy)) return;
+    if (node->cluster != NULL) review_quorum(node);
+    if (!is_in_use(proxy)) return;
+    if (proxy->is_map_stale)
+        proxy_peers_refresh(node);
+    else
+        proxy_peers_review(node);
+    proxy_hops_drop_overdue(node);
+    for (size_t left = proxy->hop_count / HOP_LOOK_PART + 1; left > 0; left--)
+        (void)proxy_hops_close_idle(node, 1, HOP_IDLE_MS);
+    feeds_cron(node);
+}
+
+static time_ms proxy_deadline(const struct node *node)
+{
+    const struct proxy *proxy = node->proxy;
+    return list_is_empty(&proxy->due) ? heap_due_ms(&proxy->timers) : node->clock.now_ms;
+}
+
+static void proxy_slots_changed(struct node *node, struct permit *permit)
+{
+    node->proxy->is_map_stale = true;
+}
+
+bool proxy_prepare_stop(struct node *node)
+{
+    served_close_all(node);
+    return node->proxy->served_count + node->proxy->client_count > 0;
+}
+
+struct proxy_view proxy_look(const struct node *node)
+{
+    const struct proxy *proxy = node->proxy;
+    return (struct proxy_view){ .client_count = proxy->client_count,
+                                .waiting_count = proxy->timers.count,
+                                .hop_count = proxy->hop_count,
+                                .served_count = proxy->served_count };
+}
+
+/* ---- the service --------------------------------------------------------------------------- */
+
+static void proxy_create(struct node *node)
+{
+    struct proxy *proxy = node->proxy;
+    list_init(&proxy->clients);
+    list_init(&proxy->due);
+    list_init(&proxy->opening);
+    list_init(&proxy->open);
+    list_init(&proxy->served);
+    heap_init(&proxy->timers);
+    proxy->is_map_stale = true;
+    feeds_init(node);
+}
+
+static void proxy_destroy(struct node *node)
+{
+    struct proxy *proxy = node->proxy;
+    ensure(proxy->client_count == 0 && proxy->served_count == 0);
+    for (size_t i = 0; i < proxy->peer_count; i++)
+        if (proxy->peers[i]->feed != NULL) proxy_hop_destroy(node, proxy->peers[i]->feed);
+    ensure(proxy->hop_count == 0);
+    feeds_fini(&proxy->feeds);
+    proxy_peers_fini(proxy);
+    draft_fini(&proxy->draft);
+    heap_fini(&proxy->timers);
+}
+
+/* The link is a client's as soon as it is accepted, so it gets no input here. */
+static const struct connection_handler proxied_connections = {
+    .kind = CONNECTION_PROXIED,
+    .accepted = proxy_accepted,
+};
+
+const struct service proxy_service = {
+    .name = "proxy",
+    SERVICE_FIELD(proxy),
+    .create = proxy_create,
+    .destroy = proxy_destroy,
+    .turn[PHASE_CRON] = proxy_cron,
+    .turn[PHASE_CLIENTS] = proxy_before_clients,
+    .turn[PHASE_AFTER_CLIENTS] = settle_clients,
+    .deadline = proxy_deadline,
+    .role_changed = served_on_role_changed,
+    .slots_changed = proxy_slots_changed,
+    .connections = &proxied_connections,
+};

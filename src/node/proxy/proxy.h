@@ -1,0 +1,24 @@
+/* proxy-port: serves a sharded cluster to clients that know no cluster. The node that a client has
+ * reached forwards each request to its primary, over a connection of that client's own (a hop).
+ * Every node of a cluster serves such hops. docs/internals/proxy.md has the reasons. */
+#ifndef EIR_NODE_PROXY_PROXY_H
+#define EIR_NODE_PROXY_PROXY_H
+
+#include "node/core/service.h"
+
+struct proxy_view {
+    size_t client_count;
+    size_t waiting_count; /* clients with a request that has no primary */
+    size_t hop_count;     /* that this node has opened, feeds included */
+    size_t served_count;  /* that it serves */
+};
+struct proxy_view proxy_look(const struct node *node);
+
+/* For a stopping node that has handed its slots over: sends other nodes' hops away. Returns true
+ * while replies are still on their way through this node. */
+bool proxy_prepare_stop(struct node *node);
+
+extern const struct service proxy_service;     /* for CONNECTION_PROXIED */
+extern const struct service proxy_hop_service; /* for CONNECTION_HOP */
+
+#endif

@@ -1,0 +1,100 @@
+/* A forwarded request: the parts that it is sent as, and how their replies make its own. */
+#ifndef EIR_NODE_PROXY_REQUEST_H
+#define EIR_NODE_PROXY_REQUEST_H
+
+#include "base/buffer.h"
+#include "base/list.h"
+
+/* Who gets the parts. */
+enum reach {
+    REACH_SLOTS,     /* the owners of their slots */
+    REACH_PRIMARIES, /* every primary, for the slots that it has */
+    REACH_WRITTEN,   /* the primaries of the shards that the client has written to */
+    REACH_MEMBERS,   /* every member that answers */
+};
+
+enum merge {
+    MERGE_NONE, /* the reply of the first part, unless one is an error */
+    MERGE_ANY,  /* any reply that is no error */
+    MERGE_SUM,  /* of integers; in arrays, element by element */
+    MERGE_MIN,  /* likewise */
+    MERGE_ARRAYS,
+    MERGE_DISTINCT, /* arrays, without repeating an element */
+    MERGE_TEXTS,
+    MERGE_RANDOM,      /* any that is not null */
+    MERGE_KEYSPACE,    /* of INFO */
+    MERGE_BY_KEY,      /* arrays, in the order of the keys. Only in a plan */
+    MERGE_PLAN,        /* one command that was split: split.h */
+    MERGE_TRANSACTION, /* the same for the commands of a transaction */
+};
+
+enum forward_flag {
+    FORWARD_WRITES = 1 << 0,      /* or may do so: it is never sent twice, and WAIT covers it */
+    FORWARD_ONCE = 1 << 1,        /* it is never sent twice either */
+    FORWARD_BLOCKS = 1 << 2,      /* it may wait for other clients */
+    FORWARD_ALONE = 1 << 3,       /* no other request of the client is on its way meanwhile */
+    FORWARD_PARALLEL = 1 << 4,    /* it need not wait for the replies of other members */
+    FORWARD_NAMES_SLOT = 1 << 5,  /* it has no keys, so the member is told its slot */
+    FORWARD_MUTED = 1 << 6,       /* CLIENT REPLY */
+    FORWARD_WATCHES = 1 << 7,     /* WATCH */
+    FORWARD_WATCHED = 1 << 8,     /* an EXEC for the hop whose number is the part's `detail` */
+    FORWARD_VOID = 1 << 9,        /* a WAIT for writes that may be lost: it counts no copy */
+    FORWARD_RAN_BEFORE = 1 << 10, /* parts of it have run by an earlier slot map */
+};
+
+enum part_state { PART_UNSENT, PART_SENT, PART_ANSWERED };
+
+#define PART_NO_SLOT (-1)
+
+struct part {
+    struct list_link link; /* in the pipeline's `unsent`, or its hop's `sent` */
+    struct proxy_request *request;
+    struct bytes text;   /* in the request's block, or in its `replacement` */
+    struct buffer reply; /* empty when answered: its member did not */
+    /* REACH_PRIMARIES: the digest of the member's slots. REACH_WRITTEN: the tenure. Without a slot:
+     * the member's number. */
+    uint64_t detail;
+    int32_t slot;
+    uint8_t state;   /* enum part_state */
+    bool has_failed; /* the reply is the proxy's own, and the part has not run */
+};
+
+/* One block: this, the parts, the plan and the texts. */
+struct proxy_request {
+    struct list_link link;
+    size_t size;
+    time_ms since_ms;
+    uint32_t flags;       /* enum forward_flag */
+    uint8_t reach, merge; /* enum reach, enum merge */
+    uint32_t part_count;
+    uint32_t open_count;  /* of parts that are not answered */
+    const uint32_t *plan; /* see split.h */
+    size_t plan_count;
+    struct bytes text; /* of all parts together */
+    size_t own_size;   /* so much at the end of it is for this node alone */
+    struct buffer replacement;
+    struct part parts[];
+};
+
+/* A request in the making. It keeps its memory for the next one. */
+struct draft {
+    struct buffer text;
+    struct buffer parts; /* of struct draft_part */
+    struct buffer plan;  /* of uint32_t */
+    size_t own_size;
+};
+
+struct draft_part {
+    size_t offset, size; /* in the text */
+    uint64_t detail;
+    int32_t slot;
+};
+
+void draft_fini(struct draft *draft);
+void draft_add_part(struct draft *draft, struct draft_part part);
+size_t draft_part_count(const struct draft *draft);
+/* Empties the draft, which must have a part. */
+struct proxy_request *proxy_request_create(struct draft *draft);
+void proxy_request_destroy(struct proxy_request *request);
+
+#endif

@@ -1,0 +1,127 @@
+/* The routes of commands. One that is added to the server without a row here is forwarded if it has
+ * keys, and refused if it administers the node or uses data without naming a key. */
+#include "node/proxy/route.h"
+
+#define QUEUED      .is_queued = true
+#define CACHE       .kind = ROUTE_KEYS, QUEUED, .is_cache = true
+#define SPLIT(step) CACHE, .key_step = (step)
+
+/* The commands to split are named, since MSETEX has the tip multi_shard despite its NX and XX. The
+ * writes of a split transaction are few, so that a job queue in such a database fails at once. */
+/* clang-format off */
+static const struct {
+    const char *name;
+    struct route route;
+} rows[] = {
+    { "mget",      { SPLIT(1), .merge = MERGE_BY_KEY } },
+    { "mset",      { SPLIT(2) } },
+    { "del",       { SPLIT(1), .merge = MERGE_SUM } },
+    { "unlink",    { SPLIT(1), .merge = MERGE_SUM } },
+    { "exists",    { SPLIT(1), .merge = MERGE_SUM } },
+    { "touch",     { SPLIT(1), .merge = MERGE_SUM } },
+    { "set",       { CACHE } },
+    { "setex",     { CACHE } },
+    { "psetex",    { CACHE } },
+    { "hset",      { CACHE } },
+    { "hmset",     { CACHE } },
+    { "expire",    { CACHE } },
+    { "pexpire",   { CACHE } },
+    { "expireat",  { CACHE } },
+    { "pexpireat", { CACHE } },
+    { "persist",   { CACHE } },
+
+    { "eval",       { .kind = ROUTE_KEYS, QUEUED, .has_source = true } },
+    { "eval_ro",    { .kind = ROUTE_KEYS, QUEUED, .has_source = true } },
+    { "evalsha",    { .kind = ROUTE_KEYS, QUEUED, .has_digest = true } },
+    { "evalsha_ro", { .kind = ROUTE_KEYS, QUEUED, .has_digest = true } },
+    { "watch",      { .kind = ROUTE_WATCH } },
+    { "exec",       { .kind = ROUTE_EXEC } },
+    { "wait",       { .kind = ROUTE_WAIT, .merge = MERGE_MIN, QUEUED } },
+    { "waitaof",    { .kind = ROUTE_WAIT, .merge = MERGE_MIN, QUEUED } },
+
+    { "scan",      { .kind = ROUTE_SCAN, QUEUED } },
+    { "keys",      { .kind = ROUTE_DATABASE, .merge = MERGE_ARRAYS, QUEUED } },
+    { "dbsize",    { .kind = ROUTE_DATABASE, .merge = MERGE_SUM, QUEUED } },
+    { "randomkey", { .kind = ROUTE_DATABASE, .merge = MERGE_RANDOM, QUEUED } },
+    { "flushdb",   { .kind = ROUTE_FLUSH, QUEUED } },
+    { "flushall",  { .kind = ROUTE_FLUSH } },
+    { "info",      { .kind = ROUTE_INFO, .merge = MERGE_KEYSPACE, QUEUED } },
+
+    { "script|load",          { .kind = ROUTE_MEMBERS, .merge = MERGE_ANY, QUEUED } },
+    { "script|flush",         { .kind = ROUTE_MEMBERS } },
+    { "client|list",          { .kind = ROUTE_MEMBERS, .merge = MERGE_TEXTS } },
+    { "pubsub|channels",      { .kind = ROUTE_MEMBERS, .merge = MERGE_DISTINCT } },
+    { "pubsub|shardchannels", { .kind = ROUTE_MEMBERS, .merge = MERGE_DISTINCT } },
+    { "pubsub|numsub",        { .kind = ROUTE_MEMBERS, .merge = MERGE_SUM } },
+    { "pubsub|shardnumsub",   { .kind = ROUTE_MEMBERS, .merge = MERGE_SUM } },
+    { "pubsub|numpat",        { .kind = ROUTE_MEMBERS, .merge = MERGE_SUM } },
+
+    { "function|load",    { .kind = ROUTE_FUNCTIONS } },
+    { "function|delete",  { .kind = ROUTE_FUNCTIONS } },
+    { "function|flush",   { .kind = ROUTE_FUNCTIONS } },
+    { "function|restore", { .kind = ROUTE_FUNCTIONS } },
+    { "function|list",    { .kind = ROUTE_KEYS, QUEUED } },
+    { "function|dump",    { .kind = ROUTE_KEYS, QUEUED } },
+    { "function|stats",   { .kind = ROUTE_KEYS, QUEUED } },
+    { "acl|setuser",      { .kind = ROUTE_USERS } },
+    { "acl|deluser",      { .kind = ROUTE_USERS } },
+    { "acl|setrole",      { .kind = ROUTE_USERS } },
+    { "acl|delrole",      { .kind = ROUTE_USERS } },
+    { "config|set",       { .kind = ROUTE_OPTIONS } },
+
+    { "subscribe",    { .kind = ROUTE_SUBSCRIBE } },
+    { "psubscribe",   { .kind = ROUTE_SUBSCRIBE } },
+    { "ssubscribe",   { .kind = ROUTE_SUBSCRIBE } },
+    { "unsubscribe",  { .kind = ROUTE_CONNECTION } },
+    { "punsubscribe", { .kind = ROUTE_CONNECTION } },
+    { "sunsubscribe", { .kind = ROUTE_CONNECTION } },
+
+    { "ping",            { .kind = ROUTE_CONNECTION, QUEUED } },
+    { "echo",            { .kind = ROUTE_CONNECTION, QUEUED } },
+    { "unwatch",         { .kind = ROUTE_CONNECTION, QUEUED } },
+    { "readonly",        { .kind = ROUTE_CONNECTION } },
+    { "readwrite",       { .kind = ROUTE_CONNECTION } },
+    { "client|no-evict", { .kind = ROUTE_CONNECTION } },
+    { "config|get",      { .kind = ROUTE_HERE, QUEUED } },
+    { "module|list",     { .kind = ROUTE_HERE, QUEUED } },
+    { "lolwut",          { .kind = ROUTE_HERE, QUEUED } },
+    { "acl|list",        { .kind = ROUTE_HERE, QUEUED } },
+    { "acl|users",       { .kind = ROUTE_HERE, QUEUED } },
+    { "acl|getuser",     { .kind = ROUTE_HERE, QUEUED } },
+    { "acl|roles",       { .kind = ROUTE_HERE, QUEUED } },
+    { "acl|getrole",     { .kind = ROUTE_HERE, QUEUED } },
+    { "acl|dryrun",      { .kind = ROUTE_HERE, QUEUED } },
+
+    { "client|tracking",      { .kind = ROUTE_REFUSED } },
+    { "client|import-source", { .kind = ROUTE_REFUSED } },
+    { "script|kill",          { .kind = ROUTE_REFUSED } },
+    { "function|kill",        { .kind = ROUTE_REFUSED } },
+    { "migrate",              { .kind = ROUTE_REFUSED } },
+    { "restore-asking",       { .kind = ROUTE_REFUSED } },
+};
+/* clang-format on */
+
+struct route route_decide(const struct command_entry *entry)
+{
+    struct route route = { .kind = ROUTE_HERE, .is_queued = true, .is_known = true };
+    for (size_t i = 0; i < COUNT_OF(rows); i++) {
+        if (strcmp(rows[i].name, entry->name) != 0) continue;
+        route = rows[i].route;
+        route.is_known = true;
+        return route;
+    }
+    uint32_t flags = entry->flags;
+    enum command_group group = entry->command->group;
+    bool has_keys = entry->key_shape != KEYS_ABSENT;
+    if (group == GROUP_CLUSTER)
+        route.kind = ROUTE_NO_CLUSTER;
+    else if (flags & CMD_ADMIN || (!has_keys && flags & (CMD_READ | CMD_WRITE)))
+        route.kind = ROUTE_REFUSED;
+    else if (has_keys)
+        route.kind = ROUTE_KEYS;
+    else if (group == GROUP_CONNECTION || group == GROUP_TRANSACTIONS)
+        route.kind = ROUTE_CONNECTION;
+    route.is_queued = route.kind == ROUTE_KEYS || route.kind == ROUTE_HERE;
+    route.is_cache = route.kind == ROUTE_KEYS && flags & CMD_READ && !(flags & CMD_RUNS);
+    return route;
+}

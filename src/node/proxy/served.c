@@ -1,0 +1,411 @@
+/* A member's side of hops and feeds.
+ *
+ * A hop is an ordinary session, and its usual request takes the fast path. It differs where a
+ * client would be redirected, or told to try again: then it gets a frame that says that the request
+ * has not run. That is decided before the request runs, and never from its reply, because a script
+ * can write and then return MOVED. */
+#include "node/proxy/internal.h"
+
+#include "base/memory.h"
+#include "base/number.h"
+#include "cluster/consensus/shared.h"
+#include "cluster/group_view.h"
+#include "cluster/view.h"
+#include "engine/acl/acl.h"
+#include "engine/coroutine.h"
+#include "engine/multi.h"
+#include "engine/wait/synchronous.h"
+#include "node/relay/protocol.h"
+#include "node/share/share.h"
+#include "repl/backlog.h"
+#include "script/scripts.h"
+
+/* A hop that has run nothing yet is not idle for so long: its first request is on its way. */
+#define FIRST_REQUEST_MS 1000
+
+struct served {
+    struct list_link link;
+    struct session *session;
+    enum hop_trust trust;
+    /* No request runs until the next HOP_STATE. The first frame gives this reason. NULL: they do.
+     */
+    const char *why_not;
+    bool has_had_state; /* that was accepted */
+    bool lacks_source;  /* HOP_NO_SOURCE */
+    uint64_t digest, tenure;
+};
+
+static void write_frame(struct engine *engine, struct session *session, const struct frame *frame)
+{
+    frame_write(frame, &session->output);
+    session_has_output(engine, session);
+}
+
+static void stop_running(struct served *served, const char *why_not)
+{
+    served->why_not = why_not;
+    served->session->flags |= SESSION_INTERCEPTED;
+}
+
+/* Answers the present request with a frame. Later ones must not overtake it. */
+static void send_back(struct engine *engine, struct session *session, enum frame_type type,
+                      struct bytes text)
+{
+    const struct bytes *argv;
+    uint32_t argc = session_blocked_request(session, &argv);
+    struct buffer request = { 0 };
+    if (argc > 0) resp_write_command(&request, argc, argv);
+    write_frame(engine, session,
+                &(struct frame){ argc > 0 ? FRAME_UNBLOCKED : type, text, buffer_bytes(&request) });
+    buffer_fini(&request);
+    stop_running(session->intercept.state, "");
+}
+
+static bool take_refusal(struct engine *engine, struct session *session, const char *error)
+{
+    static const char *const codes[] = { "MOVED ", "ASK ", "TRYAGAIN ", "CLUSTERDOWN ",
+                                         "LOADING " };
+    for (size_t i = 0; i < COUNT_OF(codes); i++) {
+        if (!bytes_starts_with(bytes_text(error), bytes_text(codes[i]))) continue;
+        send_back(engine, session, FRAME_NOT_RUN, bytes_text(error));
+        return true;
+    }
+    return false;
+}
+
+/* ---- messages ------------------------------------------------------------------------------ */
+
+/* The other node has authenticated the client, under options that may be laxer than these. */
+static const char *why_not_assumed(const struct node *node, const struct served *served,
+                                   const struct hop_state *state, const struct acl_user *user)
+{
+    if (user == NULL) return "the primary does not know the user";
+    if (acl_user_is_open(user)) return NULL;
+    if (state->is_user_open) return "the user needs a password at the primary, but not here";
+    if (user == engine_acl(node->engine)->default_user)
+        return served->trust != TRUST_NONE
+                   ? NULL
+                   : "with a password, the nodes need the same cluster-secret or requirepass";
+    if (served->trust == TRUST_SECRET && share_is_shared(node, SHARED_USERS)) return NULL;
+    return "a user other than default needs cluster-secret and cluster-share users";
+}
+
+static const char *why_no_database(const struct node *node, const struct hop_state *state)
+{
+    if (!keyspace_has_database(node->keyspace, state->db))
+        return "the primary does not have this database";
+    if (keyspace_is_pinned(node->keyspace, state->db) == state->is_pinned) return NULL;
+    return "the nodes differ in cluster-pinned-databases";
+}
+
+static uint64_t metadata_version(const struct node *node)
+{
+    struct group_view group;
+    cluster_group_view(node->cluster, &group);
+    return group.version;
+}
+
+static void set_flag(struct session *session, uint32_t flag, bool is_set)
+{
+    session->flags = is_set ? session->flags | flag : session->flags & ~flag;
+}
+
+static void take_state(struct node *node, struct served *served, const struct hop_state *state)
+{
+    struct session *session = served->session;
+    const struct acl_user *user = acl_users_find(&engine_acl(node->engine)->users, state->user);
+    const char *why_not = why_not_assumed(node, served, state, user);
+    if (why_not == NULL) why_not = why_no_database(node, state);
+    if (why_not == NULL && state->version > metadata_version(node))
+        why_not = "the primary does not have the latest shared settings";
+    if (why_not != NULL) {
+        stop_running(served, why_not);
+        return;
+    }
+    acl_session_assume(session, user);
+    session->db = (int32_t)state->db;
+    session->writer.protocol = state->is_resp3 ? 3 : 2;
+    set_flag(session, SESSION_NO_TOUCH, state->is_no_touch);
+    set_flag(session, SESSION_SYNC_CHOSEN, state->sync != HOP_SYNC_DEFAULT);
+    set_flag(session, SESSION_SYNC, state->sync == HOP_SYNC_ON);
+    if (state->sync == HOP_SYNC_DEFAULT) synchronous_session_begin(node->engine, session);
+    session->intercept.has_slot = state->has_slot;
+    session->intercept.slot = state->slot;
+    session->intercept.waited_ms = state->waited_ms;
+    served->digest = state->digest;
+    served->tenure = state->tenure;
+    served->why_not = NULL;
+    served->has_had_state = true;
+    set_flag(session, SESSION_INTERCEPTED, false);
+}
+
+/* False: the connection has been a hop. */
+static bool become_feed(const struct node *node, struct served *served)
+{
+    struct session *session = served->session;
+    if (session->intercept.origin == ORIGIN_FEED) return true;
+    if (served->has_had_state || session->flags & SESSION_MULTI) return false;
+    /* Each subscriber's rights are checked at its own node, so this one must be trusted. */
+    const struct acl_user *anybody = engine_acl(node->engine)->default_user;
+    if (served->trust == TRUST_NONE && !(acl_user_is_open(anybody) && anybody->may_do_all))
+        return false;
+    session->intercept.origin = ORIGIN_FEED;
+    session->writer.protocol = 2;
+    acl_session_assume(session, NULL);
+    return true;
+}
+
+static void take_feed_message(struct engine *engine, struct session *session,
+                              const struct hop_message *message)
+{
+    char text[NUMBER_TEXT_MAX];
+    if (message->type == HOP_SUBSCRIBE) {
+        pubsub_subscribe(engine, session, message->kind, message->text);
+    } else if (message->type == HOP_UNSUBSCRIBE) {
+        pubsub_forget(engine, session, message->kind, message->text);
+    } else {
+        struct bytes number = bytes_of(text, number_print_unsigned(message->number, text));
+        write_frame(engine, session, &(struct frame){ FRAME_SYNCED, number, BYTES_EMPTY });
+    }
+}
+
+/* False: it makes no sense here. */
+static bool take_message(struct node *node, struct served *served,
+                         const struct hop_message *message)
+{
+    struct session *session = served->session;
+    if (message->type >= HOP_SUBSCRIBE) {
+        if (!become_feed(node, served)) return false;
+        take_feed_message(node->engine, session, message);
+        return true;
+    }
+    if (session->intercept.origin == ORIGIN_FEED || session->flags & SESSION_MULTI) return false;
+    if (message->type == HOP_STATE) {
+        take_state(node, served, &message->state);
+    } else if (message->type == HOP_MULTI) {
+        session->flags |= SESSION_MULTI | SESSION_KNOWS_MULTI;
+        session->queue_db = session->db;
+    } else if (message->type == HOP_UNWATCH) {
+        multi_discard(node->engine, session);
+    } else if (message->type == HOP_NO_SOURCE) {
+        served->lacks_source = true;
+    } else if (served->has_had_state && !coroutine_is_unfinished(engine_coroutine(node->engine))) {
+        served->lacks_source = !scripts_add_source(node->scripts, message->text);
+    }
+    return true;
+}
+
+/* ---- requests ------------------------------------------------------------------------------ */
+
+static uint64_t digest_of_served(const struct permit *permit)
+{
+    uint64_t digest = 0;
+    for (unsigned first = 0, end = 0; first < SLOT_COUNT; first = end) {
+        while (end < SLOT_COUNT && permit->verdicts[end] == permit->verdicts[first]) end++;
+        if (permit->verdicts[first] == SLOT_SERVED) digest = slots_digest_add(digest, first, end);
+    }
+    return digest;
+}
+
+static const char *why_not_run(const struct call *call, const struct served *served)
+{
+    const struct permit *permit = engine_permit(call->engine);
+    const struct interception *intercept = &call->session->intercept;
+    if (served->why_not != NULL) return served->why_not;
+    if (permit->not_admitting != NULL) return permit->not_admitting;
+    if (served->digest != 0 && served->digest != digest_of_served(permit))
+        return "slots are moving";
+    bool is_scan =
+        intercept->has_slot && call->entry != NULL && call->entry->flags & CMD_FINDS_KEYS;
+    if (is_scan && permit->verdicts[intercept->slot] == SLOT_MIGRATING_AWAY)
+        return "the slot is being migrated key by key";
+    return NULL;
+}
+
+static bool lacks_script(struct node *node, const struct command_entry *entry,
+                         const struct bytes *argv)
+{
+    struct bytes source;
+    return route_find(&node->proxy->routes, entry)->has_digest &&
+           !scripts_find_source(node->scripts, argv[1], &source);
+}
+
+/* The digest of a script that the request needs and this node lacks, or NULL. While a script is
+ * suspended none can be added, but the request will wait for that one, and be offered again. */
+static const struct bytes *find_missing_script(struct node *node, const struct call *call)
+{
+    if (coroutine_is_unfinished(engine_coroutine(node->engine))) return NULL;
+    if (lacks_script(node, call->entry, call->argv)) return &call->argv[1];
+    if (!(call->entry->flags & CMD_IS_EXEC && call->session->queue_flags_any & CMD_RUNS))
+        return NULL;
+    for (const struct queued_command *queued = call->session->queue_first; queued != NULL;
+         queued = queued->next)
+        if (lacks_script(node, queued->entry, queued->argv)) return &queued->argv[1];
+    return NULL;
+}
+
+/* Whether this primary is known to have all that its shard wrote in that tenure. */
+static bool has_writes_of(const struct node *node, uint64_t tenure)
+{
+    struct group_view group;
+    cluster_group_view(node->cluster, &group);
+    const struct metadata_shard *shard =
+        group.metadata != NULL
+            ? metadata_shard_of(group.metadata, cluster_peer_id(node->cluster, 0))
+            : NULL;
+    return shard != NULL && (shard->primary.version == tenure || group.paused_tenure == tenure);
+}
+
+static enum offer offer_wait(struct node *node, struct call *call, const struct served *served)
+{
+    call->session->write_offset = (uint64_t)backlog_lineage(node->backlog)->offset;
+    if (served->tenure == 0 || has_writes_of(node, served->tenure)) return OFFER_DECLINED;
+    /* A primary that is only now being promoted or replaced cannot tell. */
+    const struct permit *permit = engine_permit(node->engine);
+    if (permit->verdicts[call->session->intercept.slot] != SLOT_SERVED ||
+        permit->not_serving != NULL)
+        return OFFER_DECLINED;
+    output_append(&call->session->output,
+                  call->argc > 3 ? BYTES("*2\r\n:0\r\n:0\r\n") : BYTES(":0\r\n"));
+    session_has_output(node->engine, call->session);
+    return OFFER_TAKEN;
+}
+
+static enum offer close_misused(struct call *call)
+{
+    session_close(call->engine, call->session, SESSION_CLOSES_NOW);
+    return OFFER_TAKEN;
+}
+
+static enum offer not_run(struct call *call, enum frame_type type, struct bytes text)
+{
+    send_back(call->engine, call->session, type, text);
+    if (call->session->flags & SESSION_MULTI) multi_discard(call->engine, call->session);
+    return OFFER_TAKEN;
+}
+
+static enum offer offer(struct call *call, bool is_valid, struct refusal *refusal)
+{
+    struct session *session = call->session;
+    struct served *served = session->intercept.state;
+    struct node *node = node_of(call);
+    struct hop_message message;
+    if (call->entry == NULL && hop_message_is(call->argv)) {
+        bool is_taken = hop_message_read(call->argv, call->argc, &message) &&
+                        take_message(node, served, &message);
+        return is_taken ? OFFER_TAKEN : close_misused(call);
+    }
+    const struct route *route = is_valid ? route_find(&node->proxy->routes, call->entry) : NULL;
+    /* No proxy sends these, which would make the session something else than a hop. */
+    if (session->intercept.origin == ORIGIN_FEED ||
+        (route != NULL && route->kind < ROUTE_INFO && !route->is_queued))
+        return close_misused(call);
+    /* The client has had its QUEUED. All is checked at EXEC, which has the only reply. */
+    if (session->flags & SESSION_MULTI &&
+        !(call->entry != NULL && call->entry->flags & CMD_IS_EXEC)) {
+        session->flags |= SESSION_REPLY_SKIP;
+        return OFFER_UNCHECKED;
+    }
+    bool lacks_source = served->lacks_source;
+    const char *why_not = why_not_run(call, served);
+    served->lacks_source = false;
+    if (why_not != NULL) return not_run(call, FRAME_NOT_RUN, bytes_text(why_not));
+    if (route == NULL) return OFFER_DECLINED;
+    const struct bytes *digest = lacks_source ? NULL : find_missing_script(node, call);
+    if (digest != NULL) return not_run(call, FRAME_NO_SCRIPT, *digest);
+    return route->kind == ROUTE_WAIT ? offer_wait(node, call, served) : OFFER_DECLINED;
+}
+
+/* ---- the life of a hop --------------------------------------------------------------------- */
+
+static void destroy(struct engine *engine, struct session *session)
+{
+    struct node *node = engine_host(engine);
+    struct served *served = session->intercept.state;
+    list_remove(&served->link);
+    node->proxy->served_count--;
+    memory_free(served);
+}
+
+static const struct interceptor interceptor = {
+    .offer = offer,
+    .take_refusal = take_refusal,
+    .destroy = destroy,
+};
+
+void served_adopt(struct node *node, struct session *session, enum hop_trust trust)
+{
+    struct served *served = memory_alloc(sizeof(*served));
+    *served = (struct served){ .session = session, .trust = trust };
+    list_append(&node->proxy->served, &served->link);
+    node->proxy->served_count++;
+    session->intercept =
+        (struct interception){ .by = &interceptor, .state = served, .origin = ORIGIN_HOP };
+    /* A WAIT in a transaction must not find a new connection that has written nothing. */
+    session->write_offset = (uint64_t)backlog_lineage(node->backlog)->offset;
+    acl_session_assume(session, session->user);
+    stop_running(served, "the proxy has sent no state");
+    output_append(&session->output, RELAY_ACCEPTED);
+    session_has_output(node->engine, session);
+}
+
+static void end_block(struct node *node, struct session *session, const char *why)
+{
+    enum block_reason reason = session->blocked.reason;
+    if (reason != BLOCK_KEYS && reason != BLOCK_WAIT) return;
+    send_back(node->engine, session, FRAME_UNBLOCKED, bytes_text(why));
+    session_unblock(node->engine, session);
+}
+
+static void send_away(struct node *node, struct session *session)
+{
+    end_block(node, session, "the primary is stopping");
+    write_frame(node->engine, session, &(struct frame){ FRAME_CLOSING, BYTES_EMPTY, BYTES_EMPTY });
+    session_close(node->engine, session, SESSION_CLOSES_FLUSHED);
+}
+
+static bool is_idle(const struct node *node, const struct session *session)
+{
+    if (session->intercept.origin != ORIGIN_HOP || session->close != SESSION_STAYS) return false;
+    if (session->blocked.reason != BLOCK_NONE || session->watch_count > 0) return false;
+    if (session->output.size > 0 || session->input.size > 0 || session->flags & SESSION_MULTI)
+        return false;
+    return session->command_count > 0 ||
+           node->clock.now_ms - session->created_ms >= FIRST_REQUEST_MS;
+}
+
+bool served_close_idle(struct node *node, size_t look_count)
+{
+    struct list *all = &node->proxy->served;
+    for (; look_count > 0 && !list_is_empty(all); look_count--) {
+        struct served *served = LIST_FIRST(all, struct served, link);
+        list_remove(&served->link);
+        list_append(all, &served->link);
+        if (!is_idle(node, served->session)) continue;
+        send_away(node, served->session);
+        return true;
+    }
+    return false;
+}
+
+void served_close_all(struct node *node)
+{
+    LIST_EACH(&node->proxy->served, struct served, served, link)
+    {
+        struct session *session = served->session;
+        /* These two have run, and their replies are still to come. */
+        if (session->is_suspended || session->blocked.reason == BLOCK_HOST) continue;
+        if (session->close == SESSION_STAYS) send_away(node, session);
+    }
+}
+
+/* The engine sends those back that wait for keys. WAIT would stay until its timeout. */
+void served_on_role_changed(struct node *node)
+{
+    if (list_is_empty(&node->proxy->served) || !node_is_replica(node)) return;
+    LIST_EACH(&node->proxy->served, struct served, served, link)
+    {
+        if (served->session->blocked.reason == BLOCK_WAIT)
+            end_block(node, served->session, "the primary has become a replica");
+    }
+}

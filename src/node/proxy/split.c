@@ -1,0 +1,96 @@
+/* Splitting by slot: the keys are sorted by slot, and each run of them becomes a part. */
+#include "node/proxy/split.h"
+
+#include "base/digest.h"
+#include "base/ensure.h"
+#include "base/memory.h"
+#include <stdlib.h>
+
+/* One key of a command, or a command that stays whole. */
+struct item {
+    size_t planned_at; /* its place in the plan, which is also its place in the request */
+    uint32_t slot;
+    uint32_t command;
+    uint32_t argument; /* 0: all of them */
+};
+
+static uint32_t key_count_of(const struct split_command *command)
+{
+    uint32_t step = command->route->key_step;
+    ensure(step == 0 || (command->argc - 1) % step == 0);
+    return step == 0 ? 1 : (command->argc - 1) / step;
+}
+
+/* Also writes the plan, except for the indexes of the parts. */
+static void collect_items(const struct split_command *commands, size_t count, struct item *items,
+                          uint32_t *plan)
+{
+    size_t at = 0;
+    for (uint32_t index = 0; index < count; index++) {
+        const struct split_command *command = &commands[index];
+        uint32_t step = command->route->key_step;
+        plan[at++] = command->route->merge;
+        plan[at++] = key_count_of(command);
+        if (step == 0) *items++ = (struct item){ at++, (uint32_t)command->slot, index, 0 };
+        for (uint32_t i = 1; step > 0 && i < command->argc; i += step)
+            *items++ = (struct item){ at++, key_slot(command->argv[i]), index, i };
+    }
+}
+
+static int compare_items(const void *left, const void *right)
+{
+    const struct item *a = left, *b = right;
+    if (a->slot != b->slot) return a->slot < b->slot ? -1 : 1;
+    return a->planned_at < b->planned_at ? -1 : a->planned_at > b->planned_at;
+}
+
+/* Writes the command of the first item, with the keys that follow it in that slot. Returns their
+ * number. */
+static size_t write_piece(struct buffer *text, const struct split_command *command,
+                          const struct item *items, size_t count, struct buffer *words)
+{
+    if (items[0].argument == 0) {
+        resp_write_command(text, command->argc, command->argv);
+        return 1;
+    }
+    size_t taken = 0;
+    buffer_clear(words);
+    buffer_append(words, bytes_of(command->argv, sizeof(struct bytes)));
+    while (taken < count && items[taken].slot == items[0].slot &&
+           items[taken].command == items[0].command)
+        buffer_append(words, bytes_of(command->argv + items[taken++].argument,
+                                      command->route->key_step * sizeof(struct bytes)));
+    resp_write_command(text, words->size / sizeof(struct bytes), (const void *)words->data);
+    return taken;
+}
+
+void split_commands(struct draft *draft, const struct split_command *commands, size_t count,
+                    struct bytes before, struct bytes after)
+{
+    ensure(draft->plan.size == 0 && draft_part_count(draft) == 0);
+    size_t item_count = 0;
+    for (size_t i = 0; i < count; i++) item_count += key_count_of(&commands[i]);
+    size_t plan_size = (2 * count + item_count) * sizeof(uint32_t);
+    uint32_t *plan = (void *)buffer_reserve(&draft->plan, plan_size);
+    draft->plan.size = plan_size;
+    struct item *items = memory_alloc(item_count * sizeof(*items));
+    collect_items(commands, count, items, plan);
+    qsort(items, item_count, sizeof(*items), compare_items);
+
+    struct buffer words = { 0 };
+    for (size_t first = 0, end = 0; first < item_count; first = end) {
+        size_t offset = draft->text.size;
+        buffer_append(&draft->text, before);
+        while (end < item_count && items[end].slot == items[first].slot)
+            end += write_piece(&draft->text, &commands[items[end].command], items + end,
+                               item_count - end, &words);
+        buffer_append(&draft->text, after);
+        for (size_t i = first; i < end; i++)
+            plan[items[i].planned_at] = (uint32_t)draft_part_count(draft);
+        draft_add_part(draft, (struct draft_part){ .offset = offset,
+                                                   .size = draft->text.size - offset,
+                                                   .slot = (int32_t)items[first].slot });
+    }
+    buffer_fini(&words);
+    memory_free(items);
+}

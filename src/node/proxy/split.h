@@ -1,0 +1,24 @@
+/* Splits commands with keys of several slots into one part for each slot.
+ *
+ * The parts are by slot and not by member, so each can be sent again by itself, and a value and its
+ * expiry stay in one transaction. The draft's *plan* tells merge.c where the replies are. For each
+ * command it has: its enum merge, the number of its keys, and for each key the index of the part.
+ * A command that stays whole counts as one key. */
+#ifndef EIR_NODE_PROXY_SPLIT_H
+#define EIR_NODE_PROXY_SPLIT_H
+
+#include "node/proxy/route.h"
+
+struct split_command {
+    const struct route *route;
+    const struct bytes *argv;
+    uint32_t argc;
+    int32_t slot; /* unless its route has a key_step */
+};
+
+/* Each part's text is `before`, the pieces of the commands, and `after`. The draft must be empty,
+ * and every key must have all its words. */
+void split_commands(struct draft *draft, const struct split_command *commands, size_t count,
+                    struct bytes before, struct bytes after);
+
+#endif
