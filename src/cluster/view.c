@@ -119,6 +119,14 @@ unsigned cluster_peer_slot_count(const struct cluster *cluster, size_t index)
     return peer_at(cluster, index)->slot_count;
 }
 
+const struct database_set *cluster_peer_pinned(const struct cluster *cluster, size_t index)
+{
+    static const struct database_set none;
+    const struct peer *peer = peer_at(cluster, index);
+    if (peer != cluster->me && peer->answered_ms == 0) return NULL;
+    return peer->texts != NULL ? &peer->texts->pinned : &none;
+}
+
 ptrdiff_t cluster_peer_primary(const struct cluster *cluster, size_t index)
 {
     const struct peer *primary = peer_at(cluster, index)->primary;

@@ -42,6 +42,8 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
 const struct node_id *cluster_peer_id(const struct cluster *cluster, size_t index); /* borrowed */
 uint16_t cluster_peer_flags(const struct cluster *cluster, size_t index); /* enum node_flag */
 unsigned cluster_peer_slot_count(const struct cluster *cluster, size_t index);
+/* Its cluster-pinned-databases, borrowed until the next step; NULL: it has not answered yet. */
+const struct database_set *cluster_peer_pinned(const struct cluster *cluster, size_t index);
 /* Index of the primary that it follows; -1: it is a primary, or its primary is unknown. */
 ptrdiff_t cluster_peer_primary(const struct cluster *cluster, size_t index);
 /* Its slots, borrowed until the next step. Not a part of the view, because this set is drawn slot

@@ -120,7 +120,7 @@ static void copy(struct call *call)
             replaces = true;
         } else if (call_arg_is(call, i, "db") && i + 1 < call->argc) {
             uint32_t db;
-            if (!call_database(call, ++i, &db)) return;
+            if (!call_target_database(call, ++i, &db)) return;
             to = keyspace_key_in(call->keyspace, &to, db);
         } else {
             reply_syntax_error(call);
@@ -159,7 +159,7 @@ static void move(struct call *call)
     if (replaces) call_note_redis_write(call);
     struct key from = call_key(call, 1);
     uint32_t db;
-    if (!call_database(call, 2, &db)) return;
+    if (!call_target_database(call, 2, &db)) return;
     struct key to = keyspace_key_in(call->keyspace, &from, db);
     if (is_same_place(call, &from, &to) || crosses_slots(call, &from, &to)) return;
     bool has_source = keyspace_find_to_change(call->keyspace, call->access, &from) != NULL;

@@ -49,6 +49,16 @@ bool call_database(struct call *call, uint32_t index, uint32_t *db)
     return true;
 }
 
+bool call_target_database(struct call *call, uint32_t index, uint32_t *db)
+{
+    if (!call_database(call, index, db)) return false;
+    const struct permit *permit = &call->engine->permit;
+    if (!database_set_contains(&permit->closed_databases, *db) || call_is_replayed(call))
+        return true;
+    reply_error(call, error_pinned_differs);
+    return false;
+}
+
 bool call_timeout_ms(struct call *call, uint32_t index, time_ms *deadline_ms)
 {
     int64_t timeout_ms;

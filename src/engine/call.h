@@ -57,6 +57,8 @@ bool call_integer(struct call *call, uint32_t index, int64_t *value);
 bool call_integer_or(struct call *call, uint32_t index, const char *error, int64_t *value);
 /* The argument as the number of a database, or what Valkey answers. */
 bool call_database(struct call *call, uint32_t index, uint32_t *db);
+/* The same for a database that the command writes to. */
+bool call_target_database(struct call *call, uint32_t index, uint32_t *db);
 /* Milliseconds from now for a block: not negative; 0 is TIME_NEVER. */
 bool call_timeout_ms(struct call *call, uint32_t index, time_ms *deadline_ms);
 

@@ -55,7 +55,7 @@ static const char *refused_by_slot(struct engine *engine, struct call *call, str
     call->slot = keys.slot;
     if (keys.is_crossing || !refusal_serves(engine, call, &keys))
         return "ERR Attempted to access a non local key in a cluster node";
-    if (keys.is_closed) return error_replica_differs;
+    if (keys.is_closed) return error_pinned_differs;
     if (inner->slot < 0) inner->slot = keys.slot;
     if (inner->slot != keys.slot && inner->flags & INNER_ONE_SLOT)
         return "ERR Script attempted to access keys that do not hash to the same slot";

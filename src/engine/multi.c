@@ -89,6 +89,15 @@ static void discard(struct call *call)
     reply_ok(call);
 }
 
+/* The slot of a transaction was found on the assumption that each of its SELECTs would run. */
+static bool changes_slots(const struct call *call)
+{
+    uint32_t db = (uint32_t)call->session->db;
+    uint32_t next = database_after(call->keyspace, db, call->entry, call->argv, call->argc);
+    return next != db &&
+           (keyspace_is_pinned(call->keyspace, db) || keyspace_is_pinned(call->keyspace, next));
+}
+
 static void run_queue(struct call *exec)
 {
     struct engine *engine = exec->engine;
@@ -99,6 +108,7 @@ static void run_queue(struct call *exec)
     session->flags &= ~(uint32_t)SESSION_MULTI;
     session->flags |= SESSION_EXECUTING;
     propagation_group_begin(engine);
+    bool has_lost_database = false;
     for (struct queued_command *queued = session->queue_first; queued != NULL;
          queued = queued->next) {
         struct call call;
@@ -107,7 +117,14 @@ static void run_queue(struct call *exec)
         call.writer = session->close == SESSION_STAYS ? exec->writer : &engine->nowhere_writer;
         if (engine->runner.cancelled != NULL) break; /* coroutine.c answers for all of it */
         /* Rules, user and database may all have changed since it was queued. */
-        if (session->flags & SESSION_RESTRICTED && !acl_permit(&call)) continue;
+        if (has_lost_database) {
+            reply_error(&call, "NOPERM A SELECT before this command was not permitted");
+            continue;
+        }
+        if (session->flags & SESSION_RESTRICTED && !acl_permit(&call)) {
+            has_lost_database = changes_slots(&call);
+            continue;
+        }
         if (queued->entry->flags & CMD_WRITE) coroutine_count_write(engine);
         engine_run_call(engine, &call);
     }

@@ -112,7 +112,7 @@ struct permit {
     const struct slot_route *routes;  /* borrowed; one a slot */
     const struct endpoint *endpoints; /* borrowed; replaced as a whole */
     uint32_t endpoint_count;
-    /* Empty databases that take no writes, because a connected replica could not keep the keys. */
+    /* Databases that take no writes, because nodes differ in whether they are pinned. */
     bool has_closed_databases;
     struct database_set closed_databases;
 };

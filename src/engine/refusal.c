@@ -386,7 +386,7 @@ static void decide_cluster(struct engine *engine, const struct call *call, uint3
         if (refusal->text[0] != '\0') return;
     }
     decide_slot(engine, call, flags, &keys, refusal);
-    if (refusal->text[0] == '\0' && keys.is_closed) refuse(refusal, error_replica_differs);
+    if (refusal->text[0] == '\0' && keys.is_closed) refuse(refusal, error_pinned_differs);
     bool needs_lease = is_write || (permit->reads_need_lease && !is_shard_pubsub(call));
     if (refusal->text[0] == '\0' && needs_lease && !has_lease) lack_lease(call, refusal);
     if (refusal->text[0] == '\0' && needs_lease) await_handover(call, refusal);

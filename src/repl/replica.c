@@ -74,7 +74,7 @@ struct replica {
     bool is_draining;
     bool is_drained;
     bool has_synced;
-    bool is_unchecked, is_misfit; /* see struct replica_view */
+    bool is_unchecked; /* see struct replica_view */
     enum hand_over hand_over;
     unsigned quick_tries;
     bool was_connected; /* by the link at hand */
@@ -450,7 +450,6 @@ static void go_online(struct replica *replica, int db, time_ms now_ms, struct re
     if (replica->is_unchecked)
         database_set_add_all(&replica->stream.lacked, &replica->options.pinned);
     stream_begin(&replica->stream, db);
-    replica->is_misfit = false;
     replica_move(replica, REPLICA_CONNECTED);
     replica->was_connected = true;
     replica->has_synced = true;
@@ -551,10 +550,7 @@ static void answered_psync(struct replica *replica, struct bytes line, time_ms n
     } else if (bytes_starts_with(line, partial)) {
         partial_sync_begins(replica, bytes_trim(bytes_from(line, partial.size)), now_ms, effects);
     } else {
-        if (refusal_is_for_pinned(line))
-            replica->is_misfit = true;
-        else
-            tell_not_yet(replica, line, effects);
+        if (!refusal_is_for_pinned(line)) tell_not_yet(replica, line, effects);
         (void)snprintf(why, sizeof(why), "PSYNC answered: %.*s%s", (int)MIN(line.size, (size_t)80),
                        line.data, refusal_advice(line));
         lose_link(replica, why, now_ms, effects);
@@ -920,16 +916,10 @@ void replica_set_diverged(struct replica *replica, bool has_diverged)
     if (has_diverged) replica->has_synced = false;
 }
 
-void replica_set_misfit(struct replica *replica)
-{
-    replica->is_misfit = true;
-}
-
 void replica_promote(struct replica *replica, time_ms now_ms, struct repl_effects *effects)
 {
     stop_following(replica, now_ms, effects);
     stream_drop(&replica->stream);
-    replica->is_misfit = false;
     backlog_start(replica->backlog);
     backlog_fork_id(replica->backlog);
     const struct lineage *lineage = backlog_lineage(replica->backlog);
@@ -981,7 +971,6 @@ void replica_look(const struct replica *replica, struct replica_view *view)
         .is_drained = replica->is_drained,
         .has_synced = replica->has_synced,
         .is_unchecked = replica->is_unchecked,
-        .is_misfit = replica->is_misfit && replica->state != REPLICA_IDLE,
         .refuses_snapshot = replica->reload.delay_ms != 0,
         .last_io_ms = replica->last_io_ms,
         .link_down_ms = replica->link_down_ms,

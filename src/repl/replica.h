@@ -145,9 +145,6 @@ void replica_applied(struct replica *replica, time_ms now_ms, struct repl_effect
  * goes on, but only the offset before it is acknowledged, until a full sync (resync.h). */
 void replica_refuse(struct replica *replica, struct bytes name);
 
-/* The primary's snapshot has keys that do not fit the pinned databases. A sync ends that state. */
-void replica_set_misfit(struct replica *replica);
-
 /* What our own append log has on disk, said with each ACK (FACK); -1: no append log. */
 void replica_set_durable(struct replica *replica, int64_t offset);
 
@@ -171,7 +168,6 @@ struct replica_view {
     bool is_drained;
     bool has_synced;        /* completed a sync in this run */
     bool is_unchecked;      /* REPLICA_CHECKS applies to this primary, and so to its snapshot */
-    bool is_misfit;         /* the primary has keys that its pinned databases keep it from having */
     bool refuses_snapshot;  /* it could not load this primary's last one, nor sync since */
     time_ms last_io_ms;     /* when the primary last sent anything (monotonic); 0: never */
     time_ms link_down_ms;   /* since when no stream flows (monotonic); 0: it does, or need not */

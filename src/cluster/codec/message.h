@@ -2,6 +2,7 @@
 #ifndef EIR_CLUSTER_CODEC_MESSAGE_H
 #define EIR_CLUSTER_CODEC_MESSAGE_H
 
+#include "base/database_set.h"
 #include "base/units.h"
 #include "cluster/codec/slot_map.h"
 
@@ -68,6 +69,7 @@ struct extensions {
     char zone[CLUSTER_TEXT_MAX];
     struct node_id shard_id;
     struct standalone_info standalone;
+    struct database_set pinned;
     uint32_t forgotten_count;
     struct forgotten *forgotten; /* owned */
 };

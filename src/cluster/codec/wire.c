@@ -75,6 +75,7 @@ enum extension_type {
     EXTENSION_ZONE = 8,
     /* Ours: | Sentinel port 2 | flags 1 | zero 5 | run id 40 |. A later version may append. */
     EXTENSION_STANDALONE = 0x4569,
+    EXTENSION_PINNED = 0x456a,
 };
 
 #define EXTENSION_HEADER_SIZE    8
@@ -82,6 +83,7 @@ enum extension_type {
 #define EXTENSION_SHARD_ID_SIZE  48
 #define EXTENSION_PORT_SIZE      16
 
+#define EXTENSION_PINNED_SIZE     (EXTENSION_HEADER_SIZE + DATABASE_SET_LIMIT / 8)
 #define EXTENSION_STANDALONE_SIZE 56
 #define STANDALONE_AT_FLAGS       2
 #define STANDALONE_AT_RUN_ID      8
@@ -262,6 +264,14 @@ static bool decode_standalone(struct bytes data, struct standalone_info *info)
     return load_id(data.data + STANDALONE_AT_RUN_ID, false, &info->run_id);
 }
 
+static bool decode_pinned(struct bytes data, struct database_set *pinned)
+{
+    if (data.size < EXTENSION_PINNED_SIZE - EXTENSION_HEADER_SIZE) return false;
+    for (size_t i = 0; i < COUNT_OF(pinned->words); i++)
+        pinned->words[i] = load64(data.data + 8 * i);
+    return true;
+}
+
 #define DECODE_TEXT(field) (load_text(data.data, data.size, (field), sizeof(field)), true)
 #define DECODE_NAME(field) (load_name(data.data, data.size, (field), sizeof(field)), true)
 
@@ -278,6 +288,7 @@ static bool decode_extension(uint16_t type, struct bytes data, struct extensions
     case EXTENSION_CLIENT_TLS_PORT: return decode_port(data, &extensions->client_tls_port);
     case EXTENSION_ZONE: return DECODE_TEXT(extensions->zone);
     case EXTENSION_STANDALONE: return decode_standalone(data, &extensions->standalone);
+    case EXTENSION_PINNED: return decode_pinned(data, &extensions->pinned);
     default: return true; /* of a later version: skipped by its length */
     }
 }
@@ -644,6 +655,14 @@ static unsigned encode_standalone(struct buffer *into, const struct standalone_i
     return 1;
 }
 
+static unsigned encode_pinned(struct buffer *into, const struct database_set *pinned)
+{
+    if (database_set_is_empty(pinned)) return 0;
+    char *at = append_extension(into, EXTENSION_PINNED, EXTENSION_PINNED_SIZE);
+    for (size_t i = 0; i < COUNT_OF(pinned->words); i++) store64(at + 8 * i, pinned->words[i]);
+    return 1;
+}
+
 /* In the order in which Valkey writes them; returns how many. */
 static unsigned encode_extensions(const struct extensions *extensions, struct buffer *into)
 {
@@ -658,6 +677,7 @@ static unsigned encode_extensions(const struct extensions *extensions, struct bu
     count += encode_forgotten(into, extensions);
     count += encode_shard_id(into, extensions);
     count += encode_standalone(into, &extensions->standalone);
+    count += encode_pinned(into, &extensions->pinned);
     return count;
 }
 

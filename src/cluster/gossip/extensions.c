@@ -86,6 +86,7 @@ static struct extensions *build(const struct cluster *cluster)
     extensions->client_tls_port = options->client_tls_port;
     extensions->shard_id = cluster->me->shard_id;
     extensions->standalone = options->standalone;
+    extensions->pinned = options->pinned;
     build_forgotten(cluster, extensions);
     return extensions;
 }
@@ -103,7 +104,8 @@ bool extensions_are_read(const struct cluster *cluster, const struct peer *recei
     const struct cluster_options *options = &cluster->options;
     /* Valkey logs a warning for each extension that it does not know. */
     bool is_valkey = receiver != NULL && !receiver->is_eir && receiver->answered_ms != 0;
-    if (is_valkey && options->standalone.is_present) return false;
+    bool has_own = options->standalone.is_present || !database_set_is_empty(&options->pinned);
+    if (is_valkey && has_own) return false;
     if (is_read_by_all(options->zone) && is_read_by_all(options->nodename)) return true;
     if (receiver == NULL || (receiver->flags & NODE_HANDSHAKE)) return false; /* who knows? */
     return !receiver->is_eir || (receiver->eir_capabilities & EIR_CAN_REMEMBER);
@@ -115,6 +117,7 @@ struct extensions *extensions_for_any(const struct cluster *cluster)
     if (!is_read_by_all(extensions->zone)) extensions->zone[0] = 0;
     if (!is_read_by_all(extensions->nodename)) extensions->nodename[0] = 0;
     extensions->standalone = (struct standalone_info){ 0 };
+    extensions->pinned = (struct database_set){ 0 };
     return extensions;
 }
 
@@ -154,7 +157,8 @@ static bool has_texts(const struct extensions *extensions)
 {
     return extensions->hostname[0] || extensions->nodename[0] || extensions->client_ipv4[0] ||
            extensions->client_ipv6[0] || extensions->zone[0] || extensions->client_port != 0 ||
-           extensions->client_tls_port != 0 || extensions->standalone.is_present;
+           extensions->client_tls_port != 0 || extensions->standalone.is_present ||
+           !database_set_is_empty(&extensions->pinned);
 }
 
 static void take_texts(struct cluster *cluster, struct peer *peer,
@@ -163,7 +167,8 @@ static void take_texts(struct cluster *cluster, struct peer *peer,
     if (peer->texts == NULL && !has_texts(extensions)) return;
     struct peer_texts texts = { .client_port = extensions->client_port,
                                 .client_tls_port = extensions->client_tls_port,
-                                .standalone = extensions->standalone };
+                                .standalone = extensions->standalone,
+                                .pinned = extensions->pinned };
     /* Text by text: what stands behind a terminator must not make them differ. */
     bytes_to_text(bytes_text(extensions->hostname), texts.hostname, sizeof(texts.hostname));
     bytes_to_text(bytes_text(extensions->nodename), texts.nodename, sizeof(texts.nodename));

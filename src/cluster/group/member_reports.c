@@ -14,6 +14,13 @@ static uint32_t hash_text(const char *text)
     return (uint32_t)hash_bytes(&(struct hash_key){ { 0 } }, bytes_text(text)) | 1;
 }
 
+static uint32_t hash_pinned(const struct peer *peer)
+{
+    if (peer->texts == NULL || database_set_is_empty(&peer->texts->pinned)) return 0;
+    struct bytes set = bytes_of((const char *)&peer->texts->pinned, sizeof(peer->texts->pinned));
+    return (uint32_t)hash_bytes(&(struct hash_key){ { 0 } }, set) | 1;
+}
+
 time_ms member_reports_load_period_ms(const struct cluster *cluster)
 {
     return cluster->peer_count > CROWD ? CROWD_REPORT_PERIOD_MS : REPORT_PERIOD_MS;
@@ -380,6 +387,7 @@ static struct planner_member describe(const struct cluster *cluster, size_t inde
     const char *zone = peer->texts != NULL ? peer->texts->zone : "";
     member.zone = zone[0] != 0 ? hash_text(zone) : 0;
     member.host = hash_text(peer->address.ip);
+    member.pinned = hash_pinned(peer);
     member.refuses_failover = (peer->flags & NODE_NOFAILOVER) != 0;
     const struct report_row *row = find_row(cluster, index, peer);
     uint64_t revision = revision_of(metadata, entry);

@@ -27,6 +27,7 @@ struct planner_member {
     bool has_keys;
     bool refuses_failover; /* cluster-replica-no-failover */
     bool has_load;         /* `load` is current, and for a primary so are the sizes of its slots */
+    uint32_t pinned;       /* a hash of its cluster-pinned-databases; 0: it has none */
     struct member_load load;
 };
 

@@ -13,6 +13,7 @@ bool replica_fits(struct census *census, const struct census_member *member,
 {
     const struct planner_member *primary = shard->primary->facts;
     if (shard->slots == 0) return true;
+    if (member->facts->pinned != primary->pinned) return false; /* it might never sync */
     if (!primary->has_load || !member->facts->has_load) {
         plan_await_loads(census);
         return false;
@@ -70,7 +71,8 @@ static struct census_member *find_worst(struct census *census, const struct cens
 struct choice {
     struct census_member *member; /* NULL: none yet */
     int64_t cost;
-    bool has_misfit; /* a node was passed over for its memory */
+    bool has_misfit;     /* a node was passed over for its memory */
+    bool has_other_pins; /* or for its cluster-pinned-databases */
 };
 
 static void consider(struct census *census, struct choice *choice, struct census_member *member,
@@ -83,6 +85,8 @@ static void consider(struct census *census, struct choice *choice, struct census
         return;
     if (replica_fits(census, member, shard))
         *choice = (struct choice){ member, cost };
+    else if (member->facts->pinned != shard->primary->facts->pinned)
+        choice->has_other_pins = true;
     else
         choice->has_misfit = true;
 }
@@ -132,6 +136,9 @@ static bool add_replica(struct census *census, struct census_shard *shard)
     if (choice.member == NULL && !is_unknown) {
         if (choice.has_misfit)
             plan_wait(census, "the data of node %.40s would not fit in the memory of any spare",
+                      ID_OF(shard->primary));
+        else if (choice.has_other_pins)
+            plan_wait(census, "no spare has the cluster-pinned-databases of node %.40s",
                       ID_OF(shard->primary));
         return false;
     }
@@ -193,6 +200,7 @@ static void remove_member(struct census *census, struct census_member *member,
     MEMBERS_EACH(shard, replica)
     {
         if (replica == member || !replica->is_kept || replica->facts->refuses_failover) continue;
+        if (replica->facts->pinned != member->facts->pinned) continue;
         /* A replica ignores its maxmemory, and would begin to evict once it is the primary. */
         if (!replica_fits(census, replica, shard)) {
             has_misfit = true;

@@ -134,6 +134,7 @@ struct cluster_options {
     uint16_t client_tls_port;
     char zone[CLUSTER_TEXT_MAX];
     struct standalone_info standalone;
+    struct database_set pinned; /* empty in standalone client mode */
 
     char name[CLUSTER_TEXT_MAX]; /* formation (cluster-name) */
     unsigned shards;             /* 0: no formation by itself */

@@ -99,6 +99,7 @@ struct peer_texts {
     uint16_t client_port;
     uint16_t client_tls_port;
     struct standalone_info standalone; /* not kept in nodes.conf */
+    struct database_set pinned;        /* nor is this */
 };
 
 enum vote_right { VOTES_WITH_SLOTS, VOTES_BY_METADATA, VOTES_NEVER };

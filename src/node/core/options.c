@@ -224,10 +224,12 @@ static enum loss_policy loss_policy_of(const struct config *config)
 void options_cluster(const struct node *node, struct cluster_options *options,
                      struct cluster_seed *seeds)
 {
+    static const struct database_set no_databases;
     const struct config *config = node->config;
     *options = (struct cluster_options){
         .boot_id = node->options.boot_id,
         .standalone = standalone_of(node),
+        .pinned = config_hides_cluster(config) ? no_databases : config->cluster_pinned_databases,
         .TEST_FIELD(plant) = (enum cluster_plant)node->options.TEST_FIELD(cluster_plant),
         .keeps_files = config->appendonly || config->save.count > 0,
         .has_aof = config->appendonly,

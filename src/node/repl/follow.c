@@ -439,7 +439,6 @@ static bool fits_pinned_databases(struct node *node, const struct snapshot_resul
     char reason[SNAPSHOT_REASON_SIZE];
     snprintf(reason, sizeof(reason),
              "database %d has keys, and only this node has it in cluster-pinned-databases", db);
-    replica_set_misfit(node->replica);
     load_failed(node, reason);
     return false;
 }

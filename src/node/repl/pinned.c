@@ -6,6 +6,7 @@
  * meanwhile. If one has keys, the replica is refused. See docs/internals/pinned-databases.md. */
 #include "node/repl/pinned.h"
 
+#include "cluster/view.h"
 #include "keyspace/pinned.h"
 #include "node/core/events.h"
 #include "node/core/state.h"
@@ -58,24 +59,20 @@ bool pinned_admit_replica(struct call *call, struct follower *follower)
 
     int32_t db = keyspace_first_with_keys(node->keyspace, &disputed);
     if (db < 0) {
+        /* They are empty now, but the backlog can still have writes to them. */
+        follower_deny_partial_sync(follower, "it differs in cluster-pinned-databases");
         database_set_add_all(&permit->closed_databases, &disputed);
         permit->has_closed_databases = true;
         engine_permit_changed(node->engine);
         if (permit->not_serving == NULL) tell_dispute(node, &view);
         return true;
     }
-    /* The other refusal costs the replica its position. During a restart check it may have the
-     * better data, and must be able to take over. */
-    if (permit->not_serving != NULL) {
-        reply_error(call, "NOMASTERLINK Can't SYNC: this node does not serve yet");
-        return false;
-    }
     tell_refusal(node, &view, db);
     reply_error_format(call, REFUSAL_FOR_PINNED " %d, which has keys", db);
     return false;
 }
 
-/* Keys can still arrive in a closed database: by MOVE, a restore, or this node's own primary. */
+/* Keys can still arrive in a closed database: by a restore, or from this node's own primary. */
 static void review_replica(void *context, const struct follower_view *view)
 {
     struct node *node = context;
@@ -93,10 +90,38 @@ void pinned_review_replicas(struct node *node)
 {
     struct permit *permit = engine_permit(node->engine);
     if (!permit->has_closed_databases) return;
-    permit->closed_databases = (struct database_set){ 0 };
+    permit->closed_databases = node->follow->disputed_by_shards;
     primary_each(node->primary, node->clock.now_ms, review_replica, node);
     permit->has_closed_databases = !database_set_is_empty(&permit->closed_databases);
     if (!permit->has_closed_databases) engine_permit_changed(node->engine);
+}
+
+/* With keys of both kinds in one database, no value of the option would start all nodes. One that
+ * exists only where it is pinned has no second kind. */
+void pinned_review_shards(struct node *node)
+{
+    if (!keyspace_is_clustered(node->keyspace)) return;
+    const struct database_set *own = keyspace_pinned(node->keyspace);
+    struct database_set disputed = { 0 };
+    ptrdiff_t own_primary = cluster_peer_primary(node->cluster, 0);
+    for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
+        const struct database_set *theirs = cluster_peer_pinned(node->cluster, i);
+        if (theirs == NULL || database_set_equal(own, theirs)) continue;
+        if ((ptrdiff_t)i == own_primary || cluster_peer_slot_count(node->cluster, i) == 0) continue;
+        struct database_set differing = database_set_differing(own, theirs);
+        for (uint32_t db = 0; db < node->config->cluster_databases; db++)
+            if (database_set_contains(&differing, db)) database_set_add(&disputed, db);
+    }
+    if (database_set_equal(&disputed, &node->follow->disputed_by_shards)) return;
+    node->follow->disputed_by_shards = disputed;
+    engine_permit(node->engine)->has_closed_databases = true;
+    pinned_review_replicas(node);
+    engine_permit_changed(node->engine);
+    if (database_set_is_empty(&disputed)) return;
+    struct buffer text = { 0 };
+    database_set_print(&disputed, &text);
+    node_emit(node, EVENT_PINNED_SHARDS_DIFFER, .name = buffer_bytes(&text));
+    buffer_fini(&text);
 }
 
 void pinned_describe(const struct node *node, struct replica_options *options)

@@ -12,6 +12,7 @@
 #include "node/repl/failover.h"
 #include "node/repl/feed.h"
 #include "node/repl/follow.h"
+#include "node/repl/pinned.h"
 #include "node/repl/full_sync.h"
 #include "node/snapshot/snapshots.h"
 #include "repl/primary.h"
@@ -167,8 +168,7 @@ static void repl_add_facts(const struct node *node, struct cluster_facts *facts,
     /* What was loaded from disk may lack writes that this node had confirmed. A handshake or the
      * beginning of a full sync does not make that current. */
     facts->link_active_ms = view.has_synced || node->follow->has_been_primary ? view.last_io_ms : 0;
-    /* Elected, a misfit would lose a whole database. Without a position it is no candidate. */
-    facts->has_synced = (view.has_synced || node->has_lineage) && !view.is_misfit;
+    facts->has_synced = view.has_synced || node->has_lineage;
     facts->has_diverged = backlog_has_diverged(node->backlog);
     if (config_hides_cluster(node->config))
         facts->brings_data = facts->has_data_files = follow_has_data(node);
@@ -184,6 +184,12 @@ static const struct connection_handler primary_connections = {
     .closed = follow_closed,
 };
 
+static void repl_slots_changed(struct node *node, struct permit *permit)
+{
+    feed_drop_forgotten(node, permit);
+    pinned_review_shards(node);
+}
+
 const struct service replication_service = {
     .name = "replication",
     SERVICE_FIELD(follow),
@@ -198,6 +204,6 @@ const struct service replication_service = {
     .is_busy = follow_is_busy,
     .connections = &primary_connections,
     .role_changed = feed_facts,
-    .slots_changed = feed_drop_forgotten,
+    .slots_changed = repl_slots_changed,
     .add_facts = repl_add_facts,
 };

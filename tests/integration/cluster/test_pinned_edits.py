@@ -146,14 +146,14 @@ class Replicas(one_shard.TestCase):
         self.assertEqual(pinned.keys(cluster.replicas_of(other)[0], 1), KEYS)
         cluster_cli.eir("check", place(first))
 
-    def test_a_replica_that_cannot_keep_the_keys_is_refused_and_no_candidate(self):
+    def test_a_replica_that_cannot_keep_the_keys_is_refused_but_keeps_its_data(self):
         cluster = self.start_cluster(shards=1, replicas=2, repl_diskless_sync_delay=0,
                                      **{OPTION: "1"}, **AOF)
         voters.wait_voters(cluster, 3)
         primary = cluster.primary_of(0)
         misfit, other = cluster.replicas_of(primary)
         other.call("CONFIG", "SET", "cluster-replica-no-failover", "yes")
-        voters.write_everywhere(cluster, "before")
+        pinned.fill(primary, 0)
         pinned.restart(misfit, "")
         cluster.wait_ok()
         with voters.stopped(misfit):  # it keeps running, and has a position
@@ -162,10 +162,55 @@ class Replicas(one_shard.TestCase):
         pinned.wait_log(primary, "is refused: database 1 has keys")
         pinned.wait_log(misfit, "Restart this node with the primary's value")
         eirtest.wait_replicated(primary)
-        primary.kill()
-        pinned.wait_log(misfit, "has not completed a sync in this shard")
-        self.assertEqual(pinned.keys(primary.start(), 1), KEYS)
-        self.assertEqual(pinned.keys(other, 1), KEYS)
+        for node in primary, other:
+            node.kill()
+            shutil.rmtree(os.path.join(node.folder, "appendonlydir"))
+            node.start()
+        wait_until(lambda: cluster.primary_of(0) is misfit, 30, "the refused replica takes over")
+        self.assertEqual(pinned.keys(misfit, 0), KEYS)
+
+    def test_a_replica_that_differs_gets_no_pinned_writes_from_the_backlog(self):
+        cluster = self.start_cluster(shards=1, replicas=1, form="commands", cluster_databases=2,
+                                     repl_diskless_sync_delay=0, **{OPTION: "1"}, **SNAPSHOT)
+        primary, replica = cluster.nodes
+        pinned.fill(primary, 0)
+        eirtest.wait_replicated(primary)
+        replica.stop()
+        pinned.fill(primary, 1)
+        ask(primary, 1, ("FLUSHDB",))
+        replica.options[OPTION] = ""
+        replica.start()
+        wait_until(lambda: pinned.is_linked(replica), 20)
+        self.assertEqual(primary.client().info("stats")["sync_partial_ok"], "0")
+        self.assertEqual(pinned.keys(replica, 0), KEYS)
+
+    def test_a_database_takes_no_writes_while_shards_differ_in_its_kind(self):
+        cluster = self.start_cluster(shards=2, replicas=0, form="commands", cluster_databases=2,
+                                     **SNAPSHOT)
+        low, high = cluster.nodes
+
+        def codes():
+            replies = [ask(node, 1, ("SET", "b", 1))[0] for node in (low, high)]
+            return [getattr(reply, "code", reply) for reply in replies]
+        pinned.fill(pinned.restart(high, "5"), 5)  # the other shard has no such database
+        pinned.restart(high, "1,5")
+        wait_until(lambda: "Another shard differs" in low.log(), 20)
+        wait_until(lambda: codes() == ["NOREPLICAS", "NOREPLICAS"], 20)
+        self.assertEqual(pinned.keys(high, 1), [])
+        pinned.restart(low, "1,5")
+        wait_until(lambda: codes() == ["MOVED", "OK"], 20)
+
+    def test_a_spare_with_another_value_is_passed_over(self):
+        cluster = self.start_cluster(shards=1, replicas=2, repl_diskless_sync_delay=0,
+                                     **{OPTION: "1"})
+        voters.wait_voters(cluster, 3)
+        primary = cluster.primary_of(0)
+        pinned.fill(primary, 1)
+        spare = self.start_server(**{**cluster.options, OPTION: ""})
+        wait_until(lambda: primary.call("CLUSTER", "SCALE", "SHARDS", 1, "REPLICAS", 3), 20)
+        wait_until(lambda: "no spare has the " + OPTION in str(primary.call("CLUSTER", "PLAN")), 30)
+        pinned.restart(spare, "1")
+        wait_until(lambda: pinned.is_linked(spare), 30)
 
     def test_a_replica_follows_a_change_of_kind_only_together_with_its_primary(self):
         cluster = self.start_cluster(shards=1, replicas=1, form="commands", cluster_databases=2,
@@ -179,7 +224,7 @@ class Replicas(one_shard.TestCase):
         cluster.wait_ok()
         self.assertEqual([pinned.keys(node, 1) for node in cluster.nodes], [KEYS, KEYS])
 
-    def test_a_replica_is_dropped_before_it_gets_a_key_by_another_way(self):
+    def test_no_key_gets_into_a_closed_database_from_another(self):
         cluster = self.start_cluster(shards=1, replicas=1, form="commands",
                                      repl_diskless_sync_delay=0, **{OPTION: "1"}, **AOF)
         primary, replica = cluster.nodes
@@ -189,9 +234,8 @@ class Replicas(one_shard.TestCase):
         replica.options["cluster-databases"] = 2
         pinned.restart(replica, "")
         cluster.wait_ok()
-        self.assertEqual(primary.call("MOVE", key, 1), 1)
-        pinned.wait_log(replica, "Restart this node with the primary's value")
-        self.assertEqual(pinned.keys(replica, 1), [])
+        for request in ("MOVE", key, 1), ("COPY", key, key, "DB", 1):
+            self.assertEqual(ask(primary, 0, request)[0].code, "NOREPLICAS")
 
     def test_standalone_client_mode_changes_to_pinned_databases_and_back(self):
         cluster = self.start_shard(replicas=1, repl_diskless_sync_delay=0)

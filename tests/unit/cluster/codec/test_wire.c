@@ -134,6 +134,22 @@ START_TEST(a_ping_says_what_its_sender_announced)
 }
 END_TEST
 
+START_TEST(a_node_announces_its_pinned_databases)
+{
+    struct cluster_message *sent = decode_vector("ping-with-hostname"), *read;
+    ck_assert(database_set_parse(BYTES("0,9,1023"), &sent->extensions->pinned));
+    struct buffer bytes = { 0 };
+    size_t used;
+    wire_encode(sent, &bytes);
+    ck_assert_mem_eq(bytes.data + bytes.size - 136, "\0\0\0\x88\x45\x6a\0\0\0\0\0\0\0\0\2\1", 16);
+    ck_assert_int_eq(wire_decode(buffer_bytes(&bytes), &read, &used), WIRE_MESSAGE);
+    ck_assert(database_set_equal(&read->extensions->pinned, &sent->extensions->pinned));
+    message_destroy(read);
+    message_destroy(sent);
+    buffer_fini(&bytes);
+}
+END_TEST
+
 START_TEST(a_node_in_standalone_client_mode_announces_its_sentinel_port)
 {
     struct cluster_message *sent = decode_vector("ping-with-hostname"), *read;
@@ -589,6 +605,7 @@ int main(void)
     TCase *tcase = tcase_create("wire");
     tcase_add_test(tcase, every_captured_packet_decodes_and_encodes_to_the_same_bytes);
     tcase_add_test(tcase, a_ping_says_what_its_sender_announced);
+    tcase_add_test(tcase, a_node_announces_its_pinned_databases);
     tcase_add_test(tcase, a_node_in_standalone_client_mode_announces_its_sentinel_port);
     tcase_add_test(tcase, update_fail_and_publish_carry_their_subject);
     tcase_add_test(tcase, our_own_header_travels_in_the_reserved_bytes);
