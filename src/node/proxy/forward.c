@@ -168,13 +168,14 @@ static struct hop_state state_of(const struct node *node, const struct proxy_cli
     };
 }
 
-/* HOP_STATE also lets requests run again, so it may only go before the first outstanding one. */
+/* HOP_STATE also lets requests run again, so it may only go before the first outstanding one.
+ * The parts of one request have no order, and INFO can have two for this node. */
 static void send_state(struct node *node, struct proxy_hop *hop, const struct part *part)
 {
     const struct proxy_request *request = part->request;
     struct hop_message message = { .type = HOP_STATE, .state = state_of(node, hop->client) };
     struct hop_state *state = &message.state;
-    ensure(part == LIST_FIRST(&hop->sent, struct part, link));
+    ensure(request == LIST_FIRST(&hop->sent, struct part, link)->request);
     if (request->flags & FORWARD_NAMES_SLOT && part->slot != PART_NO_SLOT) {
         state->has_slot = true;
         state->slot = (uint16_t)part->slot;
