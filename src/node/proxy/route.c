@@ -101,6 +101,11 @@ static const struct {
 };
 /* clang-format on */
 
+const char *route_row_name(size_t index)
+{
+    return index < COUNT_OF(rows) ? rows[index].name : NULL;
+}
+
 struct route route_decide(const struct command_entry *entry)
 {
     struct route route = { .kind = ROUTE_HERE, .is_queued = true, .is_known = true };

@@ -46,6 +46,8 @@ struct routes {
 };
 
 struct route route_decide(const struct command_entry *entry);
+/* The command that a row of the table names, for its test. NULL: there are no more. */
+const char *route_row_name(size_t index);
 
 static inline const struct route *route_find(struct routes *routes,
                                              const struct command_entry *entry)

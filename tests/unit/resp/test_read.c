@@ -237,6 +237,37 @@ START_TEST(an_error_is_known_by_its_code)
 }
 END_TEST
 
+START_TEST(skipping_in_pieces_agrees_with_skipping_at_once)
+{
+    static const char *const texts[] = {
+        "+OK\r\n:1\r\n",
+        "$3\r\na\r\n\r\n",
+        "*3\r\n$-1\r\n*0\r\n*2\r\n:1\r\n$12\r\nabcdefghijkl\r\n+next\r\n",
+        "|1\r\n+a\r\n:1\r\n%1\r\n=5\r\ntxt:a\r\n~1\r\n_\r\n",
+        ">2\r\n*-1\r\n!1\r\nE\r\n",
+        "*2\r\n:1\r\n?\r\n",
+        "*2\r\n$1\r\nabc\r\n",
+    };
+    for (size_t i = 0; i < COUNT_OF(texts); i++) {
+        struct bytes text = bytes_text(texts[i]);
+        for (size_t first = 0; first <= text.size; first++)
+            for (size_t second = first; second <= text.size; second++) {
+                const size_t cuts[] = { first, second, text.size };
+                struct resp_progress progress = { 0 };
+                enum resp_result result = RESP_MORE;
+                for (size_t cut = 0; cut < COUNT_OF(cuts) && result == RESP_MORE; cut++) {
+                    size_t size = 0, expected = 0;
+                    result = resp_skip_on(bytes_of(text.data, cuts[cut]), &progress, &size);
+                    ck_assert_int_eq(result, resp_skip(bytes_of(text.data, cuts[cut]), &expected));
+                    ck_assert_uint_eq(size, expected);
+                }
+                ck_assert_int_ne(result, RESP_MORE);
+                ck_assert(result == RESP_BROKEN || progress.size + progress.pending == 0);
+            }
+    }
+}
+END_TEST
+
 int main(void)
 {
     TCase *tests = tcase_create("read");
@@ -252,6 +283,7 @@ int main(void)
     tcase_add_test(tests, a_long_line_is_text);
     tcase_add_test(tests, a_stream_behind_a_reply_can_be_taken_over);
     tcase_add_test(tests, a_head_is_read_without_its_payload);
+    tcase_add_test(tests, skipping_in_pieces_agrees_with_skipping_at_once);
     tcase_add_test(tests, an_error_is_known_by_its_code);
     Suite *suite = suite_create("resp/read");
     suite_add_tcase(suite, tests);

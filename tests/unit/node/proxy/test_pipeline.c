@@ -1,0 +1,88 @@
+/* The bounds and pauses of a pipeline. The deep simulator checks its order. */
+#include "lib/suite.h"
+#include "node/proxy/pipeline.h"
+
+static struct pipeline pipeline;
+static const char member;
+
+static void set_up(void)
+{
+    pipeline_init(&pipeline);
+}
+
+static void tear_down(void)
+{
+    pipeline_fini(&pipeline);
+}
+
+static struct part *add(size_t size, uint32_t flags)
+{
+    struct draft draft = { 0 };
+    memset(buffer_reserve(&draft.text, size), 'x', size);
+    draft.text.size = size;
+    draft_add_part(&draft, (struct draft_part){ .size = size });
+    struct proxy_request *request = proxy_request_create(&draft);
+    draft_fini(&draft);
+    request->flags = flags;
+    pipeline_add(&pipeline, request);
+    return request->parts;
+}
+
+static void answer(struct part *part)
+{
+    pipeline_on_answer(&pipeline, part);
+    proxy_request_destroy(pipeline_take_answered(&pipeline));
+}
+
+START_TEST(it_is_full_at_its_count_or_its_size)
+{
+    answer(add(2 * PIPELINE_SIZE_MAX, 0));
+    struct part *alone = add(1, FORWARD_ALONE);
+    ck_assert(!pipeline_has_room(&pipeline, 0));
+    answer(alone);
+    struct part *large = add(PIPELINE_SIZE_MAX, 0);
+    ck_assert(!pipeline_has_room(&pipeline, 0));
+    answer(large);
+    while (pipeline_has_room(&pipeline, 0)) add(1, 0);
+    ck_assert_uint_eq(pipeline.part_count, PIPELINE_PARTS_MAX);
+}
+END_TEST
+
+START_TEST(pauses_double_up_to_a_bound_and_a_new_map_ends_them)
+{
+    static const time_ms pauses[] = { 0, 1, 2, 4, 8, 16, 32, 64, 64 };
+    struct part *part = add(1, 0);
+    time_ms now_ms = 1000;
+    for (size_t i = 0; i < COUNT_OF(pauses); now_ms += pauses[i++]) {
+        ck_assert(pipeline_may_send(&pipeline, 0, now_ms));
+        ck_assert_ptr_eq(pipeline_next(&pipeline), part);
+        pipeline_on_sent(&pipeline, part, &member);
+        pipeline_on_not_run(&pipeline, part, now_ms);
+        ck_assert(!pipeline_may_send(&pipeline, 0, now_ms + pauses[i] - 1));
+    }
+    ck_assert_int_eq(pipeline.stalled_ms, 1000);
+    ck_assert(pipeline_may_send(&pipeline, 1, now_ms - 1));
+}
+END_TEST
+
+START_TEST(replies_before_a_write_in_doubt_are_still_passed_on)
+{
+    struct part *first = add(1, FORWARD_PARALLEL), *second = add(1, FORWARD_PARALLEL);
+    pipeline_on_sent(&pipeline, first, &member);
+    pipeline_on_sent(&pipeline, second, &pipeline);
+    pipeline_on_doubt(&pipeline, second);
+    ck_assert(!pipeline_is_stuck(&pipeline) && !pipeline_has_room(&pipeline, 0));
+    answer(first);
+    ck_assert(pipeline_is_stuck(&pipeline) && !pipeline_may_send(&pipeline, 1, 0));
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tests = tcase_create("pipeline");
+    tcase_add_checked_fixture(tests, set_up, tear_down);
+    tcase_add_test(tests, it_is_full_at_its_count_or_its_size);
+    tcase_add_test(tests, pauses_double_up_to_a_bound_and_a_new_map_ends_them);
+    tcase_add_test(tests, replies_before_a_write_in_doubt_are_still_passed_on);
+    return suite_run("node/proxy/pipeline", tests);
+}

@@ -1,0 +1,172 @@
+/* The routes of all commands of a whole node, and how the replies of a split request are merged. */
+#include "admin/admin.h"
+#include "base/log.h"
+#include "engine/internal.h"
+#include "lib/memory_disk.h"
+#include "lib/suite.h"
+#include "node/core/state.h"
+#include "node/proxy/merge.h"
+#include "node/proxy/split.h"
+
+static struct node *node;
+static struct memory_disk *disk;
+
+static uint64_t no_ticks(void)
+{
+    return 0;
+}
+
+static void set_up(void)
+{
+    char why[256];
+    log_set_level(LOG_LEVEL_NOTHING);
+    disk = memory_disk_create();
+    struct node_options options = { .config = config_create(),
+                                    .disk = memory_disk_disk(disk),
+                                    .rows = admin_rows,
+                                    .ticks = no_ticks,
+                                    .executable = "eir-server",
+                                    .config_path = "" };
+    ck_assert(node_create(&options, (struct node_clock){ 1000, 1000 }, &node, why) == ERR_NONE);
+}
+
+static void tear_down(void)
+{
+    node_destroy(node);
+    memory_disk_destroy(disk);
+}
+
+static const struct command_entry *entry_of(const char *name)
+{
+    return command_table_find_full(&node->engine->table, bytes_text(name));
+}
+
+static void check_route(const struct command_entry *entry)
+{
+    struct route route = route_decide(entry);
+    bool is_refused = route.kind == ROUTE_REFUSED || route.kind == ROUTE_NO_CLUSTER;
+    bool is_shared = route.kind >= ROUTE_USERS && route.kind <= ROUTE_OPTIONS;
+    bool is_forwarded = route.kind >= ROUTE_KEYS;
+    uint32_t flags = entry->flags;
+    if (strcmp(entry->name, "lolwut") == 0) return; /* it is marked as a read, and reads nothing */
+    ck_assert_msg(!(flags & (CMD_READ | CMD_WRITE | CMD_RUNS | CMD_BLOCKING)) || is_forwarded ||
+                      is_refused || is_shared,
+                  "%s would use the data of the node that was reached", entry->name);
+    ck_assert_msg(!(flags & CMD_ADMIN) || !is_forwarded || route.kind == ROUTE_MEMBERS,
+                  "%s would administer any primary", entry->name);
+    ck_assert_msg(!route.is_queued || !(is_refused || is_shared), "%s is queued", entry->name);
+    ck_assert_msg(!route.is_cache || (entry->key_shape != KEYS_ABSENT && !(flags & CMD_RUNS)),
+                  "%s cannot be split", entry->name);
+    if (route.key_step == 0) return;
+    ck_assert_msg(entry->key_first == 1 && entry->key_last == -1 &&
+                      entry->key_step == route.key_step,
+                  "%s has other keys than its route says", entry->name);
+}
+
+START_TEST(every_command_has_a_fitting_route)
+{
+    const struct command_table *table = &node->engine->table;
+    ck_assert_uint_gt(table->count, 200);
+    for (uint32_t i = 0; i < table->count; i++) {
+        const struct command_entry *entry = table->entries[i];
+        check_route(entry);
+        for (uint32_t sub = 0; sub < entry->sub_count; sub++) check_route(&entry->subs[sub]);
+    }
+}
+END_TEST
+
+/* A misspelled row would leave its command to the general rule. */
+START_TEST(every_row_names_a_command)
+{
+    const char *name;
+    for (size_t i = 0; (name = route_row_name(i)) != NULL; i++) {
+        bool is_of_roles = strncmp(name, "acl|", 4) == 0 && strstr(name, "role") != NULL;
+        if (is_of_roles && entry_of("acl|setrole") == NULL) continue; /* a server without roles */
+        ck_assert_msg(entry_of(name) != NULL, "there is no command %s", name);
+    }
+}
+END_TEST
+
+/* ---- splitting and merging ---- */
+
+static struct proxy_request *split(const char *const *lines, size_t count)
+{
+    struct bytes words[4][8];
+    struct route routes[4];
+    struct split_command commands[4];
+    for (size_t i = 0; i < count; i++) {
+        struct bytes rest = bytes_text(lines[i]);
+        uint32_t argc = 0;
+        while (bytes_next_part(&rest, ' ', &words[i][argc])) argc++;
+        routes[i] = route_decide(command_table_find(&node->engine->table, words[i][0]));
+        commands[i] = (struct split_command){ &routes[i], words[i], argc, key_slot(words[i][1]) };
+    }
+    struct draft draft = { 0 };
+    split_commands(&draft, commands, count, BYTES_EMPTY, BYTES_EMPTY);
+    struct proxy_request *request = proxy_request_create(&draft);
+    request->merge = count == 1 ? MERGE_PLAN : MERGE_TRANSACTION;
+    request->flags = FORWARD_WRITES;
+    draft_fini(&draft);
+    return request;
+}
+
+/* Destroys the request. */
+static void expect_merged(struct proxy_request *request, const char *first, const char *second,
+                          const char *expected)
+{
+    struct output output;
+    struct buffer merged = { 0 };
+    output_init(&output);
+    ck_assert_uint_eq(request->part_count, 2);
+    buffer_append_text(&request->parts[0].reply, first);
+    buffer_append_text(&request->parts[1].reply, second);
+    merge_replies(request, &(struct resp_writer){ .output = &output, .protocol = 2 }, 0);
+    output_copy(&output, &merged);
+    buffer_append_byte(&merged, 0);
+    ck_assert_str_eq(merged.data, expected);
+    buffer_fini(&merged);
+    output_fini(&output);
+    proxy_request_destroy(request);
+}
+
+/* Key b has a lower slot than key a. */
+START_TEST(values_come_back_in_the_order_of_their_keys)
+{
+    struct proxy_request *request = split((const char *[]){ "mget a b {a}2 a" }, 1);
+    ck_assert(bytes_equal(request->parts[0].text, BYTES("*2\r\n$4\r\nmget\r\n$1\r\nb\r\n")));
+    expect_merged(request, "*1\r\n+B\r\n", "*3\r\n+A\r\n$-1\r\n+A\r\n",
+                  "*4\r\n+A\r\n+B\r\n$-1\r\n+A\r\n");
+}
+END_TEST
+
+START_TEST(a_transaction_is_merged_command_by_command)
+{
+    const char *lines[] = { "mset a 1 b 2", "expire a 9", "del b a", "mget a b" };
+    expect_merged(split(lines, 4), "*3\r\n+OK\r\n:1\r\n-ERR b\r\n",
+                  "*4\r\n+OK\r\n:7\r\n:1\r\n*1\r\n+A\r\n", "*4\r\n+OK\r\n:7\r\n:2\r\n-ERR b\r\n");
+}
+END_TEST
+
+START_TEST(masterdown_says_when_other_parts_have_run)
+{
+    for (int failed = 1; failed <= 2; failed++) {
+        struct proxy_request *request = split((const char *[]){ "del a b" }, 1);
+        for (int i = 0; i < failed; i++) request->parts[i].has_failed = true;
+        expect_merged(request, "-MASTERDOWN\r\n", failed == 1 ? ":1\r\n" : "-MASTERDOWN\r\n",
+                      failed == 1 ? "-MASTERDOWN (its parts for other slots may have run)\r\n"
+                                  : "-MASTERDOWN\r\n");
+    }
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tests = tcase_create("routes");
+    tcase_add_checked_fixture(tests, set_up, tear_down);
+    tcase_add_test(tests, every_command_has_a_fitting_route);
+    tcase_add_test(tests, every_row_names_a_command);
+    tcase_add_test(tests, values_come_back_in_the_order_of_their_keys);
+    tcase_add_test(tests, a_transaction_is_merged_command_by_command);
+    tcase_add_test(tests, masterdown_says_when_other_parts_have_run);
+    return suite_run("node/proxy/routes", tests);
+}
