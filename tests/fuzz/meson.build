@@ -29,6 +29,7 @@ fuzz_harnesses = [
   ['pattern', interpreter_dep],
   ['planner', cluster_dep, '5000'],
   ['proof', cluster_dep],
+  ['proxy', [admin_dep, test_lib_dep], '2000'],
   ['read', resp_dep],
   ['relay', [admin_dep, test_lib_dep], '5000'],
   ['replica', repl_dep],

@@ -1,0 +1,264 @@
+/* A shell for two whole nodes that are wired together in memory, and a few clients. */
+#ifndef EIR_TESTS_FUZZ_TWO_NODES_H
+#define EIR_TESTS_FUZZ_TWO_NODES_H
+
+#include "admin/admin.h"
+#include "base/log.h"
+#include "base/slabs.h"
+#include "lib/jobs.h"
+#include "lib/memory_disk.h"
+#include "node/bus/heartbeat_links.h"
+#include "node/core/state.h"
+#include <stdio.h>
+#include <stdlib.h>
+
+#define FIRST_PORT 7000
+#define CLIENT_IP  "10.1.2.3"
+#define CLIENTS    4
+#define ENDS_MAX   256
+
+/* The harness defines it. It is called after each turn. */
+static void check_node(const struct node *node);
+
+/* A node's end of a connection. */
+struct end {
+    int side;                 /* which node */
+    connection_number number; /* 0: free */
+    struct end *peer;         /* NULL: the script's, or closed */
+    struct buffer inbox;
+    struct lease_grant *grant; /* owned; the thread for heartbeats has this end. NULL: the loop */
+    bool is_hop, is_connecting, is_held, is_ending, is_closing;
+};
+
+static struct {
+    struct node *nodes[2];
+    struct list jobs[2];
+    struct end ends[ENDS_MAX];
+    struct end *clients[CLIENTS];
+    struct node_clock clock;
+} world;
+
+static const struct endpoint_names between_nodes = { .remote_ip = "127.0.0.1",
+                                                     .local_ip = "127.0.0.1" };
+
+static struct end *end_find(int side, connection_number number)
+{
+    for (struct end *end = world.ends; end < world.ends + ENDS_MAX; end++)
+        if (end->number == number && (number == 0 || end->side == side)) return end;
+    return NULL;
+}
+
+static struct end *end_create(int side, connection_number number)
+{
+    struct end *end = end_find(side, 0);
+    ensure(end != NULL);
+    *end = (struct end){ .side = side, .number = number };
+    return end;
+}
+
+static struct end *end_accept(int side, enum connection_kind kind,
+                              const struct endpoint_names *names)
+{
+    return end_create(side, node_accept(world.nodes[side], kind, names, world.clock));
+}
+
+static void end_unlink(struct end *end)
+{
+    if (end->peer != NULL) {
+        end->peer->is_closing = true;
+        end->peer->peer = NULL;
+    }
+    end->peer = NULL;
+}
+
+static void end_destroy(struct end *end)
+{
+    end_unlink(end);
+    for (int i = 0; i < CLIENTS; i++)
+        if (world.clients[i] == end) world.clients[i] = NULL;
+    buffer_fini(&end->inbox);
+    lease_grant_destroy(end->grant);
+    end->number = 0;
+}
+
+static void end_send(struct end *end)
+{
+    const struct output *output = node_output(world.nodes[end->side], end->number);
+    if (output == NULL) return;
+    if (end->peer != NULL) output_copy(output, &end->peer->inbox);
+    node_sent(world.nodes[end->side], end->number, output->size);
+}
+
+static void connect_nodes(int side, const struct node_effect *effect)
+{
+    struct end *end = end_create(side, effect->connection);
+    bool is_bus = effect->kind == CONNECTION_BUS;
+    end->peer =
+        end_accept(effect->port % 2, is_bus ? CONNECTION_BUS : CONNECTION_CLIENT, &between_nodes);
+    end->peer->peer = end;
+    end->is_connecting = true;
+    end->is_hop = end->peer->is_hop =
+        effect->kind == CONNECTION_RELAY || effect->kind == CONNECTION_HOP;
+}
+
+static void end_seat(struct end *end, struct node_effect *effect)
+{
+    end->grant = effect->grant;
+    if (end->peer != NULL) buffer_append(&end->peer->inbox, buffer_bytes(&effect->first));
+    buffer_fini(&effect->first);
+}
+
+static void end_serve_seat(struct end *end)
+{
+    if (end->peer == NULL ||
+        !heartbeat_link_serve(end->grant, &end->inbox, world.clock.now_ms, &end->peer->inbox))
+        end_destroy(end);
+}
+
+static void perform(int side, struct node_effect *effect)
+{
+    enum node_effect_type type = effect->type;
+    if (type == NODE_FREE) effect->garbage_free(effect->garbage);
+    if (type == NODE_TOUCH) slabs_touch(effect->region);
+    if (type == NODE_CONNECT) connect_nodes(side, effect);
+    ensure(type != NODE_EXIT);
+    struct end *end = effect->connection != 0 ? end_find(side, effect->connection) : NULL;
+    if (end == NULL) return;
+    if (type == NODE_SEND || type == NODE_CLOSE_FLUSHED || type == NODE_END_OUTPUT) end_send(end);
+    if (type == NODE_HOLD || type == NODE_UNHOLD) end->is_held = type == NODE_HOLD;
+    if (type == NODE_END_OUTPUT && end->peer != NULL) end->peer->is_ending = true;
+    if (type == NODE_RESPOND) end_seat(end, effect);
+    if (type == NODE_CLOSE) end_destroy(end);
+    if (type != NODE_CLOSE_FLUSHED) return;
+    end_unlink(end);
+    end->is_closing = true;
+}
+
+/* As in the server's loop, an end of input comes a turn after the last bytes. */
+static bool take_input(struct end *end, struct node_input *input, struct buffer *lent)
+{
+    *input = (struct node_input){ .connection = end->number, .names = &between_nodes };
+    if (end->is_connecting) {
+        input->type = NODE_CONNECTED;
+        end->is_connecting = false;
+    } else if (end->inbox.size > 0 && !end->is_held) {
+        *lent = end->inbox;
+        buffer_init(&end->inbox);
+        input->type = NODE_RECEIVED;
+        input->bytes = buffer_bytes(lent);
+    } else if (end->is_closing) {
+        input->type = NODE_CLOSED;
+        end_destroy(end);
+    } else if (end->is_ending && !end->is_held) {
+        input->type = NODE_ENDED;
+        end->is_ending = false;
+    } else {
+        return false;
+    }
+    return true;
+}
+
+static void turn(int side)
+{
+    struct node_input inputs[ENDS_MAX + 1];
+    struct buffer lent[ENDS_MAX + 1] = { 0 };
+    size_t count = jobs_run_next(&world.jobs[side], inputs);
+    for (struct end *end = world.ends; end < world.ends + ENDS_MAX; end++) {
+        if (end->number == 0 || end->side != side) continue;
+        if (end->grant != NULL)
+            end_serve_seat(end);
+        else
+            count += take_input(end, &inputs[count], &lent[count]);
+    }
+    struct node_effects effects;
+    node_effects_init(&effects);
+    node_turn(world.nodes[side], world.clock, inputs, count, &effects);
+    jobs_gather(&world.jobs[side], &effects);
+    for (size_t i = 0; i < effects.count; i++) perform(side, &effects.items[i]);
+    node_effects_fini(&effects);
+    for (size_t i = 0; i < count; i++) buffer_fini(&lent[i]);
+    check_node(world.nodes[side]);
+}
+
+static void pass(int turns, time_ms each_ms)
+{
+    for (int i = 0; i < turns; i++) {
+        world.clock.now_ms += each_ms;
+        world.clock.wall_ms += each_ms;
+        turn(1);
+        turn(0);
+    }
+}
+
+static uint64_t no_ticks(void)
+{
+    return 0;
+}
+
+static void start_node(int side, const char *own_lines)
+{
+    char lines[512], why[256];
+    (void)snprintf(lines, sizeof(lines),
+                   "cluster-enabled yes\ncluster-silence-timeout 0\ncluster-node-timeout 600000\n"
+                   "save \"\"\nport %d\n%s",
+                   FIRST_PORT + side, own_lines);
+    static struct memory_disk *disks[2];
+    disks[side] = memory_disk_create();
+    struct node_options options = { .config = config_create(),
+                                    .disk = memory_disk_disk(disks[side]),
+                                    .rows = admin_rows,
+                                    .seed = 1 + (uint64_t)side,
+                                    .ticks = no_ticks,
+                                    .executable = "eir-server",
+                                    .config_path = "" };
+    struct config_error error;
+    config_error_init(&error);
+    ensure(config_parse(options.config, NULL, bytes_text(lines), &error));
+    config_error_fini(&error);
+    list_init(&world.jobs[side]);
+    ensure(node_create(&options, world.clock, &world.nodes[side], why) == ERR_NONE);
+}
+
+static void open_client(int index, int side, enum connection_kind kind)
+{
+    static const struct endpoint_names names = { .remote_ip = CLIENT_IP,
+                                                 .local_ip = "10.0.0.1",
+                                                 .remote_port = 40000 };
+    if (world.clients[index] != NULL) world.clients[index]->is_closing = true;
+    world.clients[index] = end_accept(side, kind, &names);
+}
+
+static void close_clients(void)
+{
+    for (int i = 0; i < CLIENTS; i++)
+        if (world.clients[i] != NULL) world.clients[i]->is_closing = true;
+    pass(6, 1);
+}
+
+static struct end *find_hop(unsigned skipped)
+{
+    for (struct end *end = world.ends; end < world.ends + ENDS_MAX; end++)
+        if (end->number != 0 && end->is_hop && skipped-- == 0) return end;
+    return NULL;
+}
+
+/* A leak checker cannot follow the keyspace's tagged pointers. */
+static void stop_nodes(void)
+{
+    for (int side = 0; side < 2; side++) {
+        jobs_drop(&world.jobs[side]);
+        node_destroy(world.nodes[side]);
+    }
+}
+
+static void start_nodes(const char *own_lines)
+{
+    log_set_level(LOG_LEVEL_NOTHING);
+    world.clock = (struct node_clock){ .now_ms = 100000, .wall_ms = 1700000000000 };
+    start_node(0, own_lines);
+    start_node(1, own_lines);
+    ensure(atexit(stop_nodes) == 0);
+    pass(10, 10);
+}
+
+#endif
