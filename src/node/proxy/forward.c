@@ -235,6 +235,8 @@ static void repeat_fanout(struct node *node, struct proxy_client *client)
 static void send_parts(struct node *node, struct proxy_client *client)
 {
     struct pipeline *pipeline = &client->pipeline;
+    if (TEST_HOOK(node->proxy->plant == PROXY_PLANT_NEW_MAP_AT_ONCE && pipeline->sent_count > 0))
+        pipeline->generation = node->proxy->generation;
     uint64_t generation = pipeline->generation;
     if (pipeline_first(pipeline) == NULL ||
         !pipeline_may_send(pipeline, node->proxy->generation, node->clock.now_ms))
@@ -346,6 +348,12 @@ static bool hop_take(struct node *node, struct proxy_hop *hop, struct bytes repl
     if (part == NULL) return false;
     forward_make_due(node, hop->client);
     if (frame_is(reply)) return take_frame(node, hop, part, reply);
+    if (TEST_HOOK(node->proxy->plant == PROXY_PLANT_RETRY_BY_TEXT &&
+                  bytes_starts_with(reply, BYTES("-MOVED ")) &&
+                  hop->client->pipeline.part_count == 1)) {
+        take_back(node, hop->client, part);
+        return true;
+    }
     uint32_t flags = part->request->flags;
     if (flags & FORWARD_WRITES && !hop->is_write_noted) fanout_note_write(node, hop);
     if (flags & FORWARD_WATCHES && reply.data[0] == RESP_SIMPLE) note_watch(node, hop, part);
@@ -383,6 +391,7 @@ static void hop_ended(struct node *node, struct proxy_hop *hop, enum hop_end end
     struct pipeline *pipeline = &client->pipeline;
     struct session *session = client->session;
     const struct part *in_doubt = end == HOP_IN_DOUBT ? last_in_doubt(hop) : NULL;
+    if (TEST_HOOK(node->proxy->plant == PROXY_PLANT_RETRY_IN_DOUBT)) in_doubt = NULL;
     bool is_told = session->flags & SESSION_SYNC && !hop->is_ending;
     count_buffered(node, hop, 0);
     if (hop->is_watching && session->watch_count > 0) session->watcher.is_dirty = true;

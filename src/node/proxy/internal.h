@@ -14,9 +14,11 @@
 #define EIR_NODE_PROXY_INTERNAL_H
 
 #include "base/heap.h"
+#include "base/test_hooks.h"
 #include "engine/intercept.h"
 #include "node/core/state.h"
 #include "node/proxy/pipeline.h"
+#include "node/proxy/plant.h"
 #include "node/proxy/protocol.h"
 #include "node/proxy/route.h"
 #include "node/relay/relay.h"
@@ -161,6 +163,7 @@ struct proxy {
     time_ms doubted_ms;     /* since when this node has not known the cluster's state; 0: it does */
     const char *why_closed; /* clients must go elsewhere; static. NULL: they are served */
     time_ms warned_ms;
+    enum proxy_plant TEST_FIELD(plant);
 };
 
 static inline time_ms proxy_timeout_ms(const struct node *node)

@@ -58,6 +58,9 @@ static void send_back(struct engine *engine, struct session *session, enum frame
     write_frame(engine, session,
                 &(struct frame){ argc > 0 ? FRAME_UNBLOCKED : type, text, buffer_bytes(&request) });
     buffer_fini(&request);
+    if (TEST_HOOK(((struct node *)engine_host(engine))->proxy->plant ==
+                  PROXY_PLANT_RUNS_AFTER_NOT_RUN))
+        return;
     stop_running(session->intercept.state, "");
 }
 

@@ -92,6 +92,11 @@ void clients_focus(struct deep *deep, unsigned group)
     deep->clients->focus = group;
 }
 
+unsigned clients_focused(const struct deep *deep)
+{
+    return deep->clients->focus;
+}
+
 void clients_hurry(struct deep *deep, time_ms duration_ms)
 {
     deep->clients->hurry_until_ms = deep->now_ms + duration_ms;

@@ -13,6 +13,7 @@ void clients_pause(struct deep *deep, bool is_paused);
 bool clients_are_idle(struct deep *deep);
 /* Most requests go to this group of keys from now on. */
 void clients_focus(struct deep *deep, unsigned group);
+unsigned clients_focused(const struct deep *deep);
 /* Sends requests almost back to back for a while, so that some hit a window of a few
  * milliseconds. */
 void clients_hurry(struct deep *deep, time_ms duration_ms);

@@ -11,12 +11,15 @@
 #include "base/prng.h"
 #include "cluster/state/inputs.h"
 #include "node/node.h"
+#include "node/proxy/plant.h"
 
 #include "lib/memory_disk.h"
 
 #define DEEP_NODES_MAX 32
 #define DEEP_CLIENTS   6
 #define DEEP_NOBODY    UINT32_MAX
+
+#define DEEP_PROXY_PORT 7001
 
 /* A set of nodes, one bit each. */
 typedef uint32_t node_set;
@@ -49,6 +52,7 @@ struct deep_options {
     bool has_credential;     /* links wait for a proof by key, as with a password */
     bool hides_cluster;      /* cluster-client-mode standalone */
     bool pins;               /* every other group of keys is in a pinned database */
+    bool has_proxy;          /* proxy-port, and its clients. Odd nodes split database 0 */
     bool restores;           /* backups are restored, and the clients stay paused */
     bool reads_when_down;    /* cluster-allow-reads-when-down: reads may be stale */
     bool has_sync_clients;   /* and the checker of their replies */
@@ -60,6 +64,7 @@ struct deep_options {
     bool counts_expired_hold; /* a planted bug: a hold that has expired counts for a cut */
     enum loss_policy accept_loss;
     enum cluster_plant cluster_plant;
+    enum proxy_plant proxy_plant;
     enum deep_trace trace;
 };
 

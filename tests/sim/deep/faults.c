@@ -132,7 +132,8 @@ const struct fault faults[] = {
     { "cut-one-way",     harm_primary,          .weight = 1, .harm = HARM_CUT_ONE_WAY },
     { "no-dial",         harm_primary,          .weight = 1, .harm = HARM_NO_DIAL },
     { "shutdown",        harm_primary,          .weight = 1, .harm = HARM_SHUTDOWN },
-    { "failover",        harm_primary,          .weight = 1, .harm = HARM_FAILOVER },
+    { "failover",        harm_primary,          .weight = 1, .harm = HARM_FAILOVER,
+      .is_planned = true },
     { "forced-failover", force_failover,        .weight = 1 },
     { "replica",         harm_replica,          .weight = 1 },
     { "slow-command",    slow_command,          .weight = 1 },
@@ -164,7 +165,7 @@ const struct fault faults[] = {
       .needs = NEEDS_AOF | NEEDS_TO_BE_ALONE | NEEDS_ITS_KEYS },
     { "mixed-files",     fault_files_of_two_shards, .weight = 1,
       .needs = NEEDS_AOF | NEEDS_TWO_SHARDS },
-    { "rolling-restart", fault_rolling_restart, .weight = 2 },
+    { "rolling-restart", fault_rolling_restart, .weight = 2, .is_planned = true },
     { "leader",          fault_leader,          .weight = 5, .needs = NEEDS_CONSENSUS },
     { "lost-store",      fault_lost_store,      .weight = 3, .needs = NEEDS_CONSENSUS },
     { "switch",          fault_switch,          .weight = 4, .needs = NEEDS_NO_SYNC },
@@ -194,6 +195,8 @@ const struct fault faults[] = {
       .needs = NEEDS_SYNC | NEEDS_NO_BACKUP | NEEDS_TWO_REPLICAS | NEEDS_AOF },
     { "restored-successor", fault_restored_successor, .weight = 1,
       .needs = NEEDS_SYNC | NEEDS_NO_BACKUP | NEEDS_TWO_REPLICAS },
+    { "maintenance",     fault_maintenance,     .weight = 16, .is_planned = true,
+      .has_points = true, .needs = NEEDS_PROXY | NEEDS_TWO_SHARDS },
     { .name = NULL },
 };
 /* clang-format on */

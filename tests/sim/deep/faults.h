@@ -37,7 +37,8 @@ enum fault_need {
     NEEDS_FIXED_ROLES = 1024,   /* it follows a script, which the planner's steps would upset */
     NEEDS_SYNC = 1 << 15,       /* synchronous clients */
     NEEDS_NO_BACKUP = 1 << 17,  /* it breaks leases, on which a cut relies */
-    NEEDS_NO_SYNC = 1 << 16,    /* cluster-sync-copies forbids what it does */
+    NEEDS_NO_SYNC = 1 << 16,    /* cluster-sync-copies and proxy-port forbid what it does */
+    NEEDS_PROXY = 1 << 21,
 };
 
 struct fault {
@@ -47,6 +48,7 @@ struct fault {
     unsigned needs;
     enum harm harm;  /* for kinds that are one harm to a primary */
     bool has_points; /* it supports --sweep */
+    bool is_planned; /* clients of proxy-port may see a delay, and nothing else */
 };
 
 extern const struct fault faults[];     /* ends with a row without a name */
@@ -107,6 +109,7 @@ void fault_restored_successor(struct deep *deep, struct episode *episode);
 void fault_storm(struct deep *deep, struct episode *episode);
 /* restarts.c */
 void fault_rolling_restart(struct deep *deep, struct episode *episode);
+void fault_maintenance(struct deep *deep, struct episode *episode);
 void fault_aof_restarts(struct deep *deep, struct episode *episode);
 
 #endif

@@ -10,8 +10,10 @@
 #include "linear.h"
 #include "look.h"
 #include "operator.h"
+#include "proxy_client.h"
 #include "reshape.h"
 #include "restoring.h"
+#include "scans.h"
 #include "sharing.h"
 #include "sync_client.h"
 #include "trace.h"
@@ -135,6 +137,8 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
         .shares = plan->shares,
         .hides_cluster = plan->hides_cluster,
         .pins = plan->pins,
+        .has_proxy = plan->has_proxy,
+        .proxy_plant = plan->proxy_plant,
         .has_credential = plan->has_credential,
         .has_documents = plan->has_documents,
         .restores = plan->restores,
@@ -183,12 +187,14 @@ static void write_first_keys(struct deep *deep)
         if (operator_call(deep, owner, "APPEND %s " TOKEN_FORMAT, deep->ledger->keys[key], number))
             ledger_acknowledged(deep, number, look_author(deep, owner), TOKEN_SIZE);
     }
+    if (deep->options.has_proxy) scans_write_fillers(deep);
 }
 
 static bool is_quiet(struct deep *deep)
 {
     for (unsigned who = 0; who < deep->node_count; who++) deep_start(deep, who);
-    return clients_are_idle(deep) && sync_clients_are_idle(deep) && look_is_at_rest(deep);
+    return clients_are_idle(deep) && sync_clients_are_idle(deep) && proxy_clients_are_idle(deep) &&
+           look_is_at_rest(deep);
 }
 
 static void heal_and_audit(struct deep *deep)
@@ -204,6 +210,7 @@ static void heal_and_audit(struct deep *deep)
     if (deep_run_until(deep, is_quiet, REST_MS)) {
         trace_note(deep, "audit");
         if (deep->options.has_sync_clients) linear_audit(deep);
+        if (deep->options.has_proxy) proxy_clients_audit(deep);
         ledger_audit(deep);
         backup_tool_audit(deep);
     } else if (operator_heal(deep)) {
@@ -240,6 +247,7 @@ static void play(struct deep *deep, struct episode *episode, bool reshapes)
         heal_and_audit(deep);
         return;
     }
+    if (deep->options.has_proxy && episode->fault->is_planned) proxy_clients_expect_calm(deep);
     if (reshapes && !(episode->fault->needs & NEEDS_FIXED_ROLES)) reshape_begin(deep, episode);
     episode->primary = look_owner(deep, episode->slot);
     if (episode->primary == DEEP_NOBODY) episode->primary = commits_primary(deep, episode->group);

@@ -21,6 +21,7 @@ struct history_plan {
     bool has_names;
     bool hides_cluster;
     bool pins;
+    bool has_proxy;
     bool has_credential;
     bool has_documents;
     bool has_sync_clients;
@@ -33,6 +34,7 @@ struct history_plan {
     bool keeps_id;
     bool counts_expired_hold;
     enum cluster_plant cluster_plant;
+    enum proxy_plant proxy_plant;
     enum deep_trace trace;
 };
 

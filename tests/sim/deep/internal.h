@@ -26,6 +26,7 @@ enum deep_event_type {
     DEEP_BACKUP_TURN,
     DEEP_SHARING_TURN, /* who: an administrator */
     DEEP_RESTORING_TURN,
+    DEEP_ENDED, /* wire, side: the other end sends no more, but still reads */
 };
 
 /* What the node was that sent a reply, at that moment. */
@@ -61,6 +62,7 @@ struct wire_end {
     struct lease_grant *grant; /* owned; the thread for heartbeats has this end. NULL: the loop */
     bool has_ended;        /* the end arrived behind those bytes */
     enum close_cause ended;
+    bool has_input_ended; /* DEEP_ENDED arrived behind those bytes */
     time_ms last_ms; /* when the last bytes sent to this end arrive: they never overtake */
     uint64_t lost_from; /* bytes for this end are lost from this event on; 0: none */
 };
@@ -69,6 +71,7 @@ struct wire {
     struct list_link link;
     uint64_t number;
     bool is_bus;
+    bool is_proxied;     /* it leads to proxy-port */
     bool is_established; /* before that, output stays with the node */
     struct wire_end ends[2];
 };
@@ -130,6 +133,8 @@ struct deep {
     struct sync_clients *sync_clients; /* owned, like the next two; NULL without has_sync_clients */
     struct linear *linear;
     struct copies *copies;
+    struct proxy_clients *proxy_clients; /* owned; NULL without has_proxy */
+    struct buffer runs;                  /* see runs.c */
     struct backup_tool *backup_tool; /* owned; NULL: none */
     struct restoring *restoring;   /* owned; NULL unless the options have `restores` */
     bool wants_consensus;          /* the mode that the operator has configured */
@@ -160,6 +165,7 @@ struct wire *wire_of(struct deep *deep, unsigned who, connection_number connecti
 struct wire *wire_open(struct deep *deep, unsigned who, connection_number connection,
                        const char *ip, uint16_t port);
 void wire_send(struct deep *deep, struct wire *wire, int from_side, struct bytes bytes);
+void wire_end_output(struct deep *deep, struct wire *wire, int side);
 /* This side closes: the other hears it behind the bytes that are on their way. */
 void wire_close(struct deep *deep, struct wire *wire, int side, enum close_cause cause);
 /* Everything of a process that died; hosts that lost power say nothing. What it sent from

@@ -56,6 +56,8 @@ struct ledger_counts {
     uint64_t sync_replies;                   /* that were checked */
     uint64_t sync_refused, sync_unconfirmed; /* NOREPLICAS, UNCONFIRMED */
     uint64_t sync_excuses; /* of a group in one episode: the promise did not cover it */
+    uint64_t proxy_replies, proxy_scans;
+    uint64_t proxy_timeouts, proxy_closed; /* MASTERDOWN; connections that a running node closed */
 };
 
 struct ledger {

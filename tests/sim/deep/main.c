@@ -35,6 +35,7 @@ static const char usage[] =
     "  --from-redis      a replica of Redis takes over, with faults of its own\n"
     "  --standalone      one shard in consensus mode, with cluster-client-mode standalone\n"
     "  --pinned          half of the keys are in pinned databases\n"
+    "  --proxy           in consensus mode, with clients of proxy-port; --pinned unless --sync\n"
     "  --sync            in consensus mode, with synchronous clients: they must be linearizable\n"
     "  --documents       a quarter of the keys are JSON documents\n"
     "  --repeat          run each history twice: the runs must be equal\n"
@@ -49,7 +50,8 @@ static const struct plant {
     const char *flag; /* an older spelling of --plant NAME, or NULL */
     const char *invariant;
     size_t switch_offset;             /* of its bool in struct history_plan, */
-    enum cluster_plant cluster_plant; /* unless it is in the cluster core */
+    enum cluster_plant cluster_plant; /* unless it is in the cluster core, */
+    enum proxy_plant proxy_plant;     /* or in the proxy */
 } plants[] = {
     { "kept-replication-id", "--plant-id", "diverged",
       .switch_offset = offsetof(struct history_plan, keeps_id) },
@@ -76,6 +78,10 @@ static const struct plant {
     { "addition-after-commit", NULL, "not in sync", .cluster_plant = PLANT_ADDITION_AFTER_COMMIT },
     { "read-without-barrier", NULL, "not in sync", .cluster_plant = PLANT_READ_WITHOUT_BARRIER },
     { "sync-from-lower-epoch", NULL, "not in sync", .cluster_plant = PLANT_SYNC_FROM_LOWER_EPOCH },
+    { "retry-by-error-text", NULL, "duplicate", .proxy_plant = PROXY_PLANT_RETRY_BY_TEXT },
+    { "retry-in-doubt", NULL, "duplicate", .proxy_plant = PROXY_PLANT_RETRY_IN_DOUBT },
+    { "runs-after-not-run", NULL, "reordered", .proxy_plant = PROXY_PLANT_RUNS_AFTER_NOT_RUN },
+    { "new-map-at-once", NULL, "reordered", .proxy_plant = PROXY_PLANT_NEW_MAP_AT_ONCE },
 };
 
 struct run {
@@ -125,6 +131,8 @@ static void set_plant(struct history_plan *plan, const struct plant *plant, bool
 {
     if (plant->cluster_plant != PLANT_NONE)
         plan->cluster_plant = is_on ? plant->cluster_plant : PLANT_NONE;
+    else if (plant->proxy_plant != PROXY_PLANT_NONE)
+        plan->proxy_plant = is_on ? plant->proxy_plant : PROXY_PLANT_NONE;
     else
         *(bool *)((char *)plan + plant->switch_offset) = is_on;
 }
@@ -204,6 +212,12 @@ static bool settle_plan(struct run *run)
     const struct history_plan *plan = &run->plan;
     run->plan.draws_outages = plan->kinds == UINT64_MAX && !plan->reshapes && !plan->shares &&
                               !plan->restores && !plan->takes_backups && !plan->has_sync_clients;
+    if (plan->has_proxy) {
+        if (plan->mode == HISTORY_CLASSIC || plan->hides_cluster || plan->restores) return false;
+        run->plan.mode = HISTORY_CONSENSUS;
+        run->plan.pins |= !plan->has_sync_clients;
+        run->plan.draws_outages = false;
+    }
     if (plan->has_outage && !plan->draws_outages) return false;
     if (plan->pins && (plan->hides_cluster || plan->restores || plan->has_sync_clients))
         return false;
@@ -217,6 +231,7 @@ static bool settle_plan(struct run *run)
     if (run->plan.hides_cluster && (run->plan.reshapes || !keep_kinds_of_one_shard(&run->plan)))
         return false;
     unsigned lacks = run->plan.has_sync_clients ? NEEDS_NO_SYNC : NEEDS_SYNC;
+    lacks |= run->plan.has_proxy ? NEEDS_NO_SYNC : NEEDS_PROXY;
     if (run->plan.takes_backups) lacks |= NEEDS_NO_BACKUP;
     if (run->plan.restores) lacks |= NEEDS_ITS_KEYS;
     for (size_t i = 0; faults[i].name != NULL; i++)
@@ -263,6 +278,8 @@ static bool parse(int count, char **words, struct run *run)
             run->plan.hides_cluster = true;
         else if (strcmp(words[i], "--pinned") == 0)
             run->plan.pins = true;
+        else if (strcmp(words[i], "--proxy") == 0)
+            run->plan.has_proxy = true;
         else if (strcmp(words[i], "--sync") == 0)
             run->plan.has_sync_clients = true;
         else if (strcmp(words[i], "--documents") == 0)
@@ -293,7 +310,7 @@ static bool is_expected(const struct run *run, const struct history_result *resu
     return control.why[0] == 0;
 }
 
-static void run_history(struct run *run, struct history_result *result)
+static void print_current(const struct run *run)
 {
     int size =
         snprintf(current, sizeof(current), "--seed %llu%s%s", (unsigned long long)run->plan.seed,
@@ -306,6 +323,8 @@ static void run_history(struct run *run, struct history_result *result)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --standalone");
     if (run->plan.pins)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --pinned");
+    if (run->plan.has_proxy)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --proxy");
     if (run->plan.has_sync_clients)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --sync");
     if (run->plan.has_documents)
@@ -329,6 +348,11 @@ static void run_history(struct run *run, struct history_result *result)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --backup");
     if (run->plan.point != POINT_ANY)
         snprintf(current + size, sizeof(current) - (size_t)size, " --point %u", run->plan.point);
+}
+
+static void run_history(struct run *run, struct history_result *result)
+{
+    print_current(run);
     history_run(&run->plan, result);
     if (run->repeats && result->why[0] == 0) {
         uint64_t digest = result->digest;
@@ -354,6 +378,10 @@ static void run_history(struct run *run, struct history_result *result)
     run->counts.sync_refused += result->counts.sync_refused;
     run->counts.sync_unconfirmed += result->counts.sync_unconfirmed;
     run->counts.sync_excuses += result->counts.sync_excuses;
+    run->counts.proxy_replies += result->counts.proxy_replies;
+    run->counts.proxy_scans += result->counts.proxy_scans;
+    run->counts.proxy_timeouts += result->counts.proxy_timeouts;
+    run->counts.proxy_closed += result->counts.proxy_closed;
     if (result->why[0] == 0) return;
     run->failed++;
     if (is_expected(run, result)) run->has_found_expected = true;
@@ -399,6 +427,13 @@ static void print_totals(const struct run *run)
                (unsigned long long)run->counts.sync_unconfirmed,
                100.0 * (double)run->counts.sync_excuses / GROUP_COUNT /
                    (double)MAX(run->episodes, 1));
+    if (run->plan.has_proxy)
+        printf("%llu replies through proxy-port, %llu MASTERDOWN, %llu whole scans; "
+               "%llu connections closed by a running node\n",
+               (unsigned long long)run->counts.proxy_replies,
+               (unsigned long long)run->counts.proxy_timeouts,
+               (unsigned long long)run->counts.proxy_scans,
+               (unsigned long long)run->counts.proxy_closed);
     if (run->plan.takes_backups)
         printf("%llu valid cuts in %llu attempts\n", (unsigned long long)run->counts.cuts,
                (unsigned long long)run->counts.cut_attempts);

@@ -3,8 +3,9 @@ deep_program = executable('deep', sim_outage,
   files('audit.c', 'backup.c', 'bounds.c', 'client.c', 'commits.c', 'copies.c', 'doubt.c',
     'faults.c', 'fences.c', 'from_redis.c', 'group.c', 'harm.c', 'history.c', 'ledger.c',
     'linear.c', 'look.c', 'main.c', 'members.c', 'moves.c', 'node.c', 'operator.c',
-    'outages.c', 'reshape.c', 'restarts.c', 'restoring.c', 'sharing.c', 'storm.c',
-    'sync_client.c', 'syncs.c', 'trace.c', 'trap.c', 'way_in.c', 'wire.c', 'world.c'),
+    'outages.c', 'proxy_client.c', 'reshape.c', 'restarts.c', 'restoring.c', 'runs.c', 'scans.c',
+    'sharing.c', 'storm.c', 'sync_client.c', 'syncs.c', 'trace.c', 'trap.c', 'way_in.c', 'wire.c',
+    'world.c'),
   include_directories: [src_inc, tests_inc], c_args: test_c_args, link_args: test_link_args,
   dependencies: [hooks_deps['node'], hooks_deps['cluster'], hooks_deps['keyspace'],
     admin_dep, os_dep, test_lib_dep, base_dep])
@@ -43,6 +44,11 @@ deep_runs = {
   'standalone client mode': ['--standalone', '--backup', '--histories', '12'],
   'pinned databases': ['--pinned', '--backup', '--histories', '12'],
   'pinned databases while the shape changes': ['--pinned', '--shape', '--histories', '4'],
+  'clients of proxy-port': ['--proxy', '--seed', '400', '--histories', '4'],
+  'proxy-port while the shape changes': ['--proxy', '--shape', '--only', 'maintenance', '--point',
+    '0'],
+  'synchronous clients of proxy-port': ['--proxy', '--sync', '--only', 'maintenance', '--point',
+    '1'],
   'restores': ['--restore', '--histories', '12'],
   'JSON documents': ['--documents', '--backup', '--histories', '12'],
   'a founder that never shares': ['--shared', '--only', 'switch', '--seed', '31'],
@@ -95,6 +101,12 @@ foreach plant : [['asynchronous', 'cut', '1'], ['outsider-elected', 'outsider', 
     ['read-without-barrier', 'stopped-clock', '1'], ['sync-from-lower-epoch', 'stale-replica', '14']]
   deep_runs += {'finds ' + plant[0]: ['--sync', '--plant', plant[0], '--only', plant[1], '--seed',
     plant[2], '--histories', '30']}
+endforeach
+# The same for the retry rules of the proxy.
+foreach plant : [['retry-by-error-text', 'maintenance', '1'], ['retry-in-doubt', 'kill', '1'],
+    ['runs-after-not-run', 'maintenance', '2'], ['new-map-at-once', 'maintenance', '2']]
+  deep_runs += {'finds ' + plant[0]: ['--proxy', '--plant', plant[0], '--only', plant[1], '--seed',
+    plant[2], '--histories', '30'] + (plant[1] == 'maintenance' ? ['--point', '2'] : [])}
 endforeach
 # Each of these is found by the script of doubt.c that has its number.
 point = 0

@@ -12,6 +12,8 @@
 #include "lib/jobs.h"
 #include "look.h"
 #include "node/core/state.h"
+#include "node/proxy/internal.h"
+#include "runs.h"
 #include "sharing.h"
 #include "trace.h"
 #include <stdio.h>
@@ -79,6 +81,14 @@ static void close_connection(struct deep *deep, struct deep_node *shell,
     int side;
     struct wire *wire = wire_of(deep, shell->number, connection, &side);
     if (wire != NULL) wire_close(deep, wire, side, CLOSE_BY_PEER);
+}
+
+static void end_output(struct deep *deep, struct deep_node *shell, connection_number connection)
+{
+    int side;
+    send_output(deep, shell, connection);
+    struct wire *wire = wire_of(deep, shell->number, connection, &side);
+    if (wire != NULL) wire_end_output(deep, wire, side);
 }
 
 static void hold_connection(struct deep *deep, struct deep_node *shell,
@@ -161,7 +171,7 @@ static void perform(struct deep *deep, struct deep_node *shell, const struct nod
     }
     case NODE_HOLD: hold_connection(deep, shell, effect->connection, true); break;
     case NODE_UNHOLD: hold_connection(deep, shell, effect->connection, false); break;
-    case NODE_END_OUTPUT: ensure_unreachable(); /* no simulated node has primary-port */
+    case NODE_END_OUTPUT: end_output(deep, shell, effect->connection); break;
     case NODE_RESPOND: seat_connection(deep, shell, effect); break;
     case NODE_PREFER: break; /* the simulated net knows no load */
     case NODE_RESOLVE: {
@@ -201,6 +211,7 @@ void node_shell_turn(struct deep *deep, struct deep_node *shell, const struct no
     if (is_slow) clock.now_ms += shell->slow_ms;
     node_before_send(shell->node, clock, &shell->effects);
     if (shell->node->cluster != NULL) cluster_check_group(shell->node->cluster);
+    runs_observe(deep, shell->number);
     copies_observe(deep, shell->number);
     commits_observe(deep, shell->number);
     for (size_t i = 0; i < shell->effects.count; i++)
@@ -284,6 +295,7 @@ void node_shell_event(struct deep *deep, struct deep_event *event)
     case DEEP_BYTES:
     case DEEP_OPENED:
     case DEEP_CLOSED:
+    case DEEP_ENDED:
     case DEEP_START:
     case DEEP_BACKUP_TURN:
     case DEEP_CLIENT_TURN:
@@ -309,6 +321,9 @@ static struct config *node_shell_config(const struct deep *deep, const struct de
         buffer_printf(&text, "cluster-member-name pod-%td\n", shell - deep->nodes);
     if (options->hides_cluster) buffer_append_text(&text, "cluster-client-mode standalone\n");
     if (options->pins) buffer_append_text(&text, "cluster-pinned-databases 16-31\n");
+    if (options->has_proxy && shell->membership != FOREIGNER)
+        buffer_printf(&text, "proxy-port %d\nproxy-split-databases \"%s\"\n", DEEP_PROXY_PORT,
+                      runs_are_split(deep, shell->number, 0) ? "0" : "");
     if (options->has_credential)
         buffer_append_text(&text, "cluster-secret sesame\ncluster-secret-required no\n");
     if (options->shares) sharing_write_config(shell->number, &text);
@@ -383,6 +398,7 @@ void node_shell_create(struct deep *deep, unsigned who)
         deep_violate(deep, "n%u does not start: %s", who, why);
         return;
     }
+    shell->node->proxy->plant = deep->options.proxy_plant;
     look_refresh(deep, who);
     trace_note(deep, "n%u starts at %s", who, shell->ip);
 }

@@ -54,6 +54,30 @@ void fault_rolling_restart(struct deep *deep, struct episode *episode)
     }
 }
 
+/* Planned changes of one slot's primary, each under a burst of requests. The points are a
+ * failover, a restart and a slot move. */
+void fault_maintenance(struct deep *deep, struct episode *episode)
+{
+    episode->is_past_last_step = episode->point >= 2;
+    for (int left = 4; left > 0 && operator_heal(deep); left--) {
+        unsigned owner = look_owner(deep, episode->slot);
+        uint64_t change = episode->point != POINT_ANY ? episode->point : prng_below(&deep->prng, 4);
+        /* On a slow network a proxy can hear of the new primary before the old one answers. */
+        deep->lag_ms = prng_chance(&deep->prng, 1, 3) ? 0 : prng_between(&deep->prng, 5, 25);
+        clients_hurry(deep, 400);
+        deep_run(deep, 20);
+        if (change >= 2) {
+            fault_begin_move(deep, episode, fault_draw_target(deep, episode));
+        } else if (look_replicas(deep, owner) != 0) {
+            harm_apply(deep, change == 0 ? HARM_FAILOVER : HARM_SHUTDOWN, owner);
+            if (change == 1 && !deep_await(deep, has_exited, owner, HEAL_MS))
+                deep_violate(deep, "no shutdown: n%u does not exit", owner);
+        }
+        deep_run(deep, 500);
+        deep->lag_ms = 0;
+    }
+}
+
 /* ---- power cuts with an AOF ---- */
 
 static unsigned owner(struct deep *deep)

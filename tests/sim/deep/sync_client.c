@@ -5,6 +5,7 @@
 #include "copies.h"
 #include "linear.h"
 #include "resp/read.h"
+#include "runs.h"
 #include "trace.h"
 #include <stdio.h>
 
@@ -112,6 +113,12 @@ bool sync_clients_await_write(struct deep *deep, unsigned group, time_ms duratio
     return true;
 }
 
+/* Those that are never pinned to a node use its proxy-port, if there is one. */
+static bool is_proxied(const struct deep *deep, const struct sync_client *client)
+{
+    return deep->options.has_proxy && client->number >= PINNED_CLIENTS;
+}
+
 /* ---- results ---- */
 
 static bool is_integer(struct deep *deep, const struct command *command,
@@ -123,13 +130,17 @@ static bool is_integer(struct deep *deep, const struct command *command,
     return result->type == RESP_INTEGER;
 }
 
-static void acknowledge(struct deep *deep, const struct command *command, struct author author,
+static void acknowledge(struct deep *deep, const struct sync_client *client, struct author author,
                         unsigned index, size_t end)
 {
+    const struct command *command = &client->pipeline[client->answered];
     struct linear_reply reply = command->reply;
     reply.key ^= index;
     linear_wrote(deep, &reply, command->write + index, end);
-    ledger_acknowledged(deep, command->write + index, author, end);
+    if (is_proxied(deep, client))
+        runs_answered(deep, command->write + index, end);
+    else
+        ledger_acknowledged(deep, command->write + index, author, end);
     time_ms *written_ms = &deep->sync_clients->written_ms[reply.key / KEYS_A_GROUP];
     *written_ms = MAX(*written_ms, reply.sent_ms);
 }
@@ -166,18 +177,18 @@ static void take_result(struct deep *deep, struct sync_client *client, struct au
     case APPEND:
     case PUSH:
         if (is_integer(deep, command, result))
-            acknowledge(deep, command, author, 0, (size_t)result->integer);
+            acknowledge(deep, client, author, 0, (size_t)result->integer);
         break;
     case APPEND_PAIR_BY_MULTI:
     case APPEND_PAIR_BY_SCRIPT:
     case SET_IF_UNCHANGED:
         ensure(result->count == (command->type == SET_IF_UNCHANGED ? 1 : 2));
         for (unsigned i = 0; i < result->count && is_integer(deep, command, &result->items[i]); i++)
-            acknowledge(deep, command, author, i, (size_t)result->items[i].integer);
+            acknowledge(deep, client, author, i, (size_t)result->items[i].integer);
         break;
     case REWRITE_BY_SCRIPT:
         linear_read(deep, reply, result->text);
-        acknowledge(deep, command, author, 0, result->text.size + TOKEN_SIZE);
+        acknowledge(deep, client, author, 0, result->text.size + TOKEN_SIZE);
         break;
     case POP:
     case BLOCKING_POP: take_element(deep, command, result); break;
@@ -256,6 +267,8 @@ static void add_command(struct deep *deep, struct sync_client *client, enum comm
     unsigned writes = forms[type].writes;
     if (writes > 0) command->write = ledger_sent(deep, key, writes == 2);
     if (writes > 1) ledger_sent(deep, key ^ 1, false);
+    for (unsigned i = 0; i < writes && is_proxied(deep, client); i++)
+        runs_expect(deep, command->write + i, wire_find(deep, client->wires[client->target]));
     if (forms[type].pops) linear_pop_sent(deep, client->group);
     print_command(deep, client, command, text);
 }
@@ -341,7 +354,8 @@ void sync_client_turn(struct deep *deep, unsigned who)
     struct wire *wire = wire_find(deep, client->wires[client->target]);
     bool is_open = wire != NULL && wire->ends[0].is_open;
     if (is_new && !is_open) {
-        wire = wire_open(deep, DEEP_CLIENT(who), 1, deep->nodes[client->target].ip, 7000);
+        wire = wire_open(deep, DEEP_CLIENT(who), 1, deep->nodes[client->target].ip,
+                         is_proxied(deep, client) ? DEEP_PROXY_PORT : 7000);
         client->wires[client->target] = wire->number;
     } else if (!is_open || deep->now_ms - client->since_ms > habits[client->number].patience_ms ||
                deep->nodes[wire->ends[1].who].membership == FOREIGNER) {
@@ -384,7 +398,7 @@ static bool was_refused(const struct command *command, const struct resp_value *
 static void take_refusal(struct deep *deep, const struct command *command)
 {
     for (unsigned i = 0; i < forms[command->type].writes; i++)
-        ledger_write_at(deep->ledger, command->write + i)->state = WRITE_REFUSED;
+        runs_refused(deep, command->write + i);
     if (forms[command->type].pops) linear_pop_refused(deep, command->reply.key / KEYS_A_GROUP);
 }
 
@@ -415,6 +429,8 @@ static void take_reply(struct deep *deep, struct sync_client *client, struct aut
         if (forms[command->type].writes > 0)
             raise_floors(client, command, ledger_write_at(deep->ledger, command->write)->end);
     }
+    for (unsigned i = 0; is_error && i < forms[command->type].writes; i++)
+        runs_forget(deep, command->write + i);
     client->answered++;
     if (command->type == WATCH_AND_GET && !command->has_failed)
         send_one(deep, client, SET_IF_UNCHANGED, command->reply.key);

@@ -7,6 +7,7 @@
 #include "backup.h"
 #include "client.h"
 #include "look.h"
+#include "proxy_client.h"
 #include "sync_client.h"
 #include <stdio.h>
 #include <string.h>
@@ -118,6 +119,7 @@ struct wire *wire_open(struct deep *deep, unsigned who, connection_number connec
     buffer_append(&deep->wires_by_number, bytes_of(&wire, sizeof(wire)));
     if (who < DEEP_NODES_MAX) *connection_place(&deep->nodes[who], connection) = wire->number;
     wire->is_bus = port >= 10000;
+    wire->is_proxied = port == DEEP_PROXY_PORT;
     uint32_t incarnation = who < DEEP_NODES_MAX ? deep->nodes[who].incarnation : 0;
     wire->ends[0] = (struct wire_end){
         .who = who, .incarnation = incarnation, .connection = connection, .is_open = true
@@ -157,6 +159,11 @@ void wire_send(struct deep *deep, struct wire *wire, int from_side, struct bytes
     if (deep->edit_bytes != NULL)
         deep->edit_bytes(wire->ends[from_side].who, wire->ends[to].who, &event->bytes);
     if (!end_is_node(&wire->ends[to])) event->author = look_author(deep, wire->ends[from_side].who);
+}
+
+void wire_end_output(struct deep *deep, struct wire *wire, int side)
+{
+    if (wire->ends[1 - side].is_open) schedule_at_end(deep, wire, 1 - side, DEEP_ENDED);
 }
 
 void wire_close(struct deep *deep, struct wire *wire, int side, enum close_cause cause)
@@ -248,6 +255,9 @@ static void hear_end(struct deep *deep, struct wire *wire, int side, enum close_
     end->is_open = false;
     end->has_ended = true;
     bool was_seated = end->grant != NULL;
+    /* Other clients learn of a close when they send, or give up. These must be told. */
+    if (deep->options.has_proxy && cause == CLOSE_LOCAL && wire->ends[1 - side].is_open)
+        schedule_at_end(deep, wire, 1 - side, DEEP_CLOSED)->cause = CLOSE_BY_PEER;
     if (!wire->ends[1 - side].is_open) wire_destroy(deep, wire);
     if (was_seated) return;
     if (who >= DEEP_NODES_MAX) return; /* a client finds out at its next turn */
@@ -268,8 +278,14 @@ void wire_release(struct deep *deep, struct wire *wire, int side)
         if (wire == NULL) return;
         end = &wire->ends[side];
     }
-    if (end->is_open && end->has_ended && end->waiting.size == 0 && end_can_hear(deep, wire, side))
+    if (!end->is_open || end->waiting.size > 0 || !end_can_hear(deep, wire, side)) return;
+    if (end->has_ended) {
         hear_end(deep, wire, side, end->ended);
+    } else if (end->has_input_ended) {
+        end->has_input_ended = false;
+        struct node_input input = { .type = NODE_ENDED, .connection = end->connection };
+        node_shell_turn(deep, &deep->nodes[end->who], &input, 1);
+    }
 }
 
 static void accept_wire(struct deep *deep, struct wire *wire)
@@ -284,8 +300,9 @@ static void accept_wire(struct deep *deep, struct wire *wire)
     snprintf(names.remote_ip, sizeof(names.remote_ip), "%s", remote);
     snprintf(names.local_ip, sizeof(names.local_ip), "%s", shell->ip);
     far->is_open = wire->is_established = true;
-    far->connection = node_accept(shell->node, wire->is_bus ? CONNECTION_BUS : CONNECTION_CLIENT,
-                                  &names, node_shell_clock(deep, shell));
+    enum connection_kind kind = wire->is_bus ? CONNECTION_BUS : CONNECTION_CLIENT;
+    far->connection = node_accept(shell->node, wire->is_proxied ? CONNECTION_PROXIED : kind, &names,
+                                  node_shell_clock(deep, shell));
     *connection_place(shell, far->connection) = wire->number;
     if (!end_is_node(near)) return;
     struct endpoint_names mine = names;
@@ -330,10 +347,15 @@ void wire_event(struct deep *deep, struct deep_event *event)
     if (event->type == DEEP_CLOSED) {
         end->has_ended = true;
         end->ended = event->cause;
+    } else if (event->type == DEEP_ENDED) {
+        end->has_input_ended = true;
     } else if (end->lost_from != 0 && event->order >= end->lost_from && event->bytes.size > 0) {
         return;
     } else if (end->who == DEEP_CLIENT(DEEP_BACKUP_TOOL)) {
         backup_tool_received(deep, event);
+        return;
+    } else if (end->who >= DEEP_CLIENT(FIRST_PROXY_CLIENT)) {
+        proxy_client_received(deep, end->who - DEEP_NODES_MAX, event);
         return;
     } else if (end->who >= DEEP_CLIENT(FIRST_SYNC_CLIENT)) {
         sync_client_received(deep, end->who - DEEP_NODES_MAX, event);

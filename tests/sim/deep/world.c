@@ -9,6 +9,7 @@
 #include "copies.h"
 #include "ledger.h"
 #include "linear.h"
+#include "proxy_client.h"
 #include "restoring.h"
 #include "sharing.h"
 #include "sync_client.h"
@@ -67,6 +68,7 @@ struct deep *deep_create(const struct deep_options *options)
         linear_create(deep);
         copies_init(deep);
     }
+    if (options->has_proxy) proxy_clients_create(deep);
     if (options->shares) sharing_create(deep);
     if (options->restores) restoring_create(deep);
     return deep;
@@ -82,6 +84,8 @@ void deep_destroy(struct deep *deep)
     }
     clients_destroy(deep);
     sync_clients_destroy(deep);
+    proxy_clients_destroy(deep);
+    buffer_fini(&deep->runs);
     linear_destroy(deep);
     copies_fini(deep);
     backup_tool_destroy(deep);
@@ -110,9 +114,13 @@ static void do_event(struct deep *deep, struct deep_event *event)
     switch (event->type) {
     case DEEP_BYTES:
     case DEEP_OPENED:
+    case DEEP_ENDED:
     case DEEP_CLOSED: wire_event(deep, event); break;
     case DEEP_CLIENT_TURN:
-        (event->who < FIRST_SYNC_CLIENT ? client_turn : sync_client_turn)(deep, event->who);
+        if (event->who >= FIRST_PROXY_CLIENT)
+            proxy_client_turn(deep, event->who);
+        else
+            (event->who < FIRST_SYNC_CLIENT ? client_turn : sync_client_turn)(deep, event->who);
         break;
     case DEEP_RESTORING_TURN: restoring_turn(deep); break;
     case DEEP_SHARING_TURN: sharing_turn(deep, event->who); break;

@@ -1,0 +1,24 @@
+/* The clients of proxy-port in the deep simulator. They know no cluster: each has one connection
+ * to any node, and keeps sending while earlier requests are on their way. They use the ledger's
+ * keys, at the pace and with the focus of the other clients (client.h). */
+#ifndef EIR_TESTS_DEEP_PROXY_CLIENT_H
+#define EIR_TESTS_DEEP_PROXY_CLIENT_H
+
+#include "sync_client.h"
+
+#define PROXY_CLIENTS      6
+#define FIRST_PROXY_CLIENT (FIRST_SYNC_CLIENT + SYNC_CLIENTS)
+
+void proxy_clients_create(struct deep *deep);
+void proxy_clients_destroy(struct deep *deep); /* also if there are none */
+bool proxy_clients_are_idle(const struct deep *deep);
+/* Until the next audit only planned changes happen. They may close no connection to a node that
+ * keeps running, and may lose no element of a queue. */
+void proxy_clients_expect_calm(struct deep *deep);
+/* With the cluster at rest. */
+void proxy_clients_audit(struct deep *deep);
+
+void proxy_client_received(struct deep *deep, unsigned who, const struct deep_event *event);
+void proxy_client_turn(struct deep *deep, unsigned who);
+
+#endif

@@ -1,0 +1,25 @@
+/* Checks that a SCAN through proxy-port returns each key that was there from its first call to its
+ * last. */
+#ifndef EIR_TESTS_DEEP_SCANS_H
+#define EIR_TESTS_DEEP_SCANS_H
+
+#include "ledger.h"
+#include "resp/read.h"
+
+/* The first groups get further keys, so that a cursor can stand within their slots. */
+#define FILLED_GROUPS   4
+#define FILLERS_A_GROUP 32
+#define SCANNED_KEYS    (KEY_COUNT + FILLED_GROUPS * FILLERS_A_GROUP)
+
+struct scan {
+    unsigned database;
+    uint64_t cursor;
+    uint64_t marks[SCANNED_KEYS]; /* of the keys that it still owes; 0: none */
+};
+
+void scans_write_fillers(struct deep *deep);
+void scan_begin(struct deep *deep, struct scan *scan, unsigned database);
+/* The cursor is 0 afterwards if the scan has ended. */
+void scan_take(struct deep *deep, struct scan *scan, const struct resp_value *reply);
+
+#endif
