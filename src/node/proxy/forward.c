@@ -175,7 +175,8 @@ static void send_state(struct node *node, struct proxy_hop *hop, const struct pa
     const struct proxy_request *request = part->request;
     struct hop_message message = { .type = HOP_STATE, .state = state_of(node, hop->client) };
     struct hop_state *state = &message.state;
-    ensure(request == LIST_FIRST(&hop->sent, struct part, link)->request);
+    const struct part *first = LIST_FIRST(&hop->sent, struct part, link);
+    ensure(first != NULL && first->request == request);
     if (request->flags & FORWARD_NAMES_SLOT && part->slot != PART_NO_SLOT) {
         state->has_slot = true;
         state->slot = (uint16_t)part->slot;

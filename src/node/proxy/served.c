@@ -298,6 +298,7 @@ static enum offer offer(struct call *call, bool is_valid, struct refusal *refusa
                         take_message(node, served, &message);
         return is_taken ? OFFER_TAKEN : close_misused(call);
     }
+    ensure(!is_valid || call->entry != NULL);
     const struct route *route = is_valid ? route_find(&node->proxy->routes, call->entry) : NULL;
     /* No proxy sends these, which would make the session something else than a hop. */
     if (session->intercept.origin == ORIGIN_FEED ||
