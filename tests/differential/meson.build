@@ -15,5 +15,10 @@ foreach way, protocol : {'primary': '2', 'relay': '3'}
       '--member', way],
     suite: 'interop', env: process_env, depends: process_programs, timeout: 600)
 endforeach
+foreach kind, protocol : {'pinned': '3', 'ordinary': '2', 'split': '3'}
+  test('differential/proxy ' + kind, python,
+    args: [files('proxy.py'), '--kind', kind, '--commands', '2000', '--protocol', protocol],
+    suite: 'interop', env: process_env, depends: process_programs, timeout: 600)
+endforeach
 test('differential/acl', python, args: [files('acl.py')],
   suite: 'interop', env: process_env, depends: process_programs, timeout: 600)
