@@ -9,8 +9,8 @@ import unittest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools"))
 
 from chaoslib.checker import KINDS, find_anomalies, find_outages  # noqa: E402
-from chaoslib.history import (ACKNOWLEDGED, REFUSED, UNKNOWN, Audit, Copies, Episode,  # noqa: E402
-                              History, Incident, Read, Sample, Write)
+from chaoslib.history import (ACKNOWLEDGED, NO_EPOCH, REFUSED, UNKNOWN, Audit,  # noqa: E402
+                              Copies, Episode, History, Incident, Read, Sample, Write)
 from chaoslib.report import summarize  # noqa: E402
 
 KEY = "list{1}:0"
@@ -36,6 +36,34 @@ class Case(unittest.TestCase):
     def expect(self, **counts):
         found = find_anomalies(self.history)
         self.assertEqual(dict(collections.Counter(one.kind for one in found)), counts, found)
+
+
+class ThroughTheProxy(Case):
+    """The nodes are those that the clients have reached, and any may stand for any primary."""
+    ONE, OTHER = dict(node=0, epoch=NO_EPOCH), dict(node=1, epoch=NO_EPOCH)
+
+    def test_writes_through_several_nodes_are_not_two_writers(self):
+        for value, at in enumerate((self.ONE, self.OTHER, self.ONE), 1):
+            self.write(value, value, value, at)
+        self.audit([1, 2, 3])
+        self.expect()
+
+    def test_a_read_is_stale_only_without_a_confirmed_write(self):
+        self.write(1, 1, 1, self.ONE)
+        self.read([], 2, self.ONE)
+        self.audit([1, 2])
+        self.write(2, 3, 2, self.ONE, is_confirmed=True)
+        self.expect()
+        self.read([1], 4, self.OTHER)
+        self.expect(stale_reads=1)
+
+    def test_a_pipeline_keeps_its_order_even_without_replies(self):
+        for value in 1, 2, 3, 4:
+            self.write(value, 1, at=self.ONE, outcome=UNKNOWN, pipeline=1 if value < 3 else 3)
+        self.audit([3, 1, 4, 2])
+        self.expect()
+        self.audit([3, 2, 4, 1], 200)
+        self.expect(reordered_writes=1)
 
 
 class Losses(Case):

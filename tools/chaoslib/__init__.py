@@ -3,6 +3,7 @@
     run       one run: form a cluster, start clients, inject a fault, audit, repeat
     faults    the kinds of fault, one row each
     clients   the workload
+    proxy     the workload on proxy-port
     audit     reads every copy of the data between two faults
     observer  samples the voters, and which nodes live and reach each other
     topology  what an operator sees and does: form, wait for recovery, restore the shape

@@ -10,7 +10,8 @@ import itertools
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-from .history import ACKNOWLEDGED, REFUSED, Copies, History, Read, Sample, Values, Write, tag_of
+from .history import (ACKNOWLEDGED, NO_EPOCH, REFUSED, Copies, History, Read, Sample, Values, Write,
+                      tag_of)
 from .linearizability import (DIRTY_READS, NONLINEARIZABLE_WRITES, STALE_READS, check_list,
                               check_register)
 
@@ -140,10 +141,11 @@ def duplicated_writes(key: Key) -> Found:
 
 def reordered_writes(key: Key) -> Found:
     """A write is executed once, so every list that contains it has it at the position that its
-    reply gave, and before all writes that were sent after that reply."""
+    reply gave, and before all writes that were sent after that reply, or after it in one pipeline."""
     found = {}
     for time, values in key.lists():
         latest_start = float("-inf")
+        latest_of: dict[int, int] = {}  # by pipeline
         if len(set(values)) < len(values):
             continue  # a duplicate shifts all that follows
         for position, value in enumerate(values, 1):
@@ -155,6 +157,9 @@ def reordered_writes(key: Key) -> Found:
                     describe(write), position, write.position)
             elif write.outcome == ACKNOWLEDGED and write.end < latest_start:
                 found[value] = time, "holds %s after one that was sent later" % describe(write)
+            elif write.pipeline and value < latest_of.get(write.pipeline, 0):
+                found[value] = time, "holds %s after a later one of its pipeline" % describe(write)
+            latest_of[write.pipeline] = value
             latest_start = max(latest_start, write.start)
     yield from found.values()
 
@@ -176,6 +181,13 @@ def is_superseded(operation: Read | Write, write: Write) -> bool:
             and operation.epoch < write.epoch and not operation.is_asking)
 
 
+def has_to_show(read: Read, write: Write) -> bool:
+    """For a write that was acknowledged before the read, and has survived."""
+    if read.epoch == NO_EPOCH:
+        return write.is_confirmed  # every possible successor had it
+    return (read.node, read.epoch) == (write.node, write.epoch) or is_superseded(read, write)
+
+
 def stale_reads(key: Key) -> Found:
     surviving = key.surviving()
     ends = [write.end for write in surviving]
@@ -186,8 +198,7 @@ def stale_reads(key: Key) -> Found:
         if count == 0 or furthest[count - 1].value in read.values:
             continue  # the usual case, which avoids a scan of all earlier writes
         for write in surviving[:count]:
-            is_same_primary = (read.node, read.epoch) == (write.node, write.epoch)
-            if (is_same_primary or is_superseded(read, write)) and write.value not in read.values:
+            if has_to_show(read, write) and write.value not in read.values:
                 yield read.start, "was read at node %d (epoch %d) without %s" % (
                     read.node, read.epoch, describe(write))
                 break
@@ -207,7 +218,8 @@ def interrupted_writes(writes: list[Write]) -> Iterator[tuple[Write, Write]]:
     write of its own node and epoch. This holds whichever keys they went to, whichever survived, and
     whichever epoch is higher: a node that regains a slot does so with a new epoch."""
     writes = sorted((write for write in writes if write.outcome == ACKNOWLEDGED
-                     and not write.is_asking), key=lambda write: write.end)
+                     and not write.is_asking and write.epoch != NO_EPOCH),
+                    key=lambda write: write.end)
     previous: dict[tuple[int, int], int] = {}  # by node and epoch: an index
     for at, write in enumerate(writes):
         before = previous.get((write.node, write.epoch), at)
@@ -351,6 +363,7 @@ KINDS = [
     Kind("diverged_replicas", diverged_replicas),
     Kind("torn_transactions"),
     Kind("replicas_at_primary_port"),
+    Kind("cluster_errors_at_proxy"),
     Kind("crashes"),
     Kind("failed_recoveries"),
 ]

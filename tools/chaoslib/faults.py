@@ -13,7 +13,7 @@ from typing import ContextManager, NamedTuple
 
 from .clients import Operation
 from .network import Network, Rule, packets
-from .nodes import BUS_PORT, PORT, PRIMARY_PORT, SENTINEL_PORT, Node
+from .nodes import BUS_PORT, PORT, PRIMARY_PORT, PROXY_PORT, SENTINEL_PORT, Node
 from .observer import Observer
 from .topology import Cluster, NotYet, Shard, fields_of, owner_of, view_of
 
@@ -128,7 +128,7 @@ def link_cut(scene: Scene, node: Node) -> ContextManager[None]:
 
 def one_way_cut(scene: Scene, node: Node) -> ContextManager[None]:
     one, others = [node.index], scene.others(node)
-    ports = PORT, BUS_PORT, PRIMARY_PORT, SENTINEL_PORT
+    ports = PORT, BUS_PORT, PRIMARY_PORT, PROXY_PORT, SENTINEL_PORT
     text, rule = scene.random.choice([
         ("packets from", packets(one, others)), ("packets to", packets(others, one)),
         ("connections from", packets(one, others, ports)),

@@ -14,6 +14,8 @@ ACKNOWLEDGED = "acknowledged"
 REFUSED = "refused"  # by an error that says that the command was not executed
 UNKNOWN = "unknown"  # no reply, or no confirmation: it may be executed at any later time, or never
 
+NO_EPOCH = -1  # on proxy-port: `node` is the one that the client reached, not the primary
+
 
 class Write(NamedTuple):
     key: str
@@ -26,8 +28,9 @@ class Write(NamedTuple):
     epoch: int = 0  # the node's config epoch, asked between the command and `end`
     is_confirmed: bool = False  # WAIT counted every replica, or the history has to be linearizable
     is_asking: bool = False  # sent after ASK, to a node that does not own the slot yet
-    route: str = ""  # how a stand-alone client reached the node: "relayed" or "sentinel"
+    route: str = ""  # of a stand-alone client: "relayed", "sentinel", or the kind of its database
     error: str = ""  # the first word of an error reply
+    pipeline: int = 0  # the first value of several that were sent at once, in rising order
 
 
 class Read(NamedTuple):

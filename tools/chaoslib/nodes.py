@@ -15,6 +15,7 @@ from . import Failure
 from .network import Network, address_of
 
 PORT, BUS_PORT = 6379, 16379
+PROXY_PORT = 6381
 PRIMARY_PORT, SENTINEL_PORT = 6380, 26379  # in standalone client mode
 CLUSTER_VIEW = "CLIENT", "CAPA", "cluster-view"  # without which that mode hides the cluster
 REPLY_SECONDS = 5.0

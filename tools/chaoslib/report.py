@@ -57,6 +57,7 @@ def summarize(histories: list[History]) -> dict[str, Any]:
             "unanswered_writes": sum(write.outcome == UNKNOWN for write in writes),
             **collections.Counter(write.route + "_writes" for write in writes
                                   if write.route and write.outcome == ACKNOWLEDGED),
+            "masterdown_errors": sum(write.error == "MASTERDOWN" for write in writes),
             "reads": sum(len(history.reads) for history in histories),
             **synchronous_counts(histories)},
         "anomalies": counts,

@@ -17,8 +17,9 @@ from .history import Episode, History, Incident
 from .network import Network, address_of
 from .nodes import PORT, PRIMARY_PORT, SENTINEL_PORT, Node, Workspace
 from .observer import Observer
+from .proxy import ProxyWorkload, options_of
 from .standalone import StandaloneWorkload
-from .topology import Cluster, NoRecovery, Shard
+from .topology import Cluster, NoRecovery, Shard, shards_max_of
 
 CALM_SECONDS = 1.0  # of writes before each fault
 OUTAGE_SILENCES = 3  # a failover takes little more than one silence timeout
@@ -41,6 +42,7 @@ class Settings(NamedTuple):
     is_standalone: bool = False  # the client mode
     copies: int = 0  # if any, the history has to be linearizable
     confirmation: str | None = None  # of its writes
+    is_proxied: bool = False  # clients come through proxy-port
 
     @property
     def sync_copies(self) -> int:
@@ -72,6 +74,8 @@ def command_of(settings: Settings, index: int) -> list[str]:
     if settings.is_standalone:
         words += ["--cluster-client-mode", "standalone", "--primary-port", str(PRIMARY_PORT),
                   "--sentinel-port", str(SENTINEL_PORT)]
+    if settings.is_proxied:
+        words += options_of(shards_max_of(settings.shards, settings.replicas, settings.spares))
     if settings.sync_copies:
         words += ["--cluster-sync-copies", str(settings.sync_copies)]
     return words + words_of(settings.options)
@@ -80,6 +84,8 @@ def command_of(settings: Settings, index: int) -> list[str]:
 def why_unfit(fault: Fault, cluster: Cluster, settings: Settings) -> str | None:
     if fault.moves_single_keys and settings.copies:
         return "does not go with --sync-copies"
+    if (fault.moves_single_keys or fault.loses_writes) and settings.is_proxied:
+        return "does not go with --proxy"
     if fault.loses_writes and settings.confirmation != BY_NOTHING:
         return "needs --confirm none"
     if cluster.shards_max < fault.shards_min:
@@ -194,7 +200,8 @@ class Run:
     def exercise(self, cluster: Cluster, plan: Plan) -> None:
         history = History(copies=self.settings.copies)
         self.histories.append(history)
-        kind = StandaloneWorkload if self.settings.is_standalone else Workload
+        kind = (StandaloneWorkload if self.settings.is_standalone
+                else ProxyWorkload if self.settings.is_proxied else Workload)
         workload = kind(cluster, history, self.settings.rate, self.began,
                         self.settings.confirmation)
         auditor, observer = Auditor(workload), Observer(workload)

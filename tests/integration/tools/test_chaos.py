@@ -99,6 +99,15 @@ class Chaos(unittest.TestCase):
         for name in "relayed_writes", "sentinel_writes", "confirmed_writes", "reads":
             self.assertGreater(operations[name], 0)
 
+    def test_plain_clients_of_a_sharded_cluster_find_no_violation(self):
+        status, output, errors = self.finish(self.start(
+            "--proxy", "--shards", "2", "--seed", "1", "--rounds", "1", "--faults",
+            "kill,migrate", "--rate", "100", "--outage", "60", "--json"))
+        self.assertEqual(status, 0, errors + output)
+        operations = json.loads(output)["operations"]
+        for name in "pinned_writes", "ordinary_writes", "confirmed_writes", "reads":
+            self.assertGreater(operations[name], 0)
+
     @eirtest.long
     def test_synchronous_clients_are_linearizable(self):
         shapes = (["--shards", "1", "--faults", "kill,isolate,failover"],
@@ -173,6 +182,8 @@ class Chaos(unittest.TestCase):
         for words, why in ((["--faults", "flood"], "unknown fault 'flood'"),
                            (["--shards", "0"], "must be a number from 1"),
                            (["--standalone", "--shards", "2"], "has one shard"),
+                           (["--proxy", "--standalone"], "does not go with --standalone"),
+                           (["--proxy", "--form", "commands"], "consensus mode"),
                            (["--sync-copies", "3"], "needs --replicas 2"),
                            (["--only", "3"], "--only needs --beside"),
                            (["--beside", "/none", "--spares", "1"], "does not go with --beside"),
