@@ -1,5 +1,6 @@
 """CPU time per request, by eir-benchmark --compare, which pins the servers and alternates."""
 import os
+import shutil
 import tempfile
 from typing import Any
 
@@ -66,6 +67,21 @@ def with_threads(sizes: Sizes) -> Figures:
         yield Figure("threads-1-main", side, [without["main_thread_cpu_us_per_request"] / 1e6])
         yield Figure("threads-2-main", side, [one[main] / 1e6])
         yield Figure("threads-2-all", side, [one["cpu_us_per_request"] / 1e6])
+
+
+def proxy(sizes: Sizes) -> Figures:
+    twemproxy = shutil.which("nutcracker", path=os.environ["PATH"] + ":/usr/sbin")
+    if not twemproxy:
+        raise RuntimeError("twemproxy is missing: install the package nutcracker")
+    said = benchmark("--server", program(EIR), "--compare", twemproxy, "--scenario", "proxy",
+                     "--rounds", sizes.rounds)
+    for row in said["rows"]:
+        load = "connect" if row["reconnects"] else "p%d" % row["pipeline"]
+        for way, one in row["forwarders"].items():
+            name = "proxy-%s-%s" % (way, load)
+            yield Figure(name, EIR, [one["cpu_us_per_request"] / 1e6])
+            yield Figure(name + "-twemproxy", EIR, [one["ratio_to_twemproxy"]])
+            yield Figure(name + "-relay", EIR, [one["ratio_to_relay"]])
 
 
 def sweep(sizes: Sizes) -> Figures:

@@ -15,6 +15,7 @@ MEASUREMENTS = [
     Measurement("aof", cpu.with_aof, 12),
     Measurement("tls", cpu.with_tls, 8),
     Measurement("threads", cpu.with_threads, 15),
+    Measurement("proxy", cpu.proxy, 12),
     Measurement("sweep", cpu.sweep, 100),
     Measurement("memory", memory.per_key, 15),
     Measurement("large-value", memory.large_value, 5),
@@ -75,6 +76,20 @@ SECTIONS = [
         1 MB, scripts, and what monitors send. Brackets show Eir's worst.""", [
         Row("CPU time of a workload, relative to Valkey", "sweep-ratio", NUMBER, has_highest=True),
         Row("Workloads in which the server is the cheaper one", "sweep-cheaper", NUMBER)]),
+    Section("The proxy", """
+        CPU time of a GET at a node without data that forwards it from `proxy-port` to three
+        primaries, for 50 clients. twemproxy has three stand-alone servers behind it. The relay is
+        a replica's `primary-port`.""", [
+        Row(label, "proxy-" + figure, unit, has_valkey=False) for label, figure, unit in [
+            ("Ordinary database", "ordinary-p1", TIME),
+            ("The same, relative to twemproxy", "ordinary-p1-twemproxy", NUMBER),
+            ("Pinned database, relative to twemproxy", "pinned-p1-twemproxy", NUMBER),
+            ("Pinned database, relative to the relay", "pinned-p1-relay", NUMBER),
+            ("Pipelines of 16, ordinary, relative to twemproxy", "ordinary-p16-twemproxy", NUMBER),
+            ("Pipelines of 16, split, relative to twemproxy", "split-p16-twemproxy", NUMBER),
+            ("Pipelines of 16, pinned, relative to twemproxy", "pinned-p16-twemproxy", NUMBER),
+            ("A connection for each request", "ordinary-connect", TIME),
+            ("The same, relative to twemproxy", "ordinary-connect-twemproxy", NUMBER)]]),
     Section("Memory", """
         The overhead of a key is its `used_memory` beyond name and value, among {keys:,} keys with
         names of 16 bytes. A peak is the most resident memory of a process while one string of

@@ -262,6 +262,8 @@ void benchmark_options_print_help(void)
            "           one-client: CPU time and latency with io-threads 8 and 1 (two cores)\n"
            "           rates: rates and latencies with 1, 2, 4 and 8 threads (two cores for each\n"
            "           thread); --threads sets the client threads, --duration a round\n"
+           "  proxy    CPU time of a GET at proxy-port and at primary-port, with pipelines of 1\n"
+           "           and 16, and a connection for each request; --compare names twemproxy\n"
            "  sweep    CPU time of about 160 workloads; ends with those in which a peer is ahead.\n"
            "           Takes --compare up to three times. -t selects groups or rows, as in\n"
            "           -t geo,get,lrange-10; --rounds (default 7) and -n shorten the run\n"

@@ -7,6 +7,7 @@
 #include "tools/benchmark/compare.h"
 #include "tools/benchmark/elements.h"
 #include "tools/benchmark/fairness.h"
+#include "tools/benchmark/proxy.h"
 #include "tools/benchmark/replica.h"
 #include "tools/benchmark/scripts.h"
 #include "tools/benchmark/sweep.h"
@@ -348,6 +349,7 @@ static const struct scenario scenarios[] = {
     { "replica", benchmark_replica },
     { "scripts", benchmark_scripts },
     { "threads", benchmark_threads },
+    { "proxy", benchmark_proxy },
     { "sweep", benchmark_sweep },
 };
 

@@ -1,0 +1,32 @@
+/* Processes that forward requests, each with the servers behind it. */
+#ifndef EIR_TOOLS_BENCHMARK_PROXY_SERVERS_H
+#define EIR_TOOLS_BENCHMARK_PROXY_SERVERS_H
+
+#include "tools/benchmark/compare.h"
+
+#define FORWARDER_SHARDS 3
+
+/* The databases of the proxy; 0 is an ordinary one. */
+#define FORWARDER_SPLIT_DB  "1"
+#define FORWARDER_PINNED_DB "2"
+
+struct forwarder {
+    struct measured_server servers[FORWARDER_SHARDS + 1];
+    size_t server_count;
+    long pid;                      /* of the one that forwards; 0: it has not started */
+    bool is_foreign;               /* that process is none of `servers` */
+    struct socket_address address; /* for its clients */
+};
+
+/* Each takes a forwarder of zeros, which is to be stopped even after a failure. The process that
+ * forwards gets the servers' core to itself. False: standard error was told why. */
+
+/* A node without data, with proxy-port, in a cluster of FORWARDER_SHARDS primaries. */
+bool forwarder_start_proxy(struct forwarder *forwarder, const struct comparison *comparison);
+/* A replica with primary-port, in standalone client mode. */
+bool forwarder_start_relay(struct forwarder *forwarder, const struct comparison *comparison);
+/* The program of --compare, before FORWARDER_SHARDS stand-alone servers. */
+bool forwarder_start_twemproxy(struct forwarder *forwarder, const struct comparison *comparison);
+void forwarder_stop(struct forwarder *forwarder);
+
+#endif
