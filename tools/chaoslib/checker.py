@@ -141,7 +141,8 @@ def duplicated_writes(key: Key) -> Found:
 
 def reordered_writes(key: Key) -> Found:
     """A write is executed once, so every list that contains it has it at the position that its
-    reply gave, and before all writes that were sent after that reply, or after it in one pipeline."""
+    reply gave, and before all writes that were sent after that reply, or after it in one
+    pipeline."""
     found = {}
     for time, values in key.lists():
         latest_start = float("-inf")
