@@ -39,6 +39,7 @@ FUNCTION_CHANGES = {"function|load", "function|delete", "function|flush", "funct
 # They change the connection, or concern all nodes.
 NOT_QUEUED = FUNCTION_CHANGES | {"select", "flushall", "readonly", "readwrite", "script|flush"}
 HOW_KEPT = {"dump", "object|encoding", "object|refcount"}
+SORT_REFUSAL = "denied in Cluster mode"  # of BY and GET
 NO_COMMAND = [b"refused"]  # has no effect, and aborts a transaction as a refusal does
 
 
@@ -117,6 +118,8 @@ class Comparison(differential.Comparison):
         generator = self.generator
         if not generator.story and generator.random.random() < 0.02:
             generator.story = self.script() if self.kind == PINNED else self.cache_transaction()
+        elif not generator.story and generator.random.random() < 0.03:
+            generator.story = [("keys", [b"KEYS", b"*"])]  # it sees all shards, during a move too
         return generator.next()
 
     # Refusals.
@@ -169,7 +172,7 @@ class Comparison(differential.Comparison):
                 ("only if cluster-share names it", name in FUNCTION_CHANGES),
                 ("cluster support disabled", is_queued and family in ("cluster", "asking",
                                                                       "clusterscan")),
-                ("denied in Cluster mode", self.kind != PINNED and name in ("sort", "sort_ro"))):
+                (SORT_REFUSAL, self.kind != PINNED and name in ("sort", "sort_ro"))):
             if is_documented and text in str(reply):
                 return text
         return None
@@ -195,6 +198,9 @@ class Comparison(differential.Comparison):
     def note(self, name, words, theirs, ours):
         if name in HOW_KEPT and replies.kind_of(theirs) == replies.kind_of(ours) != "error":
             self.excuse("a move loads a value anew")
+        elif words[0] == b"(EXEC)" and self.kind != PINNED and SORT_REFUSAL in str(ours) and \
+                b"STORE" not in words:
+            self.excuse("refused: " + SORT_REFUSAL)
         else:
             super().note(name, words, theirs, ours)
 
