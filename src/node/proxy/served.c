@@ -15,6 +15,7 @@
 #include "engine/coroutine.h"
 #include "engine/multi.h"
 #include "engine/wait/synchronous.h"
+#include "keyspace/hidden.h"
 #include "node/relay/protocol.h"
 #include "node/share/share.h"
 #include "repl/backlog.h"
@@ -210,13 +211,32 @@ static uint64_t digest_of_served(const struct permit *permit)
     return digest;
 }
 
+/* A former owner keeps the keys of a slot until it has saved that it has lost the slot. KEYS and
+ * DBSIZE would have them twice. INFO is about all databases. */
+static bool shows_foreign_keys(const struct call *call, const struct permit *permit)
+{
+    const struct keyspace *keyspace = node_of(call)->keyspace;
+    if (call->entry == NULL || call->entry->flags & CMD_WRITE) return false;
+    bool is_all = !(call->entry->flags & CMD_READ);
+    for (uint32_t db = 0; db < keyspace_database_count(keyspace); db++) {
+        if (!is_all && db != (uint32_t)call->session->db) continue;
+        size_t left = keyspace_shown_count(keyspace, db);
+        for (uint32_t slot = 0; slot < SLOT_COUNT && left > 0; slot++)
+            if (permit->verdicts[slot] == SLOT_SERVED)
+                left -= MIN(left, keyspace_slot_count(keyspace, db, slot));
+        if (left > 0) return true;
+    }
+    return false;
+}
+
 static const char *why_not_run(const struct call *call, const struct served *served)
 {
     const struct permit *permit = engine_permit(call->engine);
     const struct interception *intercept = &call->session->intercept;
     if (served->why_not != NULL) return served->why_not;
     if (permit->not_admitting != NULL) return permit->not_admitting;
-    if (served->digest != 0 && served->digest != digest_of_served(permit))
+    if (served->digest != 0 &&
+        (served->digest != digest_of_served(permit) || shows_foreign_keys(call, permit)))
         return "slots are moving";
     bool is_scan =
         intercept->has_slot && call->entry != NULL && call->entry->flags & CMD_FINDS_KEYS;
