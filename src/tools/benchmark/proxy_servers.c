@@ -56,20 +56,25 @@ static bool add_member(struct forwarder *forwarder, const struct comparison *com
     return false;
 }
 
-/* Waits until the reply to a request of two words is no error, and holds `text` if that is set. */
+/* Whether the reply to a request of two words is no error, and holds `text` if that is set. */
+static bool answers(struct socket_address address, const char *command, const char *argument,
+                    const char *text)
+{
+    struct benchmark_link link = { .channel.fd = -1 };
+    if (benchmark_link_open(&link, &address, NULL) != ERR_NONE) return false;
+    struct resp_value *reply = benchmark_link_ask(&link, command, argument, NULL);
+    bool is_good = reply != NULL && reply->type != RESP_ERROR &&
+                   (text == NULL || (reply->text.data && strstr(reply->text.data, text)));
+    resp_value_destroy(reply);
+    benchmark_link_close(&link);
+    return is_good;
+}
+
 static bool await_reply(struct socket_address address, const char *command, const char *argument,
                         const char *text)
 {
-    for (time_ms end_ms = clock_now_ms() + READY_MS; clock_now_ms() < end_ms; process_stall(20)) {
-        struct benchmark_link link = { .channel.fd = -1 };
-        if (benchmark_link_open(&link, &address, NULL) != ERR_NONE) continue;
-        struct resp_value *reply = benchmark_link_ask(&link, command, argument, NULL);
-        bool is_ready = reply != NULL && reply->type != RESP_ERROR &&
-                        (text == NULL || (reply->text.data && strstr(reply->text.data, text)));
-        resp_value_destroy(reply);
-        benchmark_link_close(&link);
-        if (is_ready) return true;
-    }
+    for (time_ms end_ms = clock_now_ms() + READY_MS; clock_now_ms() < end_ms; process_stall(20))
+        if (answers(address, command, argument, text)) return true;
     fprintf(stderr, "Port %u is not ready after %d s: see %s %s\n", address.port, READY_MS / 1000,
             command, argument);
     return false;
@@ -127,12 +132,14 @@ bool forwarder_start_relay(struct forwarder *forwarder, const struct comparison 
                  ports[i]);
         if (!add_member(forwarder, comparison, words)) return false;
     }
-    for (size_t i = 0; i < COUNT_OF(ports); i++)
-        if (!await_reply(loopback(ports[i]), "GET", "key", NULL)) return false;
-    size_t index = measured_server_info(&forwarder->servers[0], "master_port") != 0 ? 0 : 1;
-    const struct measured_server *replica = &forwarder->servers[index];
-    return await_reply(replica->address, "INFO", "replication", "master_link_status:up") &&
-           choose(forwarder, comparison, replica->pid, ports[index]);
+    for (time_ms end_ms = clock_now_ms() + READY_MS; clock_now_ms() < end_ms; process_stall(20))
+        for (size_t i = 0; i < COUNT_OF(ports); i++) { /* either may become the replica */
+            const struct measured_server *server = &forwarder->servers[i];
+            if (answers(server->address, "INFO", "replication", "master_link_status:up"))
+                return choose(forwarder, comparison, server->pid, ports[i]);
+        }
+    fprintf(stderr, "The shard of the relay has no replica after %d s\n", READY_MS / 1000);
+    return false;
 }
 
 static bool write_pool(const struct forwarder *forwarder, const char *path, uint16_t port)
