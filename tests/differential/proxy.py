@@ -198,6 +198,12 @@ class Comparison(differential.Comparison):
     def note(self, name, words, theirs, ours):
         if name in HOW_KEPT and replies.kind_of(theirs) == replies.kind_of(ours) != "error":
             self.excuse("a move loads a value anew")
+        elif name == "cluster|keyslot" and self.kind == PINNED and isinstance(theirs, int) and \
+                ours in map(proxies.pinned_slot, range(16)):
+            self.excuse("a key of a pinned database has the slot of that database")
+        elif name.startswith(("zrange", "zrevrange")) and name != "zrangestore" and any(
+                word == b"LIMIT" and offset[:1] == b"-" for word, offset in zip(words, words[1:])):
+            self.excuse("a negative offset finds nothing in a listpack, which a move may have made")
         elif words[0] == b"(EXEC)" and self.kind != PINNED and SORT_REFUSAL in str(ours) and \
                 b"STORE" not in words:
             self.excuse("refused: " + SORT_REFUSAL)
