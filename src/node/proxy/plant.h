@@ -1,5 +1,5 @@
-/* Planted bugs (base/test_hooks.h). Each breaks one of the rules in pipeline.h, and the deep
- * simulator must notice. */
+/* Planted bugs (base/test_hooks.h). The numbered ones break that rule of pipeline.h. The deep
+ * simulator must notice each. */
 #ifndef EIR_NODE_PROXY_PLANT_H
 #define EIR_NODE_PROXY_PLANT_H
 
@@ -9,6 +9,7 @@ enum proxy_plant {
     PROXY_PLANT_RETRY_IN_DOUBT,     /* 1: so does the loss of the hop */
     PROXY_PLANT_RUNS_AFTER_NOT_RUN, /* 2: the member goes on with the next request */
     PROXY_PLANT_NEW_MAP_AT_ONCE,    /* 3: although parts are outstanding */
+    PROXY_PLANT_WAIT_ANY_TENURE,    /* WAIT counts replicas although the write may be lost */
 };
 
 #endif

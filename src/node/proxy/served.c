@@ -283,6 +283,7 @@ static enum offer offer_wait(struct node *node, struct call *call, const struct 
 {
     call->session->write_offset = (uint64_t)backlog_lineage(node->backlog)->offset;
     if (served->tenure == 0 || has_writes_of(node, served->tenure)) return OFFER_DECLINED;
+    if (TEST_HOOK(node->proxy->plant == PROXY_PLANT_WAIT_ANY_TENURE)) return OFFER_DECLINED;
     /* A primary that is only now being promoted or replaced cannot tell. */
     const struct permit *permit = engine_permit(node->engine);
     if (permit->verdicts[call->session->intercept.slot] != SLOT_SERVED ||

@@ -82,6 +82,7 @@ static const struct plant {
     { "retry-in-doubt", NULL, "duplicate", .proxy_plant = PROXY_PLANT_RETRY_IN_DOUBT },
     { "runs-after-not-run", NULL, "reordered", .proxy_plant = PROXY_PLANT_RUNS_AFTER_NOT_RUN },
     { "new-map-at-once", NULL, "reordered", .proxy_plant = PROXY_PLANT_NEW_MAP_AT_ONCE },
+    { "wait-any-tenure", NULL, "confirmed write lost", .proxy_plant = PROXY_PLANT_WAIT_ANY_TENURE },
 };
 
 struct run {

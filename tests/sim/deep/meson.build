@@ -102,9 +102,10 @@ foreach plant : [['asynchronous', 'cut', '1'], ['outsider-elected', 'outsider', 
   deep_runs += {'finds ' + plant[0]: ['--sync', '--plant', plant[0], '--only', plant[1], '--seed',
     plant[2], '--histories', '30']}
 endforeach
-# The same for the retry rules of the proxy.
+# The same for the retry rules of the proxy, and its WAIT.
 foreach plant : [['retry-by-error-text', 'maintenance', '1'], ['retry-in-doubt', 'kill', '1'],
-    ['runs-after-not-run', 'maintenance', '2'], ['new-map-at-once', 'maintenance', '2']]
+    ['runs-after-not-run', 'maintenance', '2'], ['new-map-at-once', 'maintenance', '2'],
+    ['wait-any-tenure', 'cut,partition,cut-one-way', '3']]
   deep_runs += {'finds ' + plant[0]: ['--proxy', '--plant', plant[0], '--only', plant[1], '--seed',
     plant[2], '--histories', '30'] + (plant[1] == 'maintenance' ? ['--point', '2'] : [])}
 endforeach
