@@ -46,6 +46,7 @@ static void release_request(struct node *node, struct proxy_client *client,
     if (kept > 0) count_kept(node, client, -(int64_t)kept);
     client->session->held_bytes -= request->size;
     client->session->intercept.forwarded_count--;
+    client->has_turn = false;
     proxy_request_destroy(request);
 }
 
@@ -201,6 +202,18 @@ static void write_part(struct node *node, struct proxy_hop *hop, const struct pa
     proxy_hop_send(node, hop, part->text);
 }
 
+/* When hops are scarce, clients take turns, and each opens all that it needs. If they competed,
+ * every one would get a few, and all would time out. */
+static bool takes_turn(struct node *node, struct proxy_client *client)
+{
+    struct proxy *proxy = node->proxy;
+    if (list_is_empty(&proxy->queue) && proxy->openings_left > 0 && proxy_hops_have_room(node))
+        client->has_turn = true;
+    if (client->has_turn) return true;
+    if (!list_link_is_in(&client->in_queue)) list_append(&proxy->queue, &client->in_queue);
+    return false;
+}
+
 static struct proxy_hop *find_hop(struct node *node, struct proxy_client *client,
                                   struct proxy_peer *peer, const struct part *part)
 {
@@ -214,6 +227,9 @@ static struct proxy_hop *find_hop(struct node *node, struct proxy_client *client
     }
     if (part->request->flags & FORWARD_WATCHED)
         return why == NULL && found != NULL && found->link->number == part->detail ? found : NULL;
+    /* A part without a slot is not sent again, so it cannot wait. */
+    if (why == NULL && found == NULL && part->slot != PART_NO_SLOT && !takes_turn(node, client))
+        why = "the node of proxy-port is short of connections: raise maxclients, or add nodes";
     if (why == NULL && found == NULL) {
         found = proxy_hop_create(node, peer, client, &why);
         if (found != NULL) found->user = &client_hops;
@@ -495,11 +511,12 @@ static bool must_close(struct node *node, struct proxy_client *client)
            node->clock.now_ms - pipeline->stalled_ms >= LEAVING_WAIT_MS;
 }
 
-static time_ms next_timer_ms(const struct node *node, const struct pipeline *pipeline)
+static time_ms next_timer_ms(const struct node *node, const struct proxy_client *client)
 {
+    const struct pipeline *pipeline = &client->pipeline;
     if (pipeline->stalled_ms == 0 || pipeline->is_broken) return TIME_NEVER;
     time_ms expiry_ms = pipeline->stalled_ms + proxy_timeout_ms(node);
-    if (pipeline->must_resend && pipeline->sent_count == 0)
+    if (pipeline->must_resend && pipeline->sent_count == 0 && !list_link_is_in(&client->in_queue))
         return MIN(pipeline->resend_ms, expiry_ms);
     return node->clock.now_ms < expiry_ms ? expiry_ms : TIME_NEVER;
 }
@@ -512,7 +529,8 @@ void forward_settle(struct node *node, struct proxy_client *client)
         if (session->has_ended || node->proxy->why_closed != NULL) drop_ended_hops(node, client);
         expire(node, client);
         send_parts(node, client);
-        timer_ms = next_timer_ms(node, &client->pipeline);
+        if (!client->pipeline.must_resend) list_remove(&client->in_queue);
+        timer_ms = next_timer_ms(node, client);
         if (must_close(node, client))
             session_close(node->engine, session, SESSION_CLOSES_FLUSHED);
         else if (session->blocked.reason == BLOCK_PROXY &&
@@ -524,6 +542,14 @@ void forward_settle(struct node *node, struct proxy_client *client)
     list_remove(&client->in_due);
 }
 
+void forward_give_turn(struct node *node, struct proxy_client *client)
+{
+    list_remove(&client->in_queue);
+    client->has_turn = true;
+    client->pipeline.resend_ms = node->clock.now_ms;
+    forward_settle(node, client);
+}
+
 void forward_fini(struct node *node, struct proxy_client *client)
 {
     LIST_EACH(&client->hops, struct proxy_hop, hop, in_client) proxy_hop_destroy(node, hop);
@@ -531,5 +557,6 @@ void forward_fini(struct node *node, struct proxy_client *client)
     pipeline_fini(&client->pipeline);
     heap_remove(&node->proxy->timers, &client->timer);
     list_remove(&client->in_due);
+    list_remove(&client->in_queue);
     buffer_fini(&client->written);
 }

@@ -15,6 +15,7 @@
 
 #define RETRY_MS       10
 #define WARN_PERIOD_MS 10000
+#define RESERVE_PART   10 /* of maxclients; less than proxy.c keeps free by closing idle hops */
 
 static const char why_no_key[] = "the nodes have no bus link, or have not proved the same "
                                  "cluster-secret, requirepass or primaryauth";
@@ -60,6 +61,14 @@ static struct link *connect_to(struct node *node, const struct address *address,
     return link;
 }
 
+/* Those who have begun to open theirs need the last places, and a hop to this node takes two. */
+bool proxy_hops_have_room(const struct node *node)
+{
+    bool is_alone = list_is_empty(&node->proxy->opening);
+    unsigned reserve = is_alone ? 0 : (unsigned)(node->config->maxclients / RESERVE_PART);
+    return !clients_exceed_limit(node, reserve + 1);
+}
+
 static const char *why_no_attempt(struct node *node, struct proxy_peer *peer)
 {
     if (node->clock.now_ms < peer->retry_ms) return peer->failure;
@@ -98,6 +107,7 @@ struct proxy_hop *proxy_hop_create(struct node *node, struct proxy_peer *peer,
     list_append(&peer->hops, &hop->in_peer);
     list_append(&node->proxy->opening, &hop->in_proxy);
     node->proxy->hop_count++;
+    node->proxy->openings_left--;
     return hop;
 }
 

@@ -105,6 +105,7 @@ struct proxy_client {
     struct list_link in_proxy;
     struct list_link in_due;
     struct list_link in_subscribing;
+    struct list_link in_queue;
     struct heap_node timer;
     struct pipeline pipeline;
     struct list hops;
@@ -112,6 +113,7 @@ struct proxy_client {
     uint64_t state_version;   /* rises when the session may have changed */
     uint64_t checked_version; /* at which its user was last found to be known everywhere */
     bool has_changed_settings;
+    bool has_turn;            /* it may open hops, until its next reply */
     char why[PROXY_WHY_SIZE]; /* a part has last come back */
     time_ms subscribing_ms;   /* since when it waits for the feeds; 0: it does not */
 
@@ -156,6 +158,8 @@ struct proxy {
     struct list opening; /* hops, oldest first */
     struct list open;
     size_t hop_count;
+    struct list queue; /* clients that wait for their turn to open hops */
+    int openings_left; /* in this turn of the loop */
     struct feeds feeds;
     struct list served;
     size_t served_count;
@@ -173,6 +177,7 @@ static inline time_ms proxy_timeout_ms(const struct node *node)
 
 /* ---- hop.c ---- */
 
+bool proxy_hops_have_room(const struct node *node);
 /* NULL, with a reason in `why`, if no attempt can be made now. */
 struct proxy_hop *proxy_hop_create(struct node *node, struct proxy_peer *peer,
                                    struct proxy_client *client, const char **why);
@@ -216,6 +221,8 @@ void forward_add(struct node *node, struct proxy_client *client, struct proxy_re
 void forward_make_due(struct node *node, struct proxy_client *client);
 /* Sends what may be sent, passes on what is answered, and lets the session go on. */
 void forward_settle(struct node *node, struct proxy_client *client);
+/* The same for the first of the queue, which may now open hops. */
+void forward_give_turn(struct node *node, struct proxy_client *client);
 void forward_unwatch(struct node *node, struct proxy_client *client);
 void forward_fini(struct node *node, struct proxy_client *client);
 

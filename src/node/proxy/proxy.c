@@ -9,6 +9,8 @@
 #include "node/proxy/internal.h"
 
 #define HOP_IDLE_MS 60000
+/* Thousands of connects in one turn would starve the bus, and overflow the members' backlogs. */
+#define OPENINGS_PER_TURN 64
 /* The cron looks at this part of the hops, so at each one about every ten seconds. */
 #define HOP_LOOK_PART 100
 /* Idle hops are closed while less than this part of maxclients is free. */
@@ -57,6 +59,7 @@ static void client_create(struct node *node, struct session *session)
     list_init(&client->hops);
     list_link_init(&client->in_due);
     list_link_init(&client->in_subscribing);
+    list_link_init(&client->in_queue);
     list_append(&node->proxy->clients, &client->in_proxy);
     node->proxy->client_count++;
     session->flags |= SESSION_INTERCEPTED;
@@ -97,6 +100,11 @@ static bool is_in_use(const struct proxy *proxy)
     return proxy->client_count + proxy->hop_count > 0;
 }
 
+static bool can_serve_queue(const struct node *node)
+{
+    return !list_is_empty(&node->proxy->queue) && proxy_hops_have_room(node);
+}
+
 static void settle_clients(struct node *node)
 {
     struct proxy *proxy = node->proxy;
@@ -106,6 +114,8 @@ static void settle_clients(struct node *node)
     struct heap_node *timer;
     while ((timer = heap_take_due(&proxy->timers, node->clock.now_ms)) != NULL)
         forward_make_due(node, CONTAINER_OF(timer, struct proxy_client, timer));
+    while (proxy->openings_left > 0 && can_serve_queue(node))
+        forward_give_turn(node, LIST_FIRST(&proxy->queue, struct proxy_client, in_queue));
     while (!list_is_empty(&proxy->due))
         forward_settle(node, LIST_FIRST(&proxy->due, struct proxy_client, in_due));
 }
@@ -138,6 +148,7 @@ static void send_clients_away(struct node *node, const char *why)
 static void proxy_before_clients(struct node *node)
 {
     struct proxy *proxy = node->proxy;
+    proxy->openings_left = OPENINGS_PER_TURN;
     if (proxy->served_count + proxy->hop_count > 0) make_room(node);
     struct session *session;
     enum hop_trust trust;
@@ -188,7 +199,8 @@ static void proxy_cron(struct node *node)
 static time_ms proxy_deadline(const struct node *node)
 {
     const struct proxy *proxy = node->proxy;
-    return list_is_empty(&proxy->due) ? heap_due_ms(&proxy->timers) : node->clock.now_ms;
+    bool has_work = !list_is_empty(&proxy->due) || can_serve_queue(node);
+    return has_work ? node->clock.now_ms : heap_due_ms(&proxy->timers);
 }
 
 static void proxy_slots_changed(struct node *node, struct permit *permit)
@@ -218,6 +230,7 @@ static void proxy_create(struct node *node)
     struct proxy *proxy = node->proxy;
     list_init(&proxy->clients);
     list_init(&proxy->due);
+    list_init(&proxy->queue);
     list_init(&proxy->opening);
     list_init(&proxy->open);
     list_init(&proxy->served);
