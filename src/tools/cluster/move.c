@@ -392,9 +392,22 @@ static bool move_pinned(struct mover *mover, struct server *from, struct server 
     return result == ATOMIC_MOVED;
 }
 
+static bool moves_only_atomically(struct server *from, struct server *to)
+{
+    return server_has_proxy_port(from) || server_has_proxy_port(to);
+}
+
 static bool move_by_keys(struct mover *mover, struct server *from, struct server *to,
                          const struct slot_set *slots)
 {
+    if (moves_only_atomically(from, to)) {
+        console_print(mover->view->console, CONSOLE_BAD,
+                      "[ERR] %zu slots stay at %s: nodes with proxy-port move slots only "
+                      "atomically, and that was not possible. CLUSTER GETSLOTMIGRATIONS there may "
+                      "say why. %zu slots had already been moved.\n",
+                      slots->count, from->address, mover->moved_count);
+        return false;
+    }
     bool is_moved = true;
     for (size_t slot = 0; slot < SLOT_COUNT && is_moved; ++slot) {
         if (!slot_set_has(slots, slot)) continue;
@@ -412,7 +425,7 @@ static bool move_by_keys(struct mover *mover, struct server *from, struct server
 bool mover_move_slots(struct mover *mover, struct server *from, struct server *to,
                       const struct slot_set *slots)
 {
-    bool is_atomic = mover->options->pipeline == 0;
+    bool is_atomic = mover->options->pipeline == 0 || moves_only_atomically(from, to);
     for (size_t slot = 0; slot < SLOT_COUNT;) {
         struct slot_set part = { 0 };
         for (; slot < SLOT_COUNT && part.count < JOB_SLOTS_MAX; ++slot)

@@ -236,6 +236,16 @@ bool server_pins_slot(struct server *server, size_t slot)
     return database_set_contains(server_pinned(server), pinned_database_of((uint32_t)slot));
 }
 
+bool server_has_proxy_port(struct server *server)
+{
+    struct bytes argv[] = { BYTES("INFO"), BYTES("clients") };
+    struct resp_value *value = server_try(server, COUNT_OF(argv), argv);
+    bool has_it = value != NULL && value->text.data != NULL &&
+                  strstr(value->text.data, "\neir_proxy_clients:") != NULL;
+    resp_value_destroy(value);
+    return has_it;
+}
+
 /* Of the selected database. DBSIZE of a pinned one is redirected to the owner of its slot. */
 static int64_t database_size(struct server *server, int64_t database)
 {

@@ -1,0 +1,68 @@
+"""eir-cli and eir-benchmark on a cluster with proxy-port, whose nodes move slots only atomically."""
+import subprocess
+
+import eirtest
+import proxies
+from cluster_cli import eir, node_id, place
+from eirtest import wait_until
+from proxies import PINNED, SPLIT
+
+KEYS = ["key:%d" % number for number in range(300)]
+
+
+class Tools(eirtest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.cluster = proxies.start_cluster(2, 1)
+        cls.addClassCleanup(cls.cluster.cleanup)
+        cls.low, cls.high = cls.cluster.primary_of(0), cls.cluster.primary_of(16383)
+
+    def through_proxy(self, program, *words, text=""):
+        done = subprocess.run([program, "-p", str(proxies.proxy_port(self.high)), *map(str, words)],
+                              input=text, capture_output=True, text=True, check=False,
+                              timeout=60 * eirtest.PATIENCE)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout
+
+    def test_tasks_cover_all_shards(self):
+        for database in SPLIT, PINNED + 1:
+            def cli(*words, text=""):
+                return self.through_proxy(eirtest.eir_cli(), "-n", database, *words, text=text)
+            commands = "".join("SET %s %s\r\n" % (key, key) for key in KEYS)
+            self.assertIn("errors: 0, replies: 300", cli("--pipe", text=commands))
+            self.assertEqual(set(cli("--scan").split()), set(KEYS))
+            for task in "--bigkeys", "--memkeys":
+                self.assertIn("Sampled 300 keys", cli(task))
+
+    def test_benchmark(self):
+        said = self.through_proxy(eirtest.eir_benchmark(), "-t", "incr", "-n", 400, "-c", 4, "-P", 4,
+                                  "-r", 20, "-q")
+        self.assertIn("requests per second", said)
+        with proxies.connect(self.low) as client:
+            self.assertEqual(sum(int(client.call("GET", key))
+                                 for key in client.call("KEYS", "counter:*")), 400)
+
+    def reshard(self, count, *words, **options):
+        return eir("reshard", place(self.low), "--cluster-from", node_id(self.low), "--cluster-to",
+                   node_id(self.high), "--cluster-slots", count, "--cluster-yes", *words, **options)
+
+    def test_reshard_rebalance_and_fix(self):
+        client = proxies.connect(self.low, PINNED)
+        client.call("MSET", "a", 1, "b", 2)
+        self.reshard(4090)
+        self.reshard(10, "--cluster-pipeline", 5)  # which elsewhere asks for a move key by key
+        wait_until(lambda: self.cluster.primary_of(proxies.pinned_slot(PINNED)) is self.high)
+        eir("rebalance", place(self.low))
+        self.assertEqual(len(eirtest.owned_slots(self.low.client())), 8192)
+        self.assertIn("All 16384 slots covered", eir("fix", place(self.low)))
+        self.assertEqual(client.call("MGET", "a", "b"), [b"1", b"2"])
+
+    def test_a_move_that_is_refused_is_not_tried_key_by_key(self):
+        self.low.call("ACL", "SETUSER", "default", "-cluster|migrateslots")
+        self.addCleanup(self.low.call, "ACL", "SETUSER", "default", "+cluster|migrateslots")
+        self.assertIn("move slots only atomically", self.reshard(1, status=1))
+
+
+if __name__ == "__main__":
+    eirtest.main()
