@@ -167,6 +167,9 @@ bool ask_is_ok(struct local *local, const struct local_node *node)
     struct resp_value *info = ask_node(local, node, "CLUSTER INFO");
     bool has_all = info != NULL && info->text.data != NULL &&
                    strstr(info->text.data, "cluster_slots_ok:16384") != NULL;
+    /* proxy-port forwards nothing before consensus mode is on. */
+    if (has_all && local->state.has_proxy)
+        has_all = strstr(info->text.data, "eir_consensus:on") != NULL;
     return ask_has(info, "cluster_state:ok") && has_all;
 }
 

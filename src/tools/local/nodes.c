@@ -73,7 +73,7 @@ int nodes_find_taken_port(const struct local_state *state, size_t first, size_t 
     for (int64_t index = (int64_t)first; index < (int64_t)(first + count); index++) {
         int64_t port = state->port + index;
         int64_t ports[] = { port, port + LOCAL_BUS_OFFSET,
-                            state->is_standalone ? port + LOCAL_PRIMARY_OFFSET : 0,
+                            local_state_has_plain_port(state) ? port + LOCAL_PLAIN_OFFSET : 0,
                             state->is_standalone ? port + LOCAL_SENTINEL_OFFSET : 0,
                             state->http_port != 0 ? state->http_port + index : 0 };
         for (size_t i = 0; i < COUNT_OF(ports); i++)
@@ -124,8 +124,13 @@ static struct words list_arguments(const struct local *local, const struct local
     }
     if (state->is_standalone) {
         words_add(&argv, "--cluster-client-mode", "standalone", (char *)NULL);
-        add_number(&argv, "--primary-port", node->port + LOCAL_PRIMARY_OFFSET);
+        add_number(&argv, "--primary-port", node->port + LOCAL_PLAIN_OFFSET);
         add_number(&argv, "--sentinel-port", node->port + LOCAL_SENTINEL_OFFSET);
+    }
+    if (state->has_proxy) {
+        add_number(&argv, "--proxy-port", node->port + LOCAL_PLAIN_OFFSET);
+        words_add(&argv, "--proxy-split-databases", "0", "--cluster-pinned-databases", "1-15",
+                  (char *)NULL);
     }
     if (state->has_tls) {
         add_number(&argv, "--port", 0);

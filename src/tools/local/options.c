@@ -67,6 +67,8 @@ static const struct option_row rows[] = {
       "up: encrypt everything, with certificates made by openssl." },
     { "--standalone", "", FOR(UP), KIND_FLAG, FIELD(is_standalone), 0, 0,
       "up: one shard with 2 replicas, for clients that know no cluster." },
+    { "--proxy", "", FOR(UP), KIND_FLAG, FIELD(has_proxy), 0, 0,
+      "up: add proxy-port; database 0 is split, 1 to 15 are pinned." },
     { "--foreground", "", FOR(UP), KIND_FLAG, FIELD(is_foreground), 0, 0,
       "up: stay, restart nodes that crash, and end all on SIGTERM." },
     { "--server", "<program>", CREATING, KIND_TEXT, FIELD(server), 0, 0,
@@ -226,6 +228,8 @@ static char *complete(struct local_options *options, const bool *given)
         return word_format("--form must be auto, seeds, commands or valkey-cli");
     if (options->is_standalone && options->shards > 1)
         return word_format("--standalone has one shard");
+    if (options->is_standalone && options->has_proxy)
+        return word_format("--standalone and --proxy exclude each other");
     if (options->shards < 0) options->shards = options->is_standalone ? 1 : 3;
     if (options->replicas < 0) options->replicas = options->is_standalone ? 2 : 1;
     return NULL;

@@ -35,6 +35,7 @@ struct local_options {
     time_ms timeout_ms;
     bool has_tls;
     bool is_standalone;
+    bool has_proxy;
     bool is_foreground;
     bool is_json;
     bool checks;

@@ -127,6 +127,7 @@ static bool take_cluster_field(struct bytes *rest, struct bytes name, struct loc
     if (bytes_is_word(name, "options")) return take_options(rest, &state->options);
     if (bytes_is_word(name, "nodes")) return take_nodes(rest, state);
     if (bytes_is_word(name, "standalone")) return take_flag(rest, &state->is_standalone);
+    if (bytes_is_word(name, "proxy")) return take_flag(rest, &state->has_proxy);
     if (bytes_is_word(name, "forming")) return take_flag(rest, &state->is_forming);
     if (bytes_is_word(name, "tls")) state->has_tls = true;
     if (!bytes_is_word(name, "form")) return json_skip_value(rest);
@@ -204,6 +205,7 @@ void local_state_print(const struct local_state *state, const char *directory, s
     append_with(into, "  'server': '@',\n", state->server);
     append_with(into, "  'form': '@',\n", form_names[state->form]);
     append_with(into, "  'standalone': @,\n", state->is_standalone ? "true" : "false");
+    if (state->has_proxy) append_with(into, "  'proxy': @,\n", "true");
     append_with(into, "  'forming': @,\n", state->is_forming ? "true" : "false");
     if (state->has_tls)
         append_with(into,

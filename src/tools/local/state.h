@@ -7,7 +7,7 @@
 
 #define LOCAL_STATE_SIZE_MAX (16 * MIB)
 /* From a node's port to its others. */
-#define LOCAL_PRIMARY_OFFSET  100
+#define LOCAL_PLAIN_OFFSET    100 /* primary-port or proxy-port: a node has at most one */
 #define LOCAL_SENTINEL_OFFSET 200
 #define LOCAL_BUS_OFFSET      10000
 #define LOCAL_PORT_MAX        (UINT16_MAX - LOCAL_BUS_OFFSET)
@@ -32,12 +32,19 @@ struct local_state {
     enum local_form form;
     struct words options; /* NAME=VALUE */
     bool is_standalone;
+    bool has_proxy;
     bool has_tls;
     bool is_forming; /* `up` has not finished */
     struct program supervisor;
     struct local_node *nodes; /* owned */
     size_t node_count;
 };
+
+/* Can clients that know no cluster connect, at LOCAL_PLAIN_OFFSET? */
+static inline bool local_state_has_plain_port(const struct local_state *state)
+{
+    return state->is_standalone || state->has_proxy;
+}
 
 /* FORM_COUNT for an unknown name. */
 enum local_form local_form_find(struct bytes name);

@@ -71,6 +71,7 @@ static bool make_plan(struct local *local, size_t count, struct local_state *pla
                                   .boot_id = (int64_t)process_boot_id(),
                                   .form = local_form_find(bytes_text(options->form)),
                                   .is_standalone = options->is_standalone,
+                                  .has_proxy = options->has_proxy,
                                   .has_tls = options->has_tls,
                                   .is_forming = true };
     if (options->is_foreground) plan->supervisor = program_self();
@@ -134,10 +135,10 @@ char *local_connect_line(const struct local *local)
     const struct local_state *state = &local->state;
     struct words words = { 0 };
     words_add(&words, local->cli->cluster.program, (char *)NULL);
-    if (!state->is_standalone) words_add(&words, "-c", (char *)NULL);
+    bool is_plain = local_state_has_plain_port(state);
+    if (!is_plain) words_add(&words, "-c", (char *)NULL);
     words_add(&words, "-p", (char *)NULL);
-    words_adopt(&words, word_format("%d", (int)state->port +
-                                              (state->is_standalone ? LOCAL_PRIMARY_OFFSET : 0)));
+    words_adopt(&words, word_format("%d", (int)state->port + (is_plain ? LOCAL_PLAIN_OFFSET : 0)));
     certificates_add_cli_options(local, &words);
     char *line = words_quote(&words);
     words_fini(&words);
@@ -168,8 +169,13 @@ bool local_up(struct local *local)
     }
     store_unlock(local);
     if (state->is_standalone) {
-        say_ports(local, "primary-port", state->port + LOCAL_PRIMARY_OFFSET);
+        say_ports(local, "primary-port", state->port + LOCAL_PLAIN_OFFSET);
         say_ports(local, "sentinel-port", state->port + LOCAL_SENTINEL_OFFSET);
+    }
+    if (state->has_proxy) {
+        say_ports(local, "proxy-port", state->port + LOCAL_PLAIN_OFFSET);
+        local_say(local, "Address for any client: %s://" LOCAL_HOST ":%d\n",
+                  state->has_tls ? "rediss" : "redis", (int)state->port + LOCAL_PLAIN_OFFSET);
     }
     if (state->http_port != 0) say_ports(local, "http-port", state->http_port);
     char *line = local_connect_line(local);

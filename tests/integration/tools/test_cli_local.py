@@ -81,6 +81,19 @@ class Verbs(Local):
             self.assertEqual(client.call("CONFIG", "GET", "http-bind")[1], b"127.0.0.1")
             self.assertEqual(self.column("pid"), [int(client.info()["process_id"])])
 
+    def test_with_a_proxy_any_client_uses_all_shards_at_any_node(self):
+        self.port = eirtest.free_ports(103)
+        said = self.local("up", "--proxy", "--shards", "2", "--replicas", "0")
+        self.assertIn("any client: redis://127.0.0.1:%d\n" % (self.port + 100), said)
+        self.assertTrue(said.endswith("eir-cli -p %d\n" % (self.port + 100)), said)
+        with eirtest.Client(self.port + 100) as client:
+            self.assertEqual(client.pipeline([("MSET", "a", 1, "b", 2), ("SELECT", 15),
+                                              ("SET", "a", 3), ("RENAME", "a", "b")]), ["OK"] * 4)
+        self.local("add", "1")
+        with eirtest.Client(self.port + 102) as client:
+            self.assertEqual(client.pipeline([("MGET", "a", "b"), ("SELECT", 15), ("GET", "b")]),
+                             [[b"1", b"2"], "OK", b"3"])
+
     def test_a_cluster_survives_a_killed_and_a_paused_primary(self):
         self.local("up")
         wait_until(self.is_healthy)
@@ -145,6 +158,7 @@ esac
         for words, said in ((["sideways"], "no verb"), (["kill"], "needs a NODE"),
                             (["up", "--shards", "0"], "must be from 1"),
                             (["up", "--standalone", "--shards", "2"], "one shard"),
+                            (["up", "--standalone", "--proxy"], "exclude each other"),
                             (["up", "--port", "55535"], "do not fit"),
                             (["up", "--server", "/no/such"], "cannot run /no/such"),
                             (["down", "0"], "unexpected"), (["down", "--tls"], "no option of"),
