@@ -13,6 +13,8 @@ from eirtest import Client, Cluster, Server, wait_until
 ORDINARY, SPLIT, PINNED = 0, 1, 2
 OPTIONS = {"cluster_databases": 2, "proxy_split_databases": SPLIT,
            "cluster_pinned_databases": "2-15"}
+# Instead, for clients that select no database. Database 0 is then in slot 0.
+ONLY_PINNED = {"proxy_split_databases": "", "cluster_pinned_databases": 0}
 
 
 def pinned_slot(database: int) -> int:

@@ -1,8 +1,9 @@
-"""A tour of all types with ioredis and node-redis, alone and in a cluster."""
+"""A tour of all types with ioredis and node-redis, alone, in a cluster, and through proxy-port."""
 import os
 import subprocess
 
 import eirtest
+import proxies
 from node_libraries import SCRIPTS, modules
 
 TYPES = ("list", "hash", "set", "zset", "stream", "hyperloglog", "geo", "sort", "transaction")
@@ -33,6 +34,12 @@ class NodeTour(eirtest.TestCase):
         cluster = self.start_cluster(replicas=0)
         for library in ("ioredis", "redis"):
             self.tour(library, "cluster", [node.port for node in cluster.nodes])
+
+    def test_both_through_proxy_port(self):
+        cluster = proxies.start_cluster(2, 1, **proxies.ONLY_PINNED)
+        self.addCleanup(cluster.cleanup)
+        for library in ("ioredis", "redis"):
+            self.tour(library, "alone", [proxies.proxy_port(cluster.primary_of(16383))])
 
 
 if __name__ == "__main__":

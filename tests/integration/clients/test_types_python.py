@@ -1,9 +1,11 @@
-"""A tour of all types with python3-redis: every family of commands, alone and in a cluster."""
+"""A tour of all types with python3-redis: every family of commands, alone, in a cluster, and
+through proxy-port."""
 import logging
 import threading
 import unittest
 
 import eirtest
+import proxies
 
 try:
     import redis
@@ -318,6 +320,34 @@ class Clustered(Tour, eirtest.TestCase):
     def setUp(self):
         super().setUp()
         self.cluster = self.start_cluster(replicas=0)
+        self.client = self.connect()
+        self.binary = self.connect(decodes=False)
+
+
+class Proxied(Tour, eirtest.TestCase):
+    """In a pinned database, whose keys need no hash tag, through a node that does not have it."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.cluster = proxies.start_cluster(2, 1, **proxies.ONLY_PINNED)
+        cls.addClassCleanup(cls.cluster.cleanup)
+
+    def key(self, name):
+        return "%s %s" % (self.id(), name)
+
+    def connect(self, decodes=True):
+        client = redis.Redis(port=proxies.proxy_port(self.cluster.primary_of(16383)),
+                             decode_responses=decodes, socket_timeout=120)
+        self.addCleanup(client.close)
+        return client
+
+    def somebody_waits(self):
+        with self.cluster.primary_of(0).client() as client:
+            return client.info("clients")["blocked_clients"] == "1"
+
+    def setUp(self):
+        super().setUp()
         self.client = self.connect()
         self.binary = self.connect(decodes=False)
 

@@ -184,7 +184,8 @@ async function main() {
     const isIoredis = library === 'ioredis';
     const client = await (isIoredis ? connectIoredis() : connectNodeRedis());
     for (const [type, visit] of Object.entries(isIoredis ? ioredis : nodeRedis)) {
-        await visit(client, (name) => `{${library} ${type}}${name}`);
+        const tag = `${library} ${type}`;
+        await visit(client, (name) => (kind === 'cluster' ? `{${tag}}${name}` : `${tag} ${name}`));
         console.log(`done ${type}`);
     }
     process.exit(0);
