@@ -30,6 +30,17 @@ replicas: 1
 # cluster: for cluster clients. standalone: one shard, whose primary is behind the Service, for any client.
 mode: cluster
 
+# In mode cluster: a second port of the Service, on which any client can use all shards. See docs/proxy.md.
+# It also takes nodePort.
+proxy:
+  enabled: false
+  port: 6380
+  # Databases in which MGET, MSET, DEL and the like may span shards, for caches: numbers and ranges.
+  splitDatabases: ""
+# Databases that keep all their keys on one shard, for job queues, such as "1-15". They do not depend on
+# proxy.enabled. A pod does not start if one that has keys is added here or removed.
+pinnedDatabases: ""
+
 auth:
   # false: no password and no Secret, for development. Only for a single pod, and fixed at the installation.
   enabled: true

@@ -9,7 +9,7 @@ from typing import Optional
 
 from resp_client import Client, ClusterClient, ReplyError
 
-PORT = 6379
+PORT, PROXY_PORT = 6379, 6380
 # What a client gets while nodes stop, start or change roles. Any other error fails the step.
 TRANSIENT = ("CLUSTERDOWN", "TRYAGAIN", "LOADING", "MASTERDOWN", "READONLY", "MOVED")
 
@@ -21,8 +21,8 @@ class Login:
     password: Optional[str]
     tls: Optional[ssl.SSLContext]
 
-    def connect(self, host: str = "", timeout: float = 10) -> Client:
-        return Client(PORT, host or self.service, timeout, password=self.password, tls=self.tls)
+    def connect(self, host: str = "", timeout: float = 10, port: int = PORT) -> Client:
+        return Client(port, host or self.service, timeout, password=self.password, tls=self.tls)
 
 
 class Connections(ClusterClient):

@@ -25,7 +25,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "..", "lib"))
 sys.dont_write_bytecode = True
 
-from application import Caller, Connections, Login, Writer, lost_keys  # noqa: E402
+from application import PROXY_PORT, Caller, Connections, Login, Writer, lost_keys  # noqa: E402
 from certificates import Authority, context_of  # noqa: E402
 from release import CHART, Failure, Namespace, Release, progress, require, wait_for  # noqa: E402
 from resp_client import ReplyError  # noqa: E402
@@ -238,6 +238,31 @@ def scale(site: Site) -> None:
     require(site.volumes() == volumes, "the old volumes were not used again")
 
 
+def proxy(site: Site) -> None:
+    """an upgrade turns the proxy on; each new connection works while pods are added"""
+    site.upgrade(shards=3)
+    site.upgrade(**{"proxy.enabled": "true", "proxy.splitDatabases": 0, "pinnedDatabases": "1-15"})
+    count = 0
+
+    def push() -> str:
+        """Returns what still keeps the release from its shape."""
+        nonlocal count
+        count += 1
+        try:
+            with site.release.login.connect(port=PROXY_PORT) as client:
+                replies = client.pipeline([
+                    ("MGET", "key:0", "key:1"), ("SELECT", 7), ("RPUSH", "waiting", count),
+                    ("LMOVE", "waiting", "active", "LEFT", "RIGHT"), ("LLEN", "active")])
+        except (OSError, ReplyError) as error:  # or wait_for would try again
+            raise Failure(f"a connection has failed: {error!r}") from error
+        require(replies == [[b"0", b"1"], "OK", 1, b"%d" % count, count], f"it got {replies}")
+        return site.release.obstacle()
+    site.release.deploy("upgrade", {"shards": 4}, wait=False)
+    wait_for(push, 180)
+    site.upgrade(shards=3)
+    push()
+
+
 def rollback(site: Site) -> None:
     """helm rollback across a scale-out"""
     site.upgrade(shards=3)
@@ -398,7 +423,7 @@ Step = Callable[[Site], None]
 PLAN: dict[str, list[Step]] = {
     "store": [install, restart, delete_pods, scale, rollback, no_fit, failed_upgrade,
               fixed_values, mistyped_option, former_chart, backup, sync, rotate_password,
-              rotate_secret, rotate_certificate, reinstall],
+              rotate_secret, rotate_certificate, proxy, reinstall],
     "cache": [restart, pending_pod, scale, delete_pods],
     "standalone": [restart, delete_pods, witness, single_pod],
 }

@@ -81,14 +81,15 @@ def write_files(folder, files):
         path.write_text(text)
 
 
-def new_pod(test, objects, password, name="eir-0", seed="{port}"):
+def new_pod(test, objects, password, name="eir-0", seed="{port}", more=()):
     """A node with the rendered start script and configuration, and the mounts in its folder."""
     pod = pods_of(objects)["StatefulSet/eir"]
     args = [moved(word, "{folder}") for word in pod["spec"]["containers"][0].get("args", [])]
     start = '[ -z "$CONFIG" ] || CONFIG=$0$CONFIG; exec sh "$0/etc/eir/start" "$@"'
     node = test.new_server(
         program="sh", words=["-c", start, "{folder}", *args, "--port", "{port}", "--http-port", "0",
-                             "--bind", "127.0.0.1", "--cluster-seeds", "127.0.0.1:%s" % seed],
+                             "--bind", "127.0.0.1", "--cluster-seeds", "127.0.0.1:%s" % seed,
+                             *more],
         environment={**environment_of(pod), "POD_NAME": name, "DOMAIN": "nodes",
                      "POD_IP": "127.0.0.1", "NODE_NAME": "host-a", "MEMORY_LIMIT": str(10 << 30),
                      "PATH": os.path.dirname(eirtest.eir_server()) + ":" + os.environ["PATH"]})

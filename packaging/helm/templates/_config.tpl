@@ -63,11 +63,21 @@ appendonly yes
 maxmemory-policy allkeys-lru
 cluster-accept-loss yes
 {{- end }}
+{{- if include "eir.proxyPort" . }}
+proxy-port 6380
+{{- include "eir.databases" (list "proxy-split-databases" .Values.proxy.splitDatabases) }}
+{{- end }}
+{{- include "eir.databases" (list "cluster-pinned-databases" .Values.pinnedDatabases) }}
 {{ range $name, $value := .Values.config }}
 {{- if not (include "eir.isSecretOption" $name) }}
 {{- include "eir.option" (list $name $value) }}
 {{- end }}
 {{- end }}
+{{- end }}
+
+{{/* Takes an option's name and its databases, which may be absent, or the number 0. */}}
+{{- define "eir.databases" -}}
+{{- if not (has (toString (last .)) (list "" "<nil>")) }}{{ include "eir.option" . }}{{ end }}
 {{- end }}
 
 {{/* The options of `config` that belong in a Secret. Empty if there are none. */}}

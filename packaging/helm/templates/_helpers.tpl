@@ -44,6 +44,11 @@ mode={{ .Values.mode }} persistence={{ .Values.persistence.enabled }} tls={{ not
 {{ include "eir.isOn" .Values.auth.enabled }}
 {{- end }}
 
+{{/* The Service's port that leads to proxy-port. Empty if there is none. */}}
+{{- define "eir.proxyPort" -}}
+{{ if (.Values.proxy).enabled }}{{ .Values.proxy.port | default 6380 }}{{ end }}
+{{- end }}
+
 {{/* The bytes of a quantity. Kubernetes returns 1.5Gi as 1536Mi. */}}
 {{- define "eir.bytes" -}}
 {{- $units := dict "" 1 "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15

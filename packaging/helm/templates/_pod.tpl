@@ -78,6 +78,9 @@ spec:
         {{- if eq .Values.mode "standalone" }}
         - {name: primary, containerPort: 6380}
         {{- end }}
+        {{- if include "eir.proxyPort" . }}
+        - {name: proxy, containerPort: 6380}
+        {{- end }}
         - {name: bus, containerPort: 16379}
         - {name: metrics, containerPort: 9121}
       livenessProbe:

@@ -13,7 +13,7 @@ spec:
       from:
         - podSelector:
             matchLabels: {{- include "eir.nodeSelector" . | nindent 14 }}
-    - ports: [{port: 6379}{{ if eq .Values.mode "standalone" }}, {port: 6380}{{ end }}]
+    - ports: [{port: 6379}{{ if or (eq .Values.mode "standalone") (include "eir.proxyPort" .) }}, {port: 6380}{{ end }}]
       {{- with .Values.networkPolicy.clients }}
       from:
         # Replication and the release's jobs use the client port too.

@@ -8,6 +8,17 @@
 {{- if and (eq .Values.mode "standalone") (ne (int .Values.shards) 1) }}
 {{- fail "mode standalone has one shard: set shards to 1" }}
 {{- end }}
+{{- with include "eir.proxyPort" . }}
+{{- if eq $.Values.mode "standalone" }}
+{{- fail "proxy.enabled needs mode cluster: in mode standalone the Service takes any client already" }}
+{{- end }}
+{{- if eq (int .) (int (($.Values.service).port | default 6379)) }}
+{{- fail "proxy.port must differ from service.port" }}
+{{- end }}
+{{- if and $.Values.proxy.nodePort (eq (($.Values.service).type | default "ClusterIP") "ClusterIP") }}
+{{- fail "proxy.nodePort needs service.type NodePort or LoadBalancer" }}
+{{- end }}
+{{- end }}
 {{- if and (not (include "eir.hasAuth" .)) (ne (include "eir.dataPods" .) "1") }}
 {{- fail "auth.enabled=false is for a single pod: set shards to 1 and replicas to 0" }}
 {{- end }}
@@ -40,7 +51,7 @@
   "cluster-announce-hostname" "cluster-secret" "cluster-secret-file" "cluster-secret-required"
   "cluster-announce-port" "cluster-announce-tls-port" "cluster-announce-bus-port" "bind" "http-bind" "include"
   "replicaof" "slaveof" "rename-command" "appendonly" "tls-cluster" "tls-replication" "tls-auth-clients"
-  "tls-cert-file" "tls-key-file" "tls-ca-cert-file" }}
+  "tls-cert-file" "tls-key-file" "tls-ca-cert-file" "proxy-port" "proxy-split-databases" "cluster-pinned-databases" }}
 {{- if hasKey $.Values.config . }}
 {{- fail (printf "config.%s cannot be set: the chart depends on its own value" .) }}
 {{- end }}

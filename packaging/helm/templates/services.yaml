@@ -41,3 +41,12 @@ spec:
       {{- with $service.nodePort }}
       nodePort: {{ . }}
       {{- end }}
+    {{- with include "eir.proxyPort" . }}
+    # By name, so that a rollout that turns it on sends clients only to the pods that have the port.
+    - name: proxy
+      port: {{ . }}
+      targetPort: proxy
+      {{- with $.Values.proxy.nodePort }}
+      nodePort: {{ . }}
+      {{- end }}
+    {{- end }}

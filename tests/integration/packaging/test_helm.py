@@ -6,10 +6,13 @@ import os
 import re
 import subprocess
 import unittest
+import urllib.request
 
 import eirtest
 from eirtest import wait_until
 from helm_chart import CHART, EVERYTHING, helm, new_pod, pods_of, render, selected
+
+PROXY = {"proxy": {"enabled": True, "splitDatabases": 0}, "pinnedDatabases": "1-15"}
 
 
 class Templates(unittest.TestCase):
@@ -20,7 +23,7 @@ class Templates(unittest.TestCase):
         cls.usual, cls.full = render(), render(**EVERYTHING)
 
     def test_lint(self):
-        for values in ({}, EVERYTHING):
+        for values in ({}, EVERYTHING, PROXY):
             done = helm(["lint", "--strict"], values)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
@@ -102,6 +105,23 @@ class Templates(unittest.TestCase):
                          set(pods_of(self.full)))
         self.assertEqual([clients], EVERYTHING["networkPolicy"]["clients"])
 
+    def test_the_proxy_is_a_second_port_of_the_service(self):
+        objects = render(proxy={"enabled": True, "port": 7000, "nodePort": 30000},
+                         service={"type": "NodePort"}, networkPolicy=EVERYTHING["networkPolicy"])
+        self.assertEqual(objects["Service/eir"]["spec"]["ports"], [
+            *self.usual["Service/eir"]["spec"]["ports"],
+            {"name": "proxy", "port": 7000, "targetPort": "proxy", "nodePort": 30000}])
+        pod = pods_of(objects)["StatefulSet/eir"]
+        self.assertIn({"name": "proxy", "containerPort": 6380},
+                      pod["spec"]["containers"][0]["ports"])
+        self.assertIn("\nproxy-port 6380\n", pod["metadata"]["annotations"]["eir/config"])
+        self.assertEqual(objects["NetworkPolicy/eir"], self.full["NetworkPolicy/eir"])
+
+    def test_databases_stay_pinned_without_the_proxy(self):
+        config = render(pinnedDatabases=0)["ConfigMap/eir"]["data"]["eir.conf"]
+        self.assertEqual(re.findall(r".*(?:proxy|pinned).*", config),
+                         ["cluster-pinned-databases 0"])
+
     def test_each_node_is_scraped_once(self):
         labels = self.full["ServiceMonitor/eir"]["spec"]["selector"]["matchLabels"]
         self.assertEqual([name for name, item in self.full.items() if item["kind"] == "Service"
@@ -119,6 +139,11 @@ class Templates(unittest.TestCase):
                 ({"auth": {}}, "set auth.secret"), ({"image": {}}, "set image.repository"),
                 ({"shards": 0}, "shards"), ({"shard": 5}, "shard"),
                 ({"mode": "standalone"}, "set shards to 1"),
+                ({**PROXY, "mode": "standalone", "shards": 1}, "needs mode cluster"),
+                ({"proxy": {"enabled": True, "port": 6379}}, "must differ"),
+                ({"proxy": {"enabled": True, "nodePort": 30000}}, "proxy.nodePort needs"),
+                ({"pinnedDatabases": "1\nport 1"}, "pinnedDatabases"),
+                ({"config": {"proxy-port": 1}}, "config.proxy-port cannot be set"),
                 ({"auth": {"enabled": False}}, "for a single pod"),
                 ({"resources": {"limits": {"memory": None}}}, "memory"),
                 ({"backup": {"schedule": "@daily"}}, "need backup.claim"),
@@ -179,6 +204,34 @@ class Start(eirtest.TestCase):
         call(spare, "CLUSTER", "RESET")
         self.assertNotEqual(call(spare, "CLUSTER", "MYID"), restart(spare))
         self.assertTrue(os.path.exists(os.path.join(spare.folder, "data/removed/nodes.conf")))
+
+    def test_a_pod_gets_clients_of_the_proxy_only_while_it_is_a_member(self):
+        objects = render(shards=1, **PROXY)
+
+        def start(name, seed="{port}"):
+            ports = eirtest.free_port(), eirtest.free_port()
+            more = "--proxy-port", str(ports[0]), "--http-port", str(ports[1])
+            return new_pod(self, objects, "a", name, seed, more).start(), *ports
+
+        def is_ready(port):
+            try:
+                with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+                        "http://127.0.0.1:%d/ready" % port):
+                    return True
+            except urllib.error.HTTPError:
+                return False
+
+        first, *_ = start("eir-0")
+        start("eir-1", first.port)
+        wait_until(lambda: first.client(password="a").call("SET", "a", 1))
+        spare, proxy_port, http_port = start("eir-2", first.port)
+        wait_until(lambda: is_ready(http_port), what="the new pod is ready")
+        self.assertIn("eir_consensus:on", spare.client(password="a").text("CLUSTER", "INFO"))
+        with eirtest.Client(proxy_port, password="a") as client:
+            self.assertEqual(client.pipeline([("MGET", "a", "b"), ("SELECT", 15), ("SET", "a", 2),
+                                              ("RENAME", "a", "b")]), [[b"1", None], *["OK"] * 3])
+        spare.client(password="a").call("CLUSTER", "RESET")  # as a scale-in does
+        wait_until(lambda: not is_ready(http_port), what="the removed pod is not ready")
 
     def test_a_single_pod_serves_without_a_password_and_keeps_its_keys(self):
         objects = render(shards=1, replicas=0, auth={"enabled": False})
