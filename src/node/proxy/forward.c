@@ -249,6 +249,15 @@ static void repeat_fanout(struct node *node, struct proxy_client *client)
     release_request(node, client, pipeline_replace(&client->pipeline, request));
 }
 
+/* A member that cannot be reached is left out of an answer. But its key is asked for at the first
+ * hop to it, and takes a round trip on the bus. */
+static bool awaits_key(struct node *node, struct proxy_peer *peer, const struct part *part)
+{
+    return part->slot == PART_NO_SLOT && peer != NULL && peer->why_not == NULL &&
+           node->clock.now_ms - part->request->since_ms < proxy_timeout_ms(node) / 2 &&
+           relay_find_key(node, &peer->id, &peer->asked_ms) == NULL;
+}
+
 static void send_parts(struct node *node, struct proxy_client *client)
 {
     struct pipeline *pipeline = &client->pipeline;
@@ -265,7 +274,10 @@ static void send_parts(struct node *node, struct proxy_client *client)
         if (!pipeline_allows(pipeline, part, peer)) return;
         struct proxy_hop *hop = find_hop(node, client, peer, part);
         if (hop == NULL) {
-            take_back(node, client, part);
+            if (awaits_key(node, peer, part))
+                pipeline_on_not_run(pipeline, part, node->clock.now_ms);
+            else
+                take_back(node, client, part);
             continue;
         }
         pipeline_on_sent(pipeline, part, peer);
