@@ -83,13 +83,6 @@ static bool migrate_to_owner(struct mover *mover, struct server *from, struct se
     return is_good;
 }
 
-static bool is_open(const struct server *server, size_t slot)
-{
-    for (size_t i = 0; i < server->self.open_count; ++i)
-        if (server->self.open[i].slot == slot) return true;
-    return false;
-}
-
 /* Checks in advance that every node with keys of the slot can migrate them. */
 static bool can_gather(struct mover *mover, const struct server *owner, size_t slot,
                        const int64_t *keys)
@@ -107,7 +100,8 @@ bool adopt_claim(struct mover *mover, struct server *owner, size_t slot, const i
 {
     struct view *view = mover->view;
     if (!can_gather(mover, owner, slot, keys)) return false;
-    if (is_open(owner, slot) && !server_set_slot(owner, slot, "STABLE", NULL)) return false;
+    if (server_has_open_slot(owner, slot) && !server_set_slot(owner, slot, "STABLE", NULL))
+        return false;
     bool is_contested = !slot_set_has(&owner->self.slots, slot);
     for (size_t i = 0; i < view->count; ++i)
         if (view->servers[i] != owner)
@@ -129,7 +123,7 @@ bool adopt_gather(struct mover *mover, struct server *owner, size_t slot, const 
         struct server *server = view->servers[i];
         if (server == owner || server->self.is_replica) continue;
         if (keys[i] > 0 && !migrate_to_owner(mover, server, owner, slot)) return false;
-        if (keys[i] == 0 && !is_open(server, slot)) continue;
+        if (keys[i] == 0 && !server_has_open_slot(server, slot)) continue;
         console_print(view->console, CONSOLE_TITLE, ">>> Setting %zu as STABLE in %s\n", slot,
                       server->address);
         if (!server_set_slot(server, slot, "STABLE", NULL)) return false;

@@ -286,8 +286,17 @@ bool mover_give_slot(struct mover *mover, struct server *to, size_t slot)
     return true;
 }
 
+static bool moves_only_atomically(struct server *from, struct server *to)
+{
+    return server_has_proxy_port(from) || server_has_proxy_port(to);
+}
+
 static bool open_slot(struct server *from, struct server *to, size_t slot)
 {
+    /* Such nodes refuse to open a slot, even one that was open before they got their port. */
+    if (server_has_open_slot(from, slot) && server_has_open_slot(to, slot) &&
+        moves_only_atomically(from, to))
+        return true;
     if (!server_set_slot(to, slot, "IMPORTING", from->self.id)) return false;
     if (server_set_slot(from, slot, "MIGRATING", to->self.id)) return true;
     (void)server_set_slot(to, slot, "STABLE", NULL);
@@ -390,11 +399,6 @@ static bool move_pinned(struct mover *mover, struct server *from, struct server 
                       "says why that failed. %zu slots had already been moved.\n",
                       slot, from->address, pinned_database_of((uint32_t)slot), mover->moved_count);
     return result == ATOMIC_MOVED;
-}
-
-static bool moves_only_atomically(struct server *from, struct server *to)
-{
-    return server_has_proxy_port(from) || server_has_proxy_port(to);
 }
 
 static bool move_by_keys(struct mover *mover, struct server *from, struct server *to,

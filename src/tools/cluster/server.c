@@ -236,6 +236,13 @@ bool server_pins_slot(struct server *server, size_t slot)
     return database_set_contains(server_pinned(server), pinned_database_of((uint32_t)slot));
 }
 
+bool server_has_open_slot(const struct server *server, size_t slot)
+{
+    for (size_t i = 0; i < server->self.open_count; ++i)
+        if (server->self.open[i].slot == slot) return true;
+    return false;
+}
+
 bool server_has_proxy_port(struct server *server)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("clients") };

@@ -76,6 +76,8 @@ bool server_set_slot(struct server *server, size_t slot, const char *state, cons
 const struct database_set *server_pinned(struct server *server);
 /* Is a pinned database of this server in the slot? */
 bool server_pins_slot(struct server *server, size_t slot);
+/* Was it migrating or importing the slot when it was last asked? */
+bool server_has_open_slot(const struct server *server, size_t slot);
 /* Such a node refuses to migrate slots key by key. False also if it would not say. */
 bool server_has_proxy_port(struct server *server);
 /* The number of databases in which any slot can have keys; pinned ones may be above it. */

@@ -1,4 +1,4 @@
-"""eir-cli and eir-benchmark on a cluster with proxy-port, whose nodes move slots only atomically."""
+"""eir-cli and eir-benchmark on nodes with proxy-port, which move slots only atomically."""
 import subprocess
 
 import eirtest
@@ -36,8 +36,8 @@ class Tools(eirtest.TestCase):
                 self.assertIn("Sampled 300 keys", cli(task))
 
     def test_benchmark(self):
-        said = self.through_proxy(eirtest.eir_benchmark(), "-t", "incr", "-n", 400, "-c", 4, "-P", 4,
-                                  "-r", 20, "-q")
+        said = self.through_proxy(eirtest.eir_benchmark(), "-t", "incr", "-n", 400, "-c", 4,
+                                  "-P", 4, "-r", 20, "-q")
         self.assertIn("requests per second", said)
         with proxies.connect(self.low) as client:
             self.assertEqual(sum(int(client.call("GET", key))
@@ -57,6 +57,21 @@ class Tools(eirtest.TestCase):
         self.assertEqual(len(eirtest.owned_slots(self.low.client())), 8192)
         self.assertIn("All 16384 slots covered", eir("fix", place(self.low)))
         self.assertEqual(client.call("MGET", "a", "b"), [b"1", b"2"])
+
+    def test_fix_finishes_a_move_that_began_before_the_nodes_had_the_port(self):
+        keys = [eirtest.key_in_slot(8000, name) for name in ("moved", "left")]
+        source = self.cluster.primary_of(8000)
+        target = self.high if source is self.low else self.low
+        for node in source, target:
+            node.call("CONFIG", "SET", "proxy-port", 0)
+        source.call("MSET", keys[0], 1, keys[1], 2)
+        target.call("CLUSTER", "SETSLOT", 8000, "IMPORTING", node_id(source))
+        source.call("CLUSTER", "SETSLOT", 8000, "MIGRATING", node_id(target))
+        source.call("MIGRATE", "127.0.0.1", target.port, keys[0], 0, 60000)
+        for node in source, target:
+            node.call("CONFIG", "SET", "proxy-port", proxies.proxy_port(node))
+        eir("fix", place(source), "--cluster-yes")
+        self.assertEqual(proxies.connect(source).call("MGET", *keys), [b"1", b"2"])
 
     def test_a_move_that_is_refused_is_not_tried_key_by_key(self):
         self.low.call("ACL", "SETUSER", "default", "-cluster|migrateslots")
