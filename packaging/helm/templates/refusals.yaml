@@ -12,6 +12,9 @@
 {{- if eq $.Values.mode "standalone" }}
 {{- fail "proxy.enabled needs mode cluster: in mode standalone the Service takes any client already" }}
 {{- end }}
+{{- if eq (include "eir.dataPods" $) "1" }}
+{{- fail "proxy.enabled needs more than one pod: for a single one, use mode standalone" }}
+{{- end }}
 {{- if eq (int .) (int (($.Values.service).port | default 6379)) }}
 {{- fail "proxy.port must differ from service.port" }}
 {{- end }}

@@ -140,6 +140,7 @@ class Templates(unittest.TestCase):
                 ({"shards": 0}, "shards"), ({"shard": 5}, "shard"),
                 ({"mode": "standalone"}, "set shards to 1"),
                 ({**PROXY, "mode": "standalone", "shards": 1}, "needs mode cluster"),
+                ({**PROXY, "shards": 1, "replicas": 0}, "more than one pod"),
                 ({"proxy": {"enabled": True, "port": 6379}}, "must differ"),
                 ({"proxy": {"enabled": True, "nodePort": 30000}}, "proxy.nodePort needs"),
                 ({"pinnedDatabases": "1\nport 1"}, "pinnedDatabases"),

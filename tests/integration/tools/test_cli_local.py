@@ -159,6 +159,7 @@ esac
                             (["up", "--shards", "0"], "must be from 1"),
                             (["up", "--standalone", "--shards", "2"], "one shard"),
                             (["up", "--standalone", "--proxy"], "exclude each other"),
+                            (["up", "--proxy", *ONE], "at least two nodes"),
                             (["up", "--port", "55535"], "do not fit"),
                             (["up", "--server", "/no/such"], "cannot run /no/such"),
                             (["down", "0"], "unexpected"), (["down", "--tls"], "no option of"),
