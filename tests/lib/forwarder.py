@@ -20,6 +20,8 @@ class Forwarder:
         self.target = target
         self.remembers = remembers
         self.said = []  # bytes that came in, a bytearray for each connection, if it remembers
+        self.closed_count = 0  # connections that the target has ended, not its client
+        self._far = set()
         self.listener = socket.create_server(("127.0.0.1", port))
         self.port = self.listener.getsockname()[1]
         self._selector = selectors.DefaultSelector()
@@ -112,6 +114,7 @@ class Forwarder:
         except OSError:
             self._end(near, resets=True)
             return
+        self._far.add(far)
         for one, other in ((near, far), (far, near)):
             one.setblocking(False)
             one.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -137,6 +140,7 @@ class Forwarder:
         except BlockingIOError:
             return
         except OSError:
+            self.closed_count += source in self._far
             self._end_pair(source, resets=False)
 
     def _flush(self, sink):
@@ -165,6 +169,7 @@ class Forwarder:
         for side in (one, self._others.get(one)):
             if side is not None and self._others.pop(side, None) is not None:
                 self._waiting.pop(side)
+                self._far.discard(side)
                 self._memory.pop(side, None)
                 if side in self._selector.get_map():
                     self._selector.unregister(side)

@@ -2,9 +2,10 @@
 
 A driver in queues/ is called with ROUTE SETTINGS DATABASE PORT...: the route is `sentinel` or
 `address`, the settings are the library's `defaults` or the `timeouts` of docs/standalone.md. It
-sends four numbered jobs a second, and prints "sent N" for each that the server has acknowledged and
-"done N" for each that its worker has run. Odd jobs run at once; even ones stay in the server until
-a line of input releases them. A driver never reconnects by itself: that is left to the library.
+sends a numbered job every PAUSE_SECONDS, and prints "sent N" for each that the server has
+acknowledged and "done N" for each that its worker has run. Odd jobs run at once; even ones stay in
+the server until a line of input releases them. A driver never reconnects by itself: that is left to
+the library. For a cache, a job is a set of entries, and is done when all have been read back.
 
 EIR_FRAMEWORKS is the directory that find_frameworks of tools/prepare prints. EIR_CLIENT_PYTHON may
 name another Python with Celery and redis-py, to try other versions of them."""
@@ -14,6 +15,7 @@ import os
 import subprocess
 import threading
 
+from eirtest import wait_until
 from forwarder import Forwarder
 from node_libraries import modules
 
@@ -21,9 +23,11 @@ DRIVERS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "queues")
 PACKAGES = ("bullmq@6.9.0", "ioredis@5.11.1", "redis@5.12.5")
 UNPACKED = os.environ.get("EIR_FRAMEWORKS", "")
 PYTHON = os.environ.get("EIR_CLIENT_PYTHON", UNPACKED + "/bin/python3.13")
+RUBY = UNPACKED + "/bin/ruby3.3"
 OF_NODE = ("bullmq", "ioredis", "node-redis")
 COMMANDS = {"celery": [PYTHON, "with_celery.py"], "redis-py": [PYTHON, "with_redis_py.py"],
-            "sidekiq": [UNPACKED + "/bin/ruby3.3", "with_sidekiq.rb"],
+            "rq": [PYTHON, "with_rq.py"], "django": [PYTHON, "with_django.py"],
+            "sidekiq": [RUBY, "with_sidekiq.rb"], "rails": [RUBY, "with_rails.rb"],
             **{name: ["node", "with_node.js", name] for name in OF_NODE}}
 
 
@@ -37,7 +41,7 @@ def why_missing(name):
 def environment_of(name):
     if name in OF_NODE:
         return {"NODE_PATH": os.path.join(modules(PACKAGES), "node_modules")}
-    if name != "sidekiq":  # unpacked packages have no bytecode, and Celery compiles for seconds
+    if COMMANDS[name][0] == PYTHON:  # unpacked packages have no bytecode, and compile for seconds
         return {"PYTHONDONTWRITEBYTECODE": "", "PYTHONPYCACHEPREFIX": UNPACKED + "/bytecode"}
 
     def paths(*patterns):
@@ -67,24 +71,30 @@ class RoundRobin(Forwarder):
 class Driver:
     """It ends by itself when its input does."""
 
-    def __init__(self, name, route, settings, database, ports):
+    def __init__(self, name, route, settings, database, ports, pause_seconds=0.25):
         self.library, self.settings = name, settings
         self.name = "%s by %s, with %s" % (name, route, settings)
         self.sent, self.done, self.lines = [], set(), []
+        self.repeated = set()  # jobs that have run more than once
         self.process = subprocess.Popen(
             [*COMMANDS[name], route, settings, str(database), *map(str, ports)], cwd=DRIVERS,
-            env={**os.environ, **environment_of(name)}, stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
+            env={**os.environ, **environment_of(name), "PAUSE_SECONDS": str(pause_seconds)},
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+            errors="replace")
         self.reader = threading.Thread(target=self.read, daemon=True)
         self.reader.start()
 
     def read(self):
         for line in self.process.stdout:
             word, _, number = line.strip().partition(" ")
-            if word in ("sent", "done") and number.isdigit():
-                (self.sent.append if word == "sent" else self.done.add)(int(number))
-            else:
+            if word not in ("sent", "done") or not number.isdigit():
                 self.lines.append(line)
+            elif word == "sent":
+                self.sent.append(int(number))
+            elif int(number) in self.done:
+                self.repeated.add(int(number))
+            else:
+                self.done.add(int(number))
 
     def works_since(self, count):
         """Whether it has sent jobs of both kinds after the first `count`, and has run one."""
@@ -105,3 +115,9 @@ class Driver:
         self.reader.join()
         self.process.stdin.close()
         self.process.stdout.close()
+
+
+def wait_for(drivers, condition, what, seconds=30):
+    """Asks each driver every time. A failure shows those that do not meet the condition."""
+    wait_until(lambda: all([condition(driver) for driver in drivers]), seconds,
+               lambda: "\n".join([what, *(one.report() for one in drivers if not condition(one))]))

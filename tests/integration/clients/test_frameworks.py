@@ -12,9 +12,9 @@ import frameworks
 import one_shard
 import voters
 from eirtest import wait_until
-from frameworks import Driver, RoundRobin
+from frameworks import Driver, RoundRobin, wait_for
 
-RECOVERY_SECONDS = 30
+LIBRARIES = ("celery", "redis-py", "sidekiq", "bullmq", "ioredis", "node-redis")
 # Its worker waits for BRPOP without any timeout, so only the end of its connection wakes it.
 WAITS_FOR_FROZEN_PRIMARY = "celery"
 
@@ -38,17 +38,11 @@ class Frameworks(one_shard.TestCase):
             wait_until(lambda: client.call("WAIT", 2, 1000) == 2, what="the replicas have all")
         return primary, [node for node in self.nodes if node is not primary]
 
-    def wait_for(self, drivers, condition, what):
-        try:
-            wait_until(lambda: all(map(condition, drivers)), RECOVERY_SECONDS, what)
-        except AssertionError:
-            self.fail("\n".join([what, *(one.report() for one in drivers if not condition(one))]))
-
     def wait_working(self, when, drivers=None):
         began = time.monotonic()
         counts = {driver: len(driver.sent) + 1 for driver in self.drivers}  # one may be on its way
-        self.wait_for(drivers or self.drivers, lambda driver: driver.works_since(counts[driver]),
-                      "all work " + when)
+        wait_for(drivers or self.drivers, lambda driver: driver.works_since(counts[driver]),
+                 "all work " + when)
         print("All work %s: %.1f s" % (when, time.monotonic() - began))
         return counts
 
@@ -115,10 +109,10 @@ class Frameworks(one_shard.TestCase):
             self.assertTrue(self.replicated[driver])
             self.assertFalse(self.replicated[driver] & driver.done)
             has_run_all(driver)
-        self.wait_for(self.drivers, has_run_all, "all replicated jobs have run")
+        wait_for(self.drivers, has_run_all, "all replicated jobs have run")
 
     def test_they_go_on_and_lose_no_replicated_job(self):
-        missing = {name: frameworks.why_missing(name) for name in frameworks.COMMANDS}
+        missing = {name: frameworks.why_missing(name) for name in LIBRARIES}
         for name, why in missing.items():
             if why:
                 with self.subTest(name):

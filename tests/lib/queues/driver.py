@@ -29,7 +29,7 @@ def start(send, release):
         for number in itertools.count(1):
             if persist(send, "live" if number % 2 else "held", number):
                 say("sent", number)
-            time.sleep(0.25)
+            time.sleep(float(os.environ["PAUSE_SECONDS"]))
 
     def obey():
         for _ in sys.stdin:

@@ -78,6 +78,6 @@ const libraries = {
             await send(number % 2 ? 'live' : 'held', number);
             console.log(`sent ${number}`);
         });
-        await sleep(250);
+        await sleep(process.env.PAUSE_SECONDS * 1000);
     }
 })();

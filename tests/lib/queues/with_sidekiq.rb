@@ -33,7 +33,7 @@ Sidekiq.default_configuration.on(:startup) do
         number.odd? ? Job.perform_async(number) : Job.perform_in(86_400, number)
         $stdout.write("sent #{number}\n")
       end
-      sleep 0.25
+      sleep Float(ENV['PAUSE_SECONDS'])
     end
   end
   Thread.new do

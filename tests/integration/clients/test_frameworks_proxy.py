@@ -1,0 +1,126 @@
+"""Unmodified job queues and caches share one address of a sharded cluster, while it scales out and
+in and loses a primary. The address is plain round robin over the proxy-port of all nodes."""
+import os
+import subprocess
+import time
+
+import eirtest
+import frameworks
+import planner
+import proxies
+import voters
+from eirtest import wait_until
+from frameworks import Driver, RoundRobin, wait_for
+from node_libraries import SCRIPTS, modules
+
+# A shard gives away its highest slots, and these databases are among them.
+QUEUES = {"sidekiq": 6, "celery": 14, "rq": 7, "bullmq": 15}
+DATABASES = {**QUEUES, "django": proxies.SPLIT, "rails": proxies.SPLIT}
+SOCKET_IO = ("ioredis@5.11.1", "socket.io@4.8.4", "@socket.io/redis-adapter@8.3.0")
+
+
+class Applications(proxies.ProxyCase):
+    def form_with_spares(self):
+        """The members with the highest names are the ones that a scale-in empties."""
+        self.cluster = self.new_cluster(2, 2)
+        for number, node in enumerate(self.cluster.nodes):
+            node.options["cluster-member-name"] = "eir-%d" % number
+        self.cluster.start()
+        for number in range(4, 8):
+            self.join(self.cluster, cluster_member_name="eir-%d" % number)
+        self.settle(self.cluster)
+
+    def owners(self):
+        return {name: self.cluster.primary_of(proxies.pinned_slot(database))
+                for name, database in QUEUES.items()}
+
+    def wait_working(self, when):
+        """Each runs a job that it sends from now on. Returns how many it had sent before."""
+        began = time.monotonic()
+        counts = {driver: len(driver.sent) + 1 for driver in self.drivers}  # one may be on its way
+        wait_for(self.drivers, lambda driver: driver.works_since(counts[driver]),
+                 "all work " + when, 60)
+        print("All work %s: %.1f s" % (when, time.monotonic() - began))
+        return counts
+
+    def scale(self, shards):
+        before = self.owners()
+        planner.order(self.cluster.nodes[0], "SCALE", "SHARDS", shards, "REPLICAS", 1)
+        self.expect_shape(self.cluster, shards, 1)
+        self.wait_working("on %d shards" % shards)
+        stayed = [name for name, owner in self.owners().items() if owner is before[name]]
+        self.assertEqual(stayed, [], "these queues have not moved")
+
+    def check_jobs_run_once(self, jobs):
+        """Releases the jobs that wait in the cluster. `jobs` has a set for each driver."""
+        released = {}
+
+        def has_run_all(driver):
+            if time.monotonic() > released.get(driver, 0) + 2:  # a release may meet an error
+                released[driver] = time.monotonic()
+                driver.release()
+            return jobs[driver] <= driver.done
+        wait_for(self.drivers, has_run_all, "all jobs have run", 60)
+        for driver in self.drivers:
+            self.assertEqual(driver.repeated & jobs[driver], set(), driver.name)
+
+    def kill_primary(self):
+        """Returns the jobs that a crash may lose or repeat: those sent after the last that is known
+        to be replicated, and before a replica has taken over. One being popped is among them."""
+        # Workers take jobs in order, so they are then done with the jobs before these counts.
+        first = self.wait_working("before the crash")
+        victim = self.owners()["sidekiq"]
+        heir, = self.cluster.replicas_of(victim)
+        with proxies.connect(victim, QUEUES["sidekiq"]) as client:
+            self.assertEqual(client.pipeline([("INCR", "barrier"), ("WAIT", 1, 0)]), [1, 1])
+        victim.kill()
+        wait_until(lambda: voters.is_primary(heir), what="the replica takes over")
+        last = self.wait_working("after the crash")
+        return {driver: set(driver.sent[first[driver]:last[driver]]) for driver in self.drivers}
+
+    def test_queues_and_caches_go_on_through_scaling_and_a_crash(self):
+        for why in filter(None, map(frameworks.why_missing, DATABASES)):
+            self.skipTest("skipped: " + why)
+        self.form_with_spares()
+        balancer = self.enterContext(RoundRobin(list(map(proxies.proxy_port, self.cluster.nodes))))
+        self.drivers = []
+        for name, database in DATABASES.items():
+            self.drivers.append(Driver(name, "address", "defaults", database, [balancer.port],
+                                       pause_seconds=0.04))
+            self.addCleanup(self.drivers[-1].cleanup)
+        self.wait_working("once loaded")
+
+        closed, said = balancer.closed_count, [len(driver.lines) for driver in self.drivers]
+        self.scale(4)
+        self.scale(2)
+        self.assertEqual([line for driver, count in zip(self.drivers, said)
+                          for line in driver.lines[count:]], [], "errors while scaling")
+        self.assertEqual(balancer.closed_count, closed, "nodes closed connections while scaling")
+        for driver in self.drivers:
+            sent = list(driver.sent)
+            self.assertEqual(sent, list(range(1, len(sent) + 1)), driver.report())
+
+        in_doubt = self.kill_primary()
+        self.assertGreater(balancer.closed_count, closed)
+        jobs = {driver: set(driver.sent) - in_doubt[driver] for driver in self.drivers}
+        for driver in self.drivers:
+            self.assertFalse([number for number in list(driver.done) if number % 2 == 0])
+        self.check_jobs_run_once(jobs)
+        for driver in self.drivers:
+            print("%s: %d jobs ran once; of %d around the crash, %d were lost and %d repeated" % (
+                driver.library, len(jobs[driver]), len(in_doubt[driver]),
+                len(in_doubt[driver] - driver.done), len(driver.repeated)))
+
+    def test_socket_io_servers_find_each_other_through_different_nodes(self):
+        folder = modules(SOCKET_IO)
+        if folder is None:
+            self.skipTest("skipped: npm, or its registry, is missing")
+        ports = [str(proxies.proxy_port(node)) for node in self.form(3, 1).nodes]
+        done = subprocess.run(["node", os.path.join(SCRIPTS, "socket_io.js"), *ports], check=False,
+                              env=dict(os.environ, NODE_PATH=os.path.join(folder, "node_modules")),
+                              capture_output=True, text=True, timeout=60 * eirtest.PATIENCE)
+        self.assertEqual(done.stdout.splitlines(), ["1 2", "0 2", "0 1"], done.stderr)
+
+
+if __name__ == "__main__":
+    eirtest.main()
