@@ -11,23 +11,23 @@ import rq
 from driver import DATABASE, HOST, PORTS, persist, start
 
 client = redis.Redis(HOST, int(PORTS[0]), int(DATABASE))
-urgent, usual = (rq.Queue(name, connection=client) for name in ("urgent", "usual"))
+held, live = (rq.Queue(name, connection=client) for name in ("held", "live"))
 
 
 def send(kind, number):
     if kind == "live":
-        while urgent.count > 2:  # a job takes many round trips, so a busy machine falls behind
+        while live.count > 2:  # a job takes many round trips, so a busy machine falls behind
             time.sleep(0.05)
-        urgent.enqueue("driver.say", "done", number)
+        live.enqueue("driver.say", "done", number)
     else:
-        usual.enqueue_in(datetime.timedelta(days=1), "driver.say", "done", number)
+        held.enqueue_in(datetime.timedelta(days=1), "driver.say", "done", number)
 
 
 def release():
-    for job in usual.scheduled_job_registry.get_job_ids():
-        usual.scheduled_job_registry.requeue(job)
+    for job in held.scheduled_job_registry.get_job_ids():
+        held.scheduled_job_registry.requeue(job)
 
 
 start(send, release)
-while True:
-    persist(lambda: rq.SimpleWorker([urgent, usual], connection=client).work(logging_level="ERROR"))
+while True:  # it empties the first queue first, or live jobs could starve the released ones
+    persist(lambda: rq.SimpleWorker([held, live], connection=client).work(logging_level="ERROR"))
