@@ -4,6 +4,7 @@
 #include "base/error_text.h"
 #include "base/number.h"
 #include "commands/unsupported.h"
+#include "engine/engine.h"
 #include "persist/aof/foreign.h"
 #include "persist/entry_commands.h"
 
@@ -49,6 +50,9 @@ static struct json_limits limits_of(const struct call *call)
     if (call_is_replayed(call)) return JSON_LIMITS_WIDEST;
     const struct value_rules *rules = keyspace_value_rules(call->keyspace);
     size_t size_max = rules->json_size_max == 0 ? JSON_SIZE_MAX : rules->json_size_max;
+    /* One short write to many matches could otherwise take many times maxmemory. */
+    size_t memory_max = engine_settings(call->engine)->memory_max;
+    if (memory_max != 0) size_max = MIN(size_max, MAX(memory_max, MIB));
     return (struct json_limits){ MIN(rules->json_depth_max, (unsigned)JSON_DEPTH_MAX),
                                  MIN(size_max, JSON_SIZE_MAX) };
 }

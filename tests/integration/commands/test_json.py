@@ -90,6 +90,11 @@ class Commands(eirtest.TestCase):
         wait_until(lambda: self.client.info("modules")["json_num_documents"] in (0, "0"))
         self.assertEqual(int(self.client.info("modules")["json_total_memory_bytes"]), 0)
 
+    def test_no_write_makes_a_document_larger_than_maxmemory(self):
+        client = self.start_server(maxmemory="20mb").client()
+        client.call("JSON.SET", "d", "$", text([0] * 10000))
+        self.assertEqual(client.ask("JSON.SET", "d", "$[*]", text("x" * 4000)).code, "LIMIT")
+
     def test_a_write_that_fails_changes_nothing(self):
         before = {"n": [1, 1e308], "a": [[1, 2, 3], []], "rows": ROWS, "o": {}}
         self.client.call("JSON.SET", "d", "$", text(before))
