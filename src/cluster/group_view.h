@@ -28,8 +28,8 @@ struct group_view {
         struct node_id id;
         bool is_reachable;
     } voters[VOTERS_MAX];
-    uint64_t rescue_ballot;              /* the highest that this node has voted for; 0: none */
-    uint64_t recoveries;                 /* promotions of this node by recovery, in this run */
+    uint64_t rescue_ballot; /* the highest that this node has voted for; 0: none */
+    uint64_t recoveries;    /* promotions of this node by recovery, in this run */
     /* The version of the tenure whose writes this node had all when it last asked to be promoted.
      * 0: it was no planned failover. */
     uint64_t paused_tenure;

@@ -51,8 +51,9 @@ static struct json_limits limits_of(const struct call *call)
     const struct value_rules *rules = keyspace_value_rules(call->keyspace);
     size_t size_max = rules->json_size_max == 0 ? JSON_SIZE_MAX : rules->json_size_max;
     /* One short write to many matches could otherwise take many times maxmemory. */
-    size_t memory_max = engine_settings(call->engine)->memory_max;
-    if (memory_max != 0) size_max = MIN(size_max, MAX(memory_max, MIB));
+    const struct engine_settings *settings = engine_settings(call->engine);
+    if (settings->memory_max != 0) size_max = MIN(size_max, MAX(settings->memory_max, MIB));
+    size_max = MIN(size_max, (size_t)settings->bulk_size_max); /* a slot move sends it whole */
     return (struct json_limits){ MIN(rules->json_depth_max, (unsigned)JSON_DEPTH_MAX),
                                  MIN(size_max, JSON_SIZE_MAX) };
 }

@@ -69,7 +69,8 @@ static const char *advice_on_value(const struct config_row *row, struct bytes va
     if (value.size == 0) return NULL;
     if (bytes_equal(value, BYTES("=")))
         return "A space stands between an option and its value, not '='.";
-    if (row->kind->takes_many && row->kind != &config_database_set && bytes_index_of(value, ',') >= 0)
+    if (row->kind->takes_many && row->kind != &config_database_set &&
+        bytes_index_of(value, ',') >= 0)
         return "Values are separated by spaces, not by commas.";
     if (!is_argument) return value.data[0] == '#' ? "A comment needs a line of its own." : NULL;
     if (value.size > 1 && value.data[0] == '-' && isalpha((unsigned char)value.data[1]))

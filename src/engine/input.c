@@ -69,8 +69,13 @@ void input_update_flow(struct engine *engine, struct session *session)
 {
     size_t unread = session_unread(session);
     if (unread == 0) buffer_trim(&session->input, INPUT_KEPT);
-    bool is_full = unread >= (session->is_full ? UNREAD_LOW : UNREAD_FULL) &&
-                   unread >= session->parser.needed; /* else the request needs more input */
+    size_t limit = session->is_full ? UNREAD_LOW : UNREAD_FULL;
+    /* The end of a connection comes behind its input. Unseen, a dead client would pop an element.
+     */
+    if (session->blocked.reason == BLOCK_KEYS || session->intercept.is_blocked)
+        limit = MAX(limit, engine->settings.query_buffer_max / 2);
+    bool is_full =
+        unread >= limit && unread >= session->parser.needed; /* else the request needs more input */
     if (is_full == session->is_full) return;
     session->is_full = is_full;
     if (!list_link_is_in(&session->flow_link)) list_append(&engine->flow, &session->flow_link);

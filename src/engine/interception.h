@@ -22,6 +22,7 @@ struct interception {
     /* ORIGIN_PROXY_PORT */
     uint32_t forwarded_count; /* requests whose replies are not in the output yet */
     size_t reply_bytes;       /* of those replies, as far as they have come */
+    bool is_blocked;          /* that request is a blocking command */
 
     /* ORIGIN_HOP, of the current request */
     bool has_slot; /* if it names no key, it runs only where `slot` is served */

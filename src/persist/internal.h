@@ -139,6 +139,7 @@ struct rdb_codec {
      * this build has no such type yet. */
     enum rdb_token (*step)(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
     bool is_one_string; /* and written today: worth stepping over for snapshot_prefetch */
+    bool is_json;
 };
 
 struct rdb_decoder {

@@ -191,9 +191,9 @@ static enum rdb_token step_0(struct rdb_decoder *decoder, struct rdb_cursor *cur
 const struct rdb_codec *rdb_json_codec(uint64_t id)
 {
     static const struct rdb_codec codecs[] = {
-        [0] = { "JSON document of RedisJSON 1", "m", step_0 },
-        [2] = { "JSON document of early RedisJSON 2", "m", step_2 },
-        [ENCODING_WRITTEN] = { "JSON document", "m", step_3 },
+        [0] = { "JSON document of RedisJSON 1", "m", step_0, .is_json = true },
+        [2] = { "JSON document of early RedisJSON 2", "m", step_2, .is_json = true },
+        [ENCODING_WRITTEN] = { "JSON document", "m", step_3, .is_json = true },
     };
     uint64_t encoding = id - RDB_JSON_ID;
     return encoding < COUNT_OF(codecs) && codecs[encoding].step != NULL ? &codecs[encoding] : NULL;

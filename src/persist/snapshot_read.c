@@ -492,7 +492,8 @@ static void tell_record(struct snapshot_reader *reader, const struct rdb_cursor 
                                       .expiry_ms = reader->expiry_ms,
                                       .type = value->type,
                                       .text = value->text,
-                                      .object = value->object };
+                                      .object = value->object,
+                                      .is_json = reader->codec->is_json };
     record.slot = snapshot_reader_slot(reader, record.key);
     if (reader->codec->step == NULL) record.unsupported_type = reader->unsupported_type;
     if (reader->state == READER_SKIP) record.skipped_size = reader->skip.size;

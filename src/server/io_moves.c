@@ -24,10 +24,9 @@ struct leaving {
 /* Links between nodes stay: their order of sends and their latency are part of the guarantees. */
 static bool may_move(const struct connection *connection)
 {
-    bool is_of_application = connection->kind == CONNECTION_CLIENT ||
-                             connection->kind == CONNECTION_RELAYED ||
-                             connection->kind == CONNECTION_PROXIED ||
-                             connection_kind_is_hop(connection->kind);
+    bool is_of_application =
+        connection->kind == CONNECTION_CLIENT || connection->kind == CONNECTION_RELAYED ||
+        connection->kind == CONNECTION_PROXIED || connection_kind_is_hop(connection->kind);
     return is_of_application && connection->is_up && !connection->stays_on_main;
 }
 

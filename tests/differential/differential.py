@@ -49,6 +49,8 @@ MEANT = [
     ("client|setname", "'OK'", "Client names cannot contain",
      "a name with a zero byte: Valkey looks at what stands before it"),
     ("script|help", "DEBUG", "FORCE", "no debugger, and KILL FORCE"),
+    ("acl|help", "DELUSER", "DELROLE", "subcommands of Valkey 9.2"),
+    ("config|help", "REWRITE", "INFO", "subcommands of Valkey 9.2"),
     ("cluster|help", "FAILOVER", "SERVE-EMPTY", "orders that only we have"),
     (None, "CROSSSLOT", "value is not an integer or out of range",
      "a count of keys that is no number: Valkey takes the digits before"),

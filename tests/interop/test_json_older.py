@@ -137,11 +137,14 @@ class Older:
         cluster = self.form([None, self.program()], shards=1, replicas=1)
         ours, older = cluster.nodes
         words = [eirtest.eir_cli(), "--cluster", "restore", "127.0.0.1:%d" % ours.port,
-                 os.path.join(SAMPLES, "snapshot", "dump.rdb"), "--cluster-yes"]
+                 os.path.join(SAMPLES, "snapshot", "dump.rdb"), "--cluster-yes",
+                 "--cluster-flush", "127.0.0.1:%d" % ours.port]
+        wait_until(lambda: ours.call("SET", "precious", 1))
         done = subprocess.run(words, capture_output=True, text=True, timeout=60, check=False)
         self.assertIn("cannot hold JSON", done.stdout + done.stderr)
         self.assertNotEqual(done.returncode, 0)
         self.assertEqual(ours.client().info("modules")["json_num_documents"], "0")
+        self.assertEqual(ours.call("GET", "precious"), b"1")
         wait_until(lambda: is_linked(older), 20)
 
 

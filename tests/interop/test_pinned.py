@@ -20,7 +20,7 @@ class Older:
         self._servers += cluster.nodes
         for node, program in zip(cluster.nodes, programs):
             if program is None:
-                node.options[OPTION] = "1"
+                node.options.update({OPTION: "1", "cluster-databases": 1})
         return cluster.start().nodes
 
     def test_it_refuses_the_files(self):

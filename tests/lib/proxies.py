@@ -76,9 +76,9 @@ class Appender(threading.Thread):
         while not self.ends.is_set() and self.failure is None:
             eirtest.pace()
             numbers = range(self.count, self.count + 20)
+            requests = [("RPUSH", self.keys[number % len(self.keys)], number) for number in numbers]
             try:
-                replies = self.client.pipeline([("RPUSH", self.keys[number % len(self.keys)], number)
-                                                for number in numbers])
+                replies = self.client.pipeline(requests)
             except OSError as error:
                 self.failure = error
                 return

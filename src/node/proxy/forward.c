@@ -15,6 +15,8 @@
 
 /* When the node stops, a request that has no primary delays that for so long. */
 #define LEAVING_WAIT_MS 500
+/* A read is sent again after so many lost hops. */
+#define LOSSES_MAX 3
 
 static void hop_opened(struct node *node, struct proxy_hop *hop);
 static bool hop_take(struct node *node, struct proxy_hop *hop, struct bytes reply);
@@ -46,7 +48,9 @@ static void release_request(struct node *node, struct proxy_client *client,
     if (kept > 0) count_kept(node, client, -(int64_t)kept);
     client->session->held_bytes -= request->size;
     client->session->intercept.forwarded_count--;
+    client->session->intercept.is_blocked = false;
     client->has_turn = false;
+    client->loss_count = 0;
     proxy_request_destroy(request);
 }
 
@@ -54,6 +58,7 @@ static void admit_request(struct proxy_client *client, const struct proxy_reques
 {
     client->session->held_bytes += request->size;
     client->session->intercept.forwarded_count++;
+    client->session->intercept.is_blocked = request->flags & FORWARD_BLOCKS;
 }
 
 static bool is_heard(const struct proxy_client *client, const struct proxy_request *request)
@@ -401,13 +406,15 @@ static void hop_buffered(struct node *node, struct proxy_hop *hop)
     count_buffered(node, hop, hop->link->input.capacity);
 }
 
-/* The last part that must not be sent again. Reads before it would see what was sent after them. */
+/* The last part that must not be sent again. Reads before it would see what was sent after them.
+ * A read that keeps losing its hop is probably the cause, as by an output limit. */
 static const struct part *last_in_doubt(const struct proxy_hop *hop)
 {
     const struct part *last = NULL;
+    bool is_final = hop->is_ending || hop->client->loss_count >= LOSSES_MAX;
     LIST_EACH(&hop->sent, struct part, part, link)
     {
-        if (hop->is_ending || part->request->flags & (FORWARD_WRITES | FORWARD_ONCE)) last = part;
+        if (is_final || part->request->flags & (FORWARD_WRITES | FORWARD_ONCE)) last = part;
     }
     return last;
 }
@@ -425,6 +432,7 @@ static void hop_ended(struct node *node, struct proxy_hop *hop, enum hop_end end
     count_buffered(node, hop, 0);
     if (hop->is_watching && session->watch_count > 0) session->watcher.is_dirty = true;
     if (list_is_empty(&hop->sent)) return;
+    client->loss_count += end == HOP_IN_DOUBT;
     note_why(client, bytes_text(why));
     forward_make_due(node, client);
     if (hop->phase != HOP_OPEN) pipeline_note_stall(pipeline, hop->active_ms);

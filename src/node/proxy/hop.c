@@ -17,8 +17,8 @@
 #define WARN_PERIOD_MS 10000
 #define RESERVE_PART   10 /* of maxclients; less than proxy.c keeps free by closing idle hops */
 
-static const char why_no_key[] = "the nodes have no bus link, or have not proved the same "
-                                 "cluster-secret, requirepass or primaryauth";
+static const char why_no_key[] = "the nodes have not proved the same cluster-secret, requirepass "
+                                 "or primaryauth";
 
 bool proxy_may_warn(struct node *node)
 {
@@ -69,11 +69,12 @@ bool proxy_hops_have_room(const struct node *node)
     return !clients_exceed_limit(node, reserve + 1);
 }
 
-static const char *why_no_attempt(struct node *node, struct proxy_peer *peer)
+static const char *why_no_attempt(struct node *node, struct proxy_peer *peer, bool is_linked)
 {
     if (node->clock.now_ms < peer->retry_ms) return peer->failure;
     if (clients_exceed_limit(node, 1)) return "the node of proxy-port has reached maxclients";
-    return relay_find_key(node, &peer->id, &peer->asked_ms) == NULL ? why_no_key : NULL;
+    if (relay_find_key(node, &peer->id, &peer->asked_ms) != NULL) return NULL;
+    return is_linked ? why_no_key : "the primary is down, or its bus port cannot be reached";
 }
 
 struct proxy_hop *proxy_hop_create(struct node *node, struct proxy_peer *peer,
@@ -81,10 +82,12 @@ struct proxy_hop *proxy_hop_create(struct node *node, struct proxy_peer *peer,
 {
     const struct config *config = node->config;
     ptrdiff_t index = cluster_peer_find(node->cluster, &peer->id);
-    *why = index < 0 ? "the node was removed from the cluster" : why_no_attempt(node, peer);
-    if (*why != NULL) return NULL;
+    *why = "the node was removed from the cluster";
+    if (index < 0) return NULL;
     struct cluster_peer_view view;
     cluster_peer_view(node->cluster, (size_t)index, &view);
+    *why = why_no_attempt(node, peer, view.is_connected);
+    if (*why != NULL) return NULL;
     struct address address = address_of(node, &view, peer->is_myself);
     bool is_tls = config->tls_replication || config->tls_cluster || address.port == 0 ||
                   (client != NULL && names_of(client)->is_tls);
@@ -295,7 +298,10 @@ static void take_answer(struct node *node, struct proxy_hop *hop)
     enum relay_read result = relay_answer_read(input, &answer);
     if (result == RELAY_READ_MORE) return;
     bool is_read = result == RELAY_READ_DONE;
-    if (is_read && answer.is_error && !bytes_starts_with(answer.text, BYTES("ERR unknown"))) {
+    bool is_refused = is_read && answer.is_error &&
+                      !bytes_starts_with(answer.text, BYTES("ERR unknown")) &&
+                      !bytes_starts_with(answer.text, BYTES("NOAUTH"));
+    if (is_refused) {
         bool has_code = bytes_starts_with(answer.text, BYTES(RELAY_AGAIN));
         fail_attempt(node, hop, bytes_from(answer.text, has_code ? strlen(RELAY_AGAIN) : 0));
     } else if (hop->phase == HOP_INTRODUCED && bytes_starts_with(input, RELAY_ACCEPTED)) {

@@ -112,6 +112,7 @@ struct proxy_client {
     uint32_t awaited_flags;   /* of the request that waits for room in the pipeline */
     uint64_t state_version;   /* rises when the session may have changed */
     uint64_t checked_version; /* at which its user was last found to be known everywhere */
+    unsigned loss_count;      /* of hops with outstanding parts, since its last reply */
     bool has_changed_settings;
     bool has_turn;            /* it may open hops, until its next reply */
     char why[PROXY_WHY_SIZE]; /* a part has last come back */

@@ -85,6 +85,7 @@ static const struct {
     { "config|get",      { .kind = ROUTE_HERE, QUEUED } },
     { "module|list",     { .kind = ROUTE_HERE, QUEUED } },
     { "lolwut",          { .kind = ROUTE_HERE, QUEUED } },
+    { "client|getname",  { .kind = ROUTE_CONNECTION, QUEUED } },
     { "cluster|keyslot", { .kind = ROUTE_HERE, QUEUED } },
     { "acl|list",        { .kind = ROUTE_HERE, QUEUED } },
     { "acl|users",       { .kind = ROUTE_HERE, QUEUED } },

@@ -32,7 +32,7 @@ struct follow {
     time_ms log_error_ms;  /* stream_errors.c: earliest time of the next log line */
     time_ms log_skip_ms;   /* the same for skipped writes */
     struct database_set disputed_by_shards; /* pinned.c */
-    time_ms log_misfit_ms; /* pinned.c: the same for refused replicas */
+    time_ms log_misfit_ms;                  /* pinned.c: the same for refused replicas */
     bool has_panicked;
     bool syncs_always; /* commit_syncs_always, as of the last turn */
     bool has_own_id; /* it forked its replication id at startup, and has not been a replica since */

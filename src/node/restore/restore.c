@@ -31,6 +31,7 @@
 #include "node/core/events.h"
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
+#include "node/repl/json.h"
 #include "node/restore/part.h"
 #include "node/snapshot/snapshots.h"
 #include "persist/snapshot.h"
@@ -219,6 +220,16 @@ static bool run_check(struct call *call, struct restore *restore)
 static bool run_version(struct call *call, struct restore *restore)
 {
     reply_integer(call, STEPS_VERSION);
+    return true;
+}
+
+/* Asked before anything is deleted. */
+static bool run_documents(struct call *call, struct restore *restore)
+{
+    if (json_has_unfit_replica(node_of(call)))
+        reply_error(call, error_json_unfit_replica);
+    else
+        reply_ok(call);
     return true;
 }
 
@@ -419,6 +430,7 @@ static const struct subcommand {
 } subcommands[] = {
     { "version", run_version, 2, 2, FOR_ALL },
     { "check", run_check, 3, UINT32_MAX, FOR_ALL },
+    { "documents", run_documents, 2, 2, FOR_ALL },
     { "measure", run_measure, 2, 2, FOR_ALL },
     { "fits", run_fits, 2, 2, FOR_DRY_RUN },
     { "close", run_close, 4, 5, FOR_ALL },

@@ -84,6 +84,7 @@ static void see_record(struct part_survey *part, const struct snapshot_record *r
         survey->stray_count++;
         return;
     }
+    survey->has_documents |= record->is_json;
     part->key_count++;
     survey->key_count++;
     if (record->expiry_ms != EXPIRY_NONE && record->expiry_ms <= survey->wall_ms)

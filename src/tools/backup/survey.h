@@ -35,6 +35,7 @@ struct survey {
     size_t part_count;
     uint64_t key_count, expired_count; /* the first includes the second */
     uint64_t stray_count;              /* keys in a part that does not name their slot */
+    bool has_documents;
     uint64_t last_database;
     struct database_set pinned, ordinary; /* the databases with keys, as far as a set has room */
     /* Estimated memory of each slot's keys. It lacks the overhead of elements, so it is low. */

@@ -50,6 +50,30 @@ static bool accepts_types(struct restore *restore)
     return skips;
 }
 
+static bool refuse_older(struct restore *restore, const struct target *target, const char *what)
+{
+    console_print(restore->console, CONSOLE_BAD,
+                  "[ERR] The backup has %s, which node %s cannot hold. Upgrade it first.\n", what,
+                  target->server->address);
+    return false;
+}
+
+static bool accepts_new_data(struct restore *restore)
+{
+    const struct survey *survey = restore->source.survey;
+    TARGETS_EACH(&restore->targets, target)
+    {
+        if (!target->has_new_steps && !database_set_is_empty(&survey->pinned))
+            return refuse_older(restore, target, "pinned databases");
+        if (!survey->has_documents) continue;
+        if (target->has_new_steps && !target_step(&restore->targets, target, "DOCUMENTS", -1))
+            return false;
+        if (!target->has_new_steps && left_out_ask(target->server) != SKIPPING_ON)
+            return refuse_older(restore, target, "JSON documents");
+    }
+    return true;
+}
+
 static bool may_flush(struct restore *restore)
 {
     const char *name = restore->run->options->flush;
@@ -438,7 +462,7 @@ static bool run_restore(struct restore *restore)
         return finish_earlier(restore);
     if (!may_flush(restore) || !has_databases(restore) || !plan_pinned(restore)) return false;
     if (!has_rights(restore) || !takes_libraries(restore) || !accepts_types(restore)) return false;
-    if (!restore_room_check(&restore->targets, source)) return false;
+    if (!accepts_new_data(restore) || !restore_room_check(&restore->targets, source)) return false;
 
     console_print(restore->console, CONSOLE_TITLE, ">>> Closing %s to clients, and loading\n",
                   restore->targets.is_cluster ? "the cluster" : "the server");

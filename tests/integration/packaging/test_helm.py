@@ -222,9 +222,9 @@ class Start(eirtest.TestCase):
             except urllib.error.HTTPError:
                 return False
 
-        first, *_ = start("eir-0")
+        first, first_proxy_port, _ = start("eir-0")
         start("eir-1", first.port)
-        wait_until(lambda: first.client(password="a").call("SET", "a", 1))
+        wait_until(lambda: eirtest.Client(first_proxy_port, password="a").call("SET", "a", 1))
         spare, proxy_port, http_port = start("eir-2", first.port)
         wait_until(lambda: is_ready(http_port), what="the new pod is ready")
         self.assertIn("eir_consensus:on", spare.client(password="a").text("CLUSTER", "INFO"))

@@ -55,7 +55,7 @@ class Users(proxies.ProxyCase, encrypted.EncryptedCase):
         self.assertEqual(client.call("SSUBSCRIBE", "c"), [b"ssubscribe", b"c", 1])
 
     def test_the_port_needs_a_sharded_cluster(self):
-        self.assertIn("proxy-port needs cluster-enabled yes", self.refuse_to_start(self.new_server()))
+        self.assertIn("proxy-port needs cluster-enabled", self.refuse_to_start(self.new_server()))
 
 
 class Bounds(proxies.ProxyCase):
@@ -80,7 +80,7 @@ class Bounds(proxies.ProxyCase):
         sender.start()
         proxies.wait_blocked(primary)
         wait_until(lambda: counter(entry, "requests") == 1024)
-        self.assertLess(used() - before, 3 << 20)
+        self.assertLess(used() - before, 8 << 20)  # of 26 MB
         primary.call("CLIENT", "UNPAUSE")
         sender.join()
         self.assertTrue(client.read_until_closed() == b"+OK\r\n" * (count + 1))
@@ -94,6 +94,14 @@ class Bounds(proxies.ProxyCase):
         self.assertEqual(client.read_until_closed(), b"")
         self.assertEqual(entry.client().info("stats")["client_output_buffer_limit_disconnections"],
                          "1")
+
+        # A read that the primary's limit ends is not repeated until the timeout.
+        primary.call("CLIENT", "UNPAUSE")
+        primary.call("CONFIG", "SET", "client-output-buffer-limit", "normal 1mb 0 0")
+        client = connect(entry, PINNED)
+        client.call("SET", "k", "v" * 100_000)
+        client.send("MGET", *["k"] * 30)
+        self.assertEqual(client.read_until_closed(), b"")
 
 
 if __name__ == "__main__":

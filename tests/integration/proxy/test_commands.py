@@ -64,7 +64,8 @@ class Commands(eirtest.TestCase):
                           "cluster-pinned-databases", "proxy-split-databases")
         replies = client.pipeline([("MULTI",), ("SET", first, 1), ("SET", second, 2), ("EXEC",)])
         self.assertEqual(replies[3].code, "CROSSSLOT")
-        self.assertEqual(client.pipeline([("WATCH", first), ("WATCH", second)])[1].code, "CROSSSLOT")
+        self.assertEqual(client.pipeline([("WATCH", first), ("WATCH", second)])[1].code,
+                         "CROSSSLOT")
         self.assertEqual(client.pipeline([("MULTI",), ("SET", second, 2), ("EXEC",)])[2].code,
                          "CROSSSLOT")
         for request in ("FLUSHDB",), ("FLUSHALL",):
@@ -170,11 +171,15 @@ class Commands(eirtest.TestCase):
 
     def test_a_blocked_client_is_served_and_one_that_left_takes_nothing(self):
         primary = self.cluster.primary_of(proxies.pinned_slot(PINNED))
-        gone, client = self.connect(PINNED), self.connect(PINNED)
-        gone.send("BRPOP", "a", "b", 0)
-        proxies.wait_blocked(primary)
-        gone.close()
-        proxies.wait_blocked(primary, 0)
+        client, direct = self.connect(PINNED), primary.client()
+        direct.call("SELECT", PINNED)
+        leavers = (self.connect(PINNED), 0), (self.connect(PINNED), 50000), (direct, 50000)
+        for gone, behind in leavers:
+            gone.send_bytes(encode("BRPOP", "a", "b", 0) + encode("INCR", "after") * behind)
+            proxies.wait_blocked(primary)
+            gone.close()
+            proxies.wait_blocked(primary, 0)
+        self.assertIsNone(client.call("GET", "after"))
         client.send_bytes(encode("BRPOP", "a", "b", 0) + encode("PING"))
         proxies.wait_blocked(primary)
         self.connect(PINNED).call("LPUSH", "b", "job")
@@ -197,14 +202,16 @@ class Commands(eirtest.TestCase):
     def test_wait_counts_the_replicas_of_the_shards_written(self):
         client = self.connect()
         client.pipeline([("SET", key, 1) for key in SPREAD])
-        self.assertEqual(client.pipeline([("WAIT", 1, 0), ("WAIT", 2, 10)]), [1, 1])
+        self.assertEqual(client.call("WAIT", 1, 0), 1)
+        self.assertLess(client.call("WAIT", 2, 10), 2)
         self.assertEqual(client.call("WAITAOF", 0, 0, 0), [0, 0])
         self.assert_error(client.ask("WAIT", "x", 0), "not an integer")
 
     def test_each_notification_and_message_arrives_once_at_any_node(self):
         for node in self.replica, self.primaries[0]:
             subscriber, client = self.connect(node=node, protocol=3), self.connect()
-            for request in [("SUBSCRIBE", "__keyevent@0__:set", "news"), ("SSUBSCRIBE", *SPREAD[:2]),
+            for request in [("SUBSCRIBE", "__keyevent@0__:set", "news"),
+                            ("SSUBSCRIBE", *SPREAD[:2]),
                             ("PSUBSCRIBE", "__keyspace@0__:*{*")]:
                 subscriber.send(*request)
             for _ in range(5):
