@@ -111,7 +111,11 @@ static bool check_triple(struct json_request *request, uint32_t at, struct buffe
     return false;
 }
 
+/* To take itself back, a rehearsal may keep as much as a document may have, or this. */
+#define UNDO_SIZE_LEAST (16 * MIB)
+
 struct rehearsed {
+    size_t total_size; /* of its inverse and all earlier ones */
     struct entry *entry;
     struct json_plan inverse;
 };
@@ -130,9 +134,16 @@ static bool rehearse_triple(struct json_request *request, uint32_t at, struct bu
     if (request->entry == NULL) return true;
     struct rehearsed rehearsed = { .entry = request->entry };
     json_plan_invert(&request->plan, request->document, &rehearsed.inverse);
+    if (undo->size > 0) {
+        struct rehearsed last;
+        memcpy(&last, undo->data + undo->size - sizeof(last), sizeof(last));
+        rehearsed.total_size = last.total_size;
+    }
+    bool has_room = rehearsed.total_size <= MAX(request->plan.limits.size_max, UNDO_SIZE_LEAST);
+    rehearsed.total_size += rehearsed.inverse.texts.size + rehearsed.inverse.edits.size;
     buffer_append(undo, bytes_of(&rehearsed, sizeof(rehearsed)));
     apply_silently(request->entry, &request->plan);
-    return true;
+    return json_is_ok(request->call, has_room ? JSON_OK : JSON_TOO_COSTLY);
 }
 
 static void take_back(struct buffer *undo)

@@ -5,6 +5,7 @@
 #include "base/number.h"
 #include "commands/patterns.h"
 #include "commands/rows.h"
+#include "commands/scan_elements.h"
 #include "engine/intercept.h"
 #include "keyspace/inline.h"
 #include <stdio.h>
@@ -267,20 +268,18 @@ static void clusterscan(struct call *call)
 
 /* --- SCAN -------------------------------------------------------------------------------- */
 
-/* Through the proxy a cursor goes from node to node, and must be exact in JavaScript:
+/* Through the proxy a cursor goes from node to node:
  *
  *    52           38 37                14 13     0
  *   | config epoch  | position in the slot | slot |
  *
- * A position depends on the hash key of a process. With another epoch the slot is begun again. */
-#define EPOCH_SHIFT 38
-#define EPOCH_MASK  0x7fff
+ * With another epoch the slot is begun again. */
 
 /* The position's high bits are its fine ones, so they become zero again after some buckets. */
 static bool scan_to_short_position(struct scan *scan, struct cursor *cursor)
 {
     bool has_more = scan_slots(scan, cursor);
-    for (scan->count = 1; has_more && cursor->place >> EPOCH_SHIFT != 0;)
+    for (scan->count = 1; has_more && cursor->place >> CURSOR_EPOCH_SHIFT != 0;)
         has_more = scan_slots(scan, cursor);
     return has_more;
 }
@@ -289,10 +288,8 @@ static void scan_for_proxy(struct scan *scan)
 {
     struct call *call = scan->call;
     uint32_t db = (uint32_t)call->session->db;
-    uint64_t epoch = engine_permit(call->engine)->config_epoch & EPOCH_MASK;
-    struct cursor cursor = { .slot = (uint32_t)(scan->cursor % SLOT_COUNT) };
-    if (scan->cursor >> EPOCH_SHIFT == epoch)
-        cursor.place = scan->cursor & ((UINT64_C(1) << EPOCH_SHIFT) - 1);
+    struct cursor cursor = { .slot = (uint32_t)(scan->cursor % SLOT_COUNT),
+                             .place = cursor_position(call, scan->cursor) };
     if (keyspace_is_pinned(call->keyspace, db))
         scan->slot = (int32_t)(cursor.slot = pinned_slot(db));
 
@@ -300,7 +297,7 @@ static void scan_for_proxy(struct scan *scan)
     struct output_mark keys = resp_begin(call->writer);
     uint64_t next = 0;
     if (scan_to_short_position(scan, &cursor))
-        next = cursor.place == 0 ? cursor.slot : epoch << EPOCH_SHIFT | cursor.place;
+        next = cursor.place == 0 ? cursor.slot : cursor_with_epoch(call, cursor.place);
     resp_end_array(call->writer, keys, scan->found);
     char text[NUMBER_TEXT_MAX];
     resp_insert_bulk(call->writer, start, bytes_of(text, number_print_unsigned(next, text)));

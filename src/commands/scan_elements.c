@@ -1,9 +1,25 @@
 /* The parts of HSCAN, SSCAN and ZSCAN that are the same. */
 #include "commands/scan_elements.h"
 
+#include "base/ensure.h"
 #include "base/number.h"
+#include "engine/intercept.h"
 
 #define SCAN_COUNT_DEFAULT 10
+#define EPOCH_MASK         0x7fff /* 53 bits in all are exact in JavaScript */
+
+uint64_t cursor_with_epoch(const struct call *call, uint64_t position)
+{
+    ensure(position >> CURSOR_EPOCH_SHIFT == 0);
+    uint64_t epoch = engine_permit(call->engine)->config_epoch & EPOCH_MASK;
+    return epoch << CURSOR_EPOCH_SHIFT | position;
+}
+
+uint64_t cursor_position(const struct call *call, uint64_t cursor)
+{
+    uint64_t position = cursor & ((UINT64_C(1) << CURSOR_EPOCH_SHIFT) - 1);
+    return cursor == cursor_with_epoch(call, position) ? position : 0;
+}
 
 /* Valkey refuses plain negative numbers and takes whatever else strtoull takes. */
 bool scan_cursor_parse(struct call *call, uint32_t index, struct scan_options *options)
@@ -11,9 +27,12 @@ bool scan_cursor_parse(struct call *call, uint32_t index, struct scan_options *o
     int64_t number;
     *options = (struct scan_options){ .count = SCAN_COUNT_DEFAULT };
     bool is_negative = number_parse(call_arg(call, index), &number) && number < 0;
-    if (!is_negative && number_parse_loose(call_arg(call, index), &options->cursor)) return true;
-    reply_error(call, "ERR invalid cursor");
-    return false;
+    if (is_negative || !number_parse_loose(call_arg(call, index), &options->cursor)) {
+        reply_error(call, "ERR invalid cursor");
+        return false;
+    }
+    if (call_origin(call) == ORIGIN_HOP) options->cursor = cursor_position(call, options->cursor);
+    return true;
 }
 
 /* One option; false when an error was answered. */
@@ -59,6 +78,7 @@ void scan_reply_begin(struct call *call, struct scan_reply *reply)
 void scan_reply_end(struct call *call, struct scan_reply *reply, uint64_t cursor, size_t found)
 {
     char text[NUMBER_TEXT_MAX];
+    if (cursor != 0 && call_origin(call) == ORIGIN_HOP) cursor = cursor_with_epoch(call, cursor);
     size_t size = number_print_unsigned(cursor, text);
     resp_end_array(call->writer, reply->elements, found);
     resp_insert_bulk(call->writer, reply->start, bytes_of(text, size));

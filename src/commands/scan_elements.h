@@ -26,4 +26,10 @@ void scan_reply_begin(struct call *call, struct scan_reply *reply);
 void scan_reply_end(struct call *call, struct scan_reply *reply, uint64_t cursor, size_t found);
 void scan_reply_empty(struct call *call);
 
+/* Through the proxy a cursor can reach another process, whose tables have another order. So it has
+ * the config epoch above this bit, and a scan begins again with another epoch. */
+#define CURSOR_EPOCH_SHIFT 38
+uint64_t cursor_with_epoch(const struct call *call, uint64_t position);
+uint64_t cursor_position(const struct call *call, uint64_t cursor); /* 0 for another epoch */
+
 #endif

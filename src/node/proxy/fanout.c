@@ -22,12 +22,13 @@ static struct shard_tenure *find_written(const struct proxy_client *client,
 }
 
 /* As on a node's own port, WAIT gives the same answer until the next write. Writes that it has
- * confirmed are of no more interest then, and a possible loss has been reported. */
+ * confirmed are of no more interest then, nor is a possible loss that it has reported. */
 static void forget_reported(struct proxy_client *client)
 {
     size_t count;
     struct shard_tenure *written = written_of(client, &count);
-    for (size_t i = 0; i < count; i++) written[i].version = 0;
+    for (size_t i = 0; i < count; i++)
+        if (written[i].is_judged) written[i] = (struct shard_tenure){ .shard = written[i].shard };
     if (client->wait_outcome == WAIT_CONFIRMED) buffer_clear(&client->written);
     client->wait_outcome = WAIT_NOT_ASKED;
 }
@@ -57,14 +58,28 @@ static bool reaches_goal(const struct proxy_client *client, struct bytes reply)
     return counts[0] >= client->wait_local && counts[1] >= client->wait_replicas;
 }
 
-void fanout_note_wait(struct proxy_client *client, const struct proxy_request *request)
+static bool is_current(const struct proxy *proxy, const struct shard_tenure *tenure)
 {
-    bool is_confirmed = client->wait_local > 0 || client->wait_replicas > 0;
+    for (size_t i = 0; i < proxy->peer_count; i++) {
+        const struct proxy_peer *peer = proxy->peers[i];
+        if (peer->slot_count > 0 && node_id_equal(&peer->tenure.shard, &tenure->shard))
+            return peer->tenure.version == tenure->version;
+    }
+    return false;
+}
+
+void fanout_note_wait(const struct proxy *proxy, struct proxy_client *client,
+                      const struct proxy_request *request)
+{
+    bool is_confirmed = client->wait_replicas > 0; /* a replica without the write can be elected */
     for (uint32_t i = 0; i < request->part_count; i++) {
         struct bytes reply = buffer_bytes(&request->parts[i].reply);
         if (reply.data[0] == RESP_ERROR) return;
         is_confirmed &= reaches_goal(client, reply);
     }
+    size_t count;
+    struct shard_tenure *written = written_of(client, &count);
+    for (size_t i = 0; i < count; i++) written[i].is_judged = !is_current(proxy, &written[i]);
     client->wait_outcome = is_confirmed ? WAIT_CONFIRMED : WAIT_FELL_SHORT;
     LIST_EACH(&client->hops, struct proxy_hop, hop, in_client) hop->is_write_noted = false;
 }

@@ -71,7 +71,7 @@ static void pass_answered(struct node *node, struct proxy_client *client)
     struct session *session = client->session;
     struct proxy_request *request;
     while ((request = pipeline_take_answered(&client->pipeline)) != NULL) {
-        if (request->reach == REACH_WRITTEN) fanout_note_wait(client, request);
+        if (request->reach == REACH_WRITTEN) fanout_note_wait(node->proxy, client, request);
         if (is_heard(client, request)) {
             uint64_t random = request->merge == MERGE_RANDOM ? prng_next(&node->prng) : 0;
             merge_replies(request, &session->writer, random);

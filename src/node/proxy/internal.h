@@ -30,6 +30,7 @@
 struct shard_tenure {
     struct node_id shard;
     uint64_t version;
+    bool is_judged; /* of a write: a WAIT has been answered since that tenure ended */
 };
 
 /* A node of the cluster, this one included. */
@@ -214,7 +215,8 @@ struct proxy_request *fanout_create(struct node *node, struct proxy_client *clie
 struct proxy_request *fanout_repeat(struct node *node, struct proxy_client *client,
                                     const struct proxy_request *old);
 void fanout_note_write(struct node *node, struct proxy_hop *hop);
-void fanout_note_wait(struct proxy_client *client, const struct proxy_request *request);
+void fanout_note_wait(const struct proxy *proxy, struct proxy_client *client,
+                      const struct proxy_request *request);
 
 /* ---- forward.c ---- */
 

@@ -94,6 +94,9 @@ class Commands(eirtest.TestCase):
         client = self.start_server(maxmemory="20mb").client()
         client.call("JSON.SET", "d", "$", text([0] * 10000))
         self.assertEqual(client.ask("JSON.SET", "d", "$[*]", text("x" * 4000)).code, "LIMIT")
+        triples = ["d", "$[*]", text("x" * 400)] * 20
+        self.assertEqual(client.ask("JSON.MSET", *triples).code, "LIMIT")
+        self.assertEqual(client.call("JSON.GET", "d", "$[9]"), b"[0]")
 
     def test_a_write_that_fails_changes_nothing(self):
         before = {"n": [1, 1e308], "a": [[1, 2, 3], []], "rows": ROWS, "o": {}}

@@ -63,16 +63,19 @@ class Planned(Case):
         self.assertEqual(client.call("WAIT", 1, 0), 1)
         digest = client.call("SCRIPT", "LOAD", "return 7")
         client.call("WATCH", "key:0")
-        cursor, found = scanner.call("SCAN", 0, "COUNT", 250)
+        scanner.call("SADD", "set", *keys)
+        scans = {words: scanner.call(*words, 0, "COUNT", 250)
+                 for words in (("SCAN",), ("SSCAN", "set"))}
         target = proxies.move_slot(self.cluster, SLOT)
         target.call("SCRIPT", "FLUSH")
         self.assertIsNone(client.pipeline([("MULTI",), ("INCR", "key:0"), ("EXEC",)])[-1])
         self.assertEqual(client.pipeline([("MULTI",), ("EVALSHA", digest, 0), ("GET", "key:0"),
                                           ("EXEC",)])[-1], [7, b"1"])
-        while cursor != b"0":
-            cursor, some = scanner.call("SCAN", cursor)
-            found += some
-        self.assertEqual(set(found), keys)
+        for words, (cursor, found) in scans.items():
+            while cursor != b"0":
+                cursor, some = scanner.call(*words, cursor)
+                found += some
+            self.assertEqual(set(found) - {b"set"}, keys)
 
         leaving = connect(self.entry, PINNED)
         leaving.send("BLPOP", "jobs", 0)
@@ -97,7 +100,7 @@ class Lost(Case):
         self.form_shards(cluster_sync_copies=2)
         idle, waiter, subscriber = connect(self.entry), connect(self.entry), self.subscribe()
         idle.pipeline([("SET", KEY, "v"), ("WAIT", 1, 0)])
-        waiter.call("SET", KEYS[1], "v")
+        waiter.pipeline([("SET", KEYS[1], "v"), ("WAIT", 2, 1)])  # that covers nothing
         reader, writer, synchronous = self.in_flight(
             [("GET", KEY)] * 2, [("PING",), ("GET", KEY), ("APPEND", KEY, "w")],
             [("CLIENT", "SYNC", "ON"), ("APPEND", KEY, "s"), ("PING",)])
@@ -109,7 +112,8 @@ class Lost(Case):
         self.assertEqual(subscriber.read_until_closed().count(b"message"), 1)
         self.primary.start()
         self.cluster.wait_ok()
-        self.assertEqual(waiter.pipeline([("WAIT", 1, 0), ("WAIT", 1, 0)]), [0, 0])
+        self.assertEqual(waiter.pipeline([("SET", KEY, "v"), ("WAIT", 1, 0), ("WAIT", 1, 0)]),
+                         ["OK", 0, 0])
         for client in waiter, idle:
             self.assertEqual(client.pipeline([("SET", KEY, "v"), ("WAIT", 1, 0)]), ["OK", 1])
         self.assertEqual(proxies.counter(self.entry, "lost_clients"), 1)
