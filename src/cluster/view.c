@@ -362,6 +362,12 @@ bool cluster_data_epoch(const struct cluster *cluster, struct data_epoch *epoch)
     return true;
 }
 
+bool cluster_has_removed_me(const struct cluster *cluster)
+{
+    const char *why;
+    return !tombstone_serves(cluster, &why);
+}
+
 bool cluster_is_forgotten(const struct cluster *cluster, const struct node_id *id)
 {
     return peers_find(cluster, id) == NULL && tombstone_exists(cluster, id);

@@ -53,6 +53,9 @@ const struct slot_set *cluster_peer_slots(const struct cluster *cluster, size_t 
 /* CLUSTER FORGET has removed the node, and no MEET has brought it back. */
 bool cluster_is_forgotten(const struct cluster *cluster, const struct node_id *id);
 
+/* The other nodes have forgotten this one, or refuse it. Its own view does not change then. */
+bool cluster_has_removed_me(const struct cluster *cluster);
+
 /* Index of the node or -1. */
 ptrdiff_t cluster_peer_find(const struct cluster *cluster, const struct node_id *id);
 

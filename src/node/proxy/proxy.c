@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "cluster/group_view.h"
+#include "cluster/view.h"
 #include "node/proxy/internal.h"
 
 #define HOP_IDLE_MS 60000
@@ -164,7 +165,8 @@ static const char *why_in_doubt(const struct node *node)
     struct group_view group;
     cluster_group_view(node->cluster, &group);
     if (group.mode != MODE_CONSENSUS) return "proxy-port needs a cluster in consensus mode";
-    if (!group.is_member) return "this node is not a member of the cluster";
+    if (!group.is_member || cluster_has_removed_me(node->cluster))
+        return "this node is not a member of the cluster";
     return group.has_quorum ? NULL : "this node has no quorum";
 }
 

@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "cluster/group_view.h"
 #include "cluster/view.h"
+#include "engine/intercept.h"
 #include "keyspace/keyspace.h"
 #include "node/core/events.h"
 #include "node/core/permit.h"
@@ -146,19 +147,42 @@ static void load(struct node *node, const struct share_command *command, struct 
     shared_items_fini(&present);
 }
 
+/* Whether the primary of this replica has passed on all libraries, and no others. */
+static bool has_caught_up(struct node *node, const struct shared_items *items)
+{
+    if (!has_started(items)) return !node_is_loading(node) && node->has_lineage;
+    struct shared_items own = { 0 };
+    scripts_visit_libraries(node->scripts, put_library, &own);
+    size_t count = 0;
+    bool has_all = true;
+    SHARED_EACH(items, SHARED_LIBRARY, item)
+    {
+        if (item->name.size == 0) continue;
+        has_all &= shared_items_have(&own, item->kind, item->name, item->value);
+        count++;
+    }
+    has_all &= count == own.count;
+    shared_items_fini(&own);
+    return has_all;
+}
+
 static void compute(struct node *node, const struct share_command *command,
                     struct proposal *proposal)
 {
     bool is_started = has_started(proposal->base);
     bool is_flush = command->action == LIBRARIES_FLUSH;
-    if (node_is_replica(node)) {
+    if (node_is_replica(node) && !command->is_of_proxy_port) {
         buffer_append_text(&proposal->reply,
                            "-READONLY You can't write against a read only replica.");
         return;
     }
     /* New code is checked against this node's libraries. */
     bool needs_own = is_started && !is_flush && command->action != LIBRARIES_DELETE;
-    proposal->must_wait = !may_write(node) || (needs_own && !share_of(node)->are_functions_current);
+    if (node_is_replica(node))
+        proposal->must_wait = !has_caught_up(node, proposal->base);
+    else
+        proposal->must_wait =
+            !may_write(node) || (needs_own && !share_of(node)->are_functions_current);
     if (proposal->must_wait) return;
     if (is_flush) {
         shared_change_clear(&proposal->change, proposal->base, SHARED_LIBRARY);
@@ -174,7 +198,9 @@ static void compute(struct node *node, const struct share_command *command,
 
 bool shared_functions_take(struct call *call, const struct library_command *command)
 {
+    bool is_of_proxy_port = call_origin(call) == ORIGIN_PROXY_PORT;
     return share_take(call, &(struct share_command){ .compute = compute,
+                                                     .is_of_proxy_port = is_of_proxy_port,
                                                      .setting = SHARED_FUNCTIONS,
                                                      .action = command->action,
                                                      .words = command->words,

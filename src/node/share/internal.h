@@ -42,6 +42,7 @@ struct share_command {
     const struct bytes *words;           /* in the queue: copies, in the command's block */
     size_t word_count;
     enum library_action action; /* FUNCTION */
+    bool is_of_proxy_port;      /* FUNCTION: where a replica stands for a primary */
     struct shared_items users;  /* ACL LOAD; owned */
     uint64_t session_id, ticket;
     size_t size;

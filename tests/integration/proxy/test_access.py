@@ -33,6 +33,23 @@ class Users(proxies.ProxyCase, encrypted.EncryptedCase):
         admin.call("ACL", "DELUSER", "app")
         self.assertEqual(client.read_until_closed(), b"")
 
+    def test_a_replica_changes_functions(self):
+        cluster = self.form(1, 3, cluster_secret="sesame", cluster_share="functions")
+        client = connect(cluster.replicas_of(cluster.primary_of(0))[0])
+        for _ in range(2):
+            self.assertEqual(client.pipeline([("FUNCTION", "LOAD", LIBRARY), ("FCALL", "one", 0),
+                                              ("FUNCTION", "DELETE", "shop")]), [b"shop", 1, "OK"])
+        self.assertIn("not found", str(client.ask("FCALL", "one", 0)))
+
+    def test_a_node_that_was_removed_closes_its_clients(self):
+        cluster = self.form(1, 4, proxy_timeout=300)
+        primary = cluster.primary_of(0)
+        removed = cluster.replicas_of(primary)[0]
+        subscriber = connect(removed)
+        subscriber.call("SUBSCRIBE", "news")
+        wait_until(lambda: primary.call("CLUSTER", "FORGET", removed.call("CLUSTER", "MYID")))
+        self.assertEqual(subscriber.read_until_closed(), b"")
+
     def test_a_lax_node_opens_no_way_to_the_others(self):
         cluster = self.form(3, 1, cluster_secret="sesame", proxy_timeout=200,
                             user=("app", "on", ">pw", "~*", "+@all"))
