@@ -177,6 +177,7 @@ static bool take_first_bytes(struct node *node, struct link *link, struct bytes 
         buffer_fini(&link->input);
         return true;
     }
+    ensure(link->deferred_for == 0);
     client_forget(node, link);
     if (node->traffic.connections_received > 0) node->traffic.connections_received--;
     buffer_fini(&link->input);

@@ -717,7 +717,8 @@ void commit_defer_for_snapshot(struct node *node)
     while ((session = engine_session_next(node->engine, session)) != NULL) {
         if (session->kind != SESSION_CLIENT || session->active_ms < node->clock.now_ms) continue;
         struct link *link = node_link_find(node, session->connection);
-        if (link != NULL) defer(node, link, CONDITION_SNAPSHOT);
+        /* One that has sent nothing may yet turn out to be a relay's, which has no session. */
+        if (link != NULL && link->has_spoken) defer(node, link, CONDITION_SNAPSHOT);
     }
 }
 

@@ -150,6 +150,7 @@ void json_node_cut(struct json_node *node, const char *at, const char *end,
         const char *after = json_skip(value, value + MIN((size_t)(end - value), sight));
         struct json_node *child = after == NULL ? json_node_create(value, end, key) : NULL;
         if (child != NULL) after = value + child->size;
+        ensure(after != NULL);
 
         bool is_alone = (size_t)(after - at) > RUN_SIZE;
         bool is_full = (size_t)(after - first) > RUN_SIZE && (size_t)(end - at) >= RUN_SIZE / 2;

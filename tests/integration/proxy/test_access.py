@@ -4,6 +4,7 @@ import threading
 import encrypted
 import eirtest
 import proxies
+import voters
 from eirtest import Client, encode, key_in_slot, wait_until
 from proxies import PINNED, SPLIT, connect, counter
 
@@ -84,6 +85,22 @@ class Bounds(proxies.ProxyCase):
             self.assertEqual(incr_all(client), [number + 1] * 3)
         self.assertIn(b"three quarters of maxclients", connect(entry).read_until_closed())
         self.assertLess(counter(entry, "hops") + counter(entry, "served_hops"), 30)
+
+    def test_a_hop_that_arrives_with_a_flushall_waits_for_no_snapshot(self):
+        node = self.start_server(cluster_enabled="yes", save=["3600 1000000"])
+        node.call("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        client = node.client()
+        for _ in range(5):
+            wait_until(lambda: client.call("SET", "a", 1))
+            wait_until(lambda: client.info("persistence")["rdb_bgsave_in_progress"] == "0")
+            node.begin_endless_save()
+            with voters.stopped(node):
+                hop = eirtest.Client(node.port)
+                hop.send_bytes(b"\xfeEIR-PROXY-1\r\n")
+                client.send("FLUSHALL")
+            self.assertEqual(client.read(), "OK")
+            hop.close()
+        self.assertEqual(client.call("PING"), "PONG")
 
     def test_memory_stays_bounded(self):
         cluster = self.form(3, 1)
