@@ -7,6 +7,7 @@ import unittest
 import eirtest
 import outages
 import sentinels
+import voters
 from eirtest import Client, ReplyError, wait_until
 from sentinels import NAME, Subscriber, ask, connect, flags, named_port, port_of, wait_named
 
@@ -118,6 +119,7 @@ class Failover(sentinels.TestCase):
         self.assertEqual([port for port, _ in flags(old, "REPLICAS")],
                          sorted(node.port for node in shard.replicas_of(old)))
         eirtest.wait_replicated(old, 2)
+        wait_until(lambda: voters.is_on(spare), what="the spare is a member")
         spare.kill()
         old.kill()
         new = shard.primary()
