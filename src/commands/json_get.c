@@ -166,6 +166,7 @@ static void mget(struct call *call)
     bool is_gathered = mget_gather(&request, &texts, ends);
     if (is_gathered) reply_array(call, call->argc - 2);
     for (uint32_t at = 1; is_gathered && at < call->argc - 1; at++) {
+        ensure(ends[at] == ends[at - 1] || texts.data != NULL);
         if (ends[at] == ends[at - 1])
             reply_null(call);
         else
