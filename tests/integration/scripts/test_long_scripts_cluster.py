@@ -148,6 +148,7 @@ class Roles(Case):
         with between_writes(primary):
             self.assertEqual(primary.stop(), 0)
         wait_until(lambda: leads(replica))
+        replica.call("CONFIG", "RESETSTAT")  # the process that was stopping may have asked too
         primary.start()
         wait_replicated(replica)
         self.check_undone(primary, replica)
