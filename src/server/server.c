@@ -90,7 +90,10 @@ static void server_perform(struct server *server, const struct node_effect *effe
 static void server_add_resolved(struct server *server)
 {
     /* One a turn: the answer is borrowed from the server. The wake-up repeats for the rest. */
-    resolved_fini(&server->resolved);
+    if (server->resolved.addresses != NULL) { /* a turn can have several wake-ups */
+        loop_wake(server->loop);
+        return;
+    }
     struct resolved resolved;
     if (!resolver_take(server->resolver, &resolved)) return;
     loop_wake(server->loop);
@@ -203,6 +206,7 @@ static void server_turn(struct server *server)
     node_turn(server->node, server->clock, server->inputs, server->input_count, &server->effects);
     server->input_count = 0;
     server->names_used = 0;
+    if (server->resolved.addresses != NULL) resolved_fini(&server->resolved);
     server->clock.now_ms = clock_now_ms();
     node_before_send(server->node, server->clock, &server->effects);
     listeners_follow_node(server); /* before the events go out, on which clients connect */
