@@ -1,4 +1,5 @@
-/* Test hooks: planted bugs and switches of the simulators, which no shipped program contains.
+/* Test hooks: planted bugs, coverage marks and switches of the simulators, which no shipped program
+ * contains.
  *
  * The build compiles each source file that uses a hook a second time, with EIR_TEST_HOOKS, for the
  * tests alone (tests/hooks/meson.build). A hook's field exists in both variants, so that structs
@@ -15,6 +16,10 @@
 #define TEST_FIELD(name) name
 /* Whether a hook is on. Constant false in the product. */
 #define TEST_HOOK(condition) (condition)
+/* Names a rare situation, so that a test can prove that it has reached it: tests/hooks/marks.h. The
+ * condition must have no side effects, since the product does not evaluate it. */
+#define COVERAGE_MARK(name, condition) ((condition) ? marks_note(name) : (void)0)
+void marks_note(const char *name);
 
 /* tests/hooks/test_hooks.py searches programs for this text. */
 __attribute__((used)) static const char test_hooks_marker[] = "compiled with EIR_TEST_HOOKS";
@@ -22,8 +27,9 @@ __attribute__((used)) static const char test_hooks_marker[] = "compiled with EIR
 #else
 
 /* The field has another name here, so a read outside of TEST_HOOK does not compile. */
-#define TEST_FIELD(name)     unused_##name
-#define TEST_HOOK(condition) false
+#define TEST_FIELD(name)               unused_##name
+#define TEST_HOOK(condition)           false
+#define COVERAGE_MARK(name, condition) ((void)0)
 
 #endif
 
