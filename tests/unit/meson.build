@@ -1,5 +1,5 @@
-# One program a tested file; `tools/test unit` runs them all.
-# Every test_<name>.c is one; each directory is listed with what its tests may link.
+# One program for each directory, and one test for each test_<name>.c in it: see tests/lib/unit.h.
+# Each directory is listed with what its tests may link.
 toy_net = static_library('toy_net', 'cluster/toy_net.c',
   include_directories: [src_inc, tests_inc], dependencies: hooks_deps['cluster'])
 toy_net_dep = declare_dependency(link_with: toy_net, dependencies: hooks_deps['cluster'])
@@ -23,21 +23,25 @@ unit_directories = {
 }
 
 # Each case runs in a process of its own. To fork a sanitizer's memory takes longer than most cases, so
-# there they share one, except where a case ends by a signal.
-end_by_signals = ['base/memory', 'node/core/service', 'os/crash']
+# there they share one, except in a file with a case that ends by a signal. TEST_SIGNAL sees to that.
+forking_main = ['base/memory']
 many_clusters = ['cluster/election/transfer', 'cluster/group/switch', 'cluster/liveness/lease',
   'cluster/placement/agreement']
 
+unit_main = static_library('unit_main', '../lib/unit.c',
+  include_directories: tests_inc, dependencies: [base_dep, check_dep], c_args: test_c_args)
+
 # The cases themselves are not optimized: that would take far longer than running them.
 foreach directory, links : unit_directories
-  foreach file : run_command(list_names, directory, 'test_*.c', check: true).stdout().split()
+  sources = run_command(list_names, directory, 'test_*.c', check: true).stdout().split()
+  program = executable('unit_' + directory, sources,
+    include_directories: [src_inc, tests_inc], dependencies: [links, test_lib_dep, check_dep],
+    link_with: unit_main, link_args: test_link_args, override_options: ['optimization=0'],
+    c_args: ['-include', 'lib/unit.h', '-DTESTS_DATA="@0@"'.format(tests_data)] + test_c_args)
+  foreach file : sources
     name = file.replace('/test_', '/').substring(0, -2)
-    shares = get_option('b_sanitize') != 'none' and name not in end_by_signals
-    test('unit/' + name,
-      executable('unit_' + name.underscorify(), file,
-        include_directories: [src_inc, tests_inc], dependencies: [links, test_lib_dep, check_dep],
-        link_args: test_link_args, override_options: ['optimization=0'],
-        c_args: ['-DTESTS_DATA="@0@"'.format(tests_data)] + test_c_args),
+    shares = sanitized and name not in forking_main
+    test('unit/' + name, program, args: files(file),
       suite: ['unit', directory == 'os' ? 'waits' : [], name in many_clusters ? long_if_sanitized : []],
       env: ['CK_DEFAULT_TIMEOUT=60', 'CK_FORK=' + (shares ? 'no' : 'yes')], timeout: 120)
   endforeach

@@ -1,5 +1,6 @@
 /* Consensus mode on a node that is alone: its options, CLUSTER CONSENSUS and the INFO fields. */
 #include "lib/log_shell.h"
+#include "lib/unit.h"
 #include "node/bus/bus.h"
 #include "node/core/options.h"
 
@@ -19,6 +20,8 @@ static void tear_down(void)
     memory_disk_destroy(disk);
 }
 
+TEST_FIXTURE(NULL, tear_down);
+
 static void expect(const char *line, const char *part)
 {
     const char *reply = shell_ask(&shell, 0, line);
@@ -32,7 +35,7 @@ static struct cluster_options options_now(void)
     return options;
 }
 
-START_TEST(the_mode_can_be_set_at_run_time_but_being_a_witness_cannot)
+TEST(the_mode_can_be_set_at_run_time_but_being_a_witness_cannot)
 {
     start("cluster-enabled yes");
     ck_assert_int_eq(options_now().consensus, CONSENSUS_AUTO);
@@ -44,17 +47,15 @@ START_TEST(the_mode_can_be_set_at_run_time_but_being_a_witness_cannot)
     expect("CONFIG SET cluster-voter-only yes\r\n", "can't set immutable config");
     ck_assert(!options_now().is_witness);
 }
-END_TEST
 
-START_TEST(a_witness_takes_no_part_in_slot_migrations)
+TEST(a_witness_takes_no_part_in_slot_migrations)
 {
     start("cluster-enabled yes\ncluster-voter-only yes");
     ck_assert(options_now().is_witness);
     expect("CLUSTER MIGRATESLOTS SLOTSRANGE 0 0 NODE x\r\n", "-ERR A witness holds no slots");
 }
-END_TEST
 
-START_TEST(the_core_hears_of_a_password_that_acl_setuser_sets)
+TEST(the_core_hears_of_a_password_that_acl_setuser_sets)
 {
     static const struct {
         const char *line;
@@ -74,9 +75,8 @@ START_TEST(the_core_hears_of_a_password_that_acl_setuser_sets)
         ck_assert(options_now().has_password == steps[i].has_password);
     }
 }
-END_TEST
 
-START_TEST(in_classic_mode_the_voters_are_the_primaries_with_slots)
+TEST(in_classic_mode_the_voters_are_the_primaries_with_slots)
 {
     start("cluster-enabled yes");
     expect("CLUSTER CONSENSUS\r\n", "*18\r\n$4\r\nmode\r\n$7\r\nclassic\r\n");
@@ -91,26 +91,12 @@ START_TEST(in_classic_mode_the_voters_are_the_primaries_with_slots)
     expect("CLUSTER INFO\r\n",
            "\r\neir_voters:1\r\neir_voters_reachable:1\r\neir_losses_survived:0\r\n");
 }
-END_TEST
 
-START_TEST(only_administrators_may_abandon_and_never_by_a_script)
+TEST(only_administrators_may_abandon_and_never_by_a_script)
 {
     start("cluster-enabled yes");
     expect("EVAL \"return redis.call('CLUSTER','ABANDON')\" 0\r\n", "not allowed from script");
     expect("ACL SETUSER default -@dangerous\r\n", "+OK");
     expect("CLUSTER ABANDON\r\n", "-NOPERM");
     expect("CLUSTER CONSENSUS\r\n", "survives");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("consensus");
-    tcase_add_checked_fixture(tests, NULL, tear_down);
-    tcase_add_test(tests, the_mode_can_be_set_at_run_time_but_being_a_witness_cannot);
-    tcase_add_test(tests, a_witness_takes_no_part_in_slot_migrations);
-    tcase_add_test(tests, the_core_hears_of_a_password_that_acl_setuser_sets);
-    tcase_add_test(tests, in_classic_mode_the_voters_are_the_primaries_with_slots);
-    tcase_add_test(tests, only_administrators_may_abandon_and_never_by_a_script);
-    return suite_run("consensus", tests);
 }

@@ -1,9 +1,9 @@
 /* Tests INFO lines of key=value pairs, which clients split at commas. */
 #include "admin/info.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 
-START_TEST(no_value_looks_like_two_fields)
+TEST(no_value_looks_like_two_fields)
 {
     struct buffer text = { 0 };
     struct info_sink sink = { .info = &text };
@@ -12,12 +12,4 @@ START_TEST(no_value_looks_like_two_fields)
     buffer_append_byte(&text, '\0');
     ck_assert_str_eq(text.data, "slow_0:cause=this; that,count=2\r\n");
     buffer_fini(&text);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("info_fields");
-    tcase_add_test(tests, no_value_looks_like_two_fields);
-    return suite_run("admin/info_fields", tests);
 }

@@ -1,7 +1,7 @@
 /* Tests the Prometheus text format: grouping, labels and their escaping, and numbers. */
 #include "admin/metric_text.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include <stdio.h>
 
 static const struct metric keys = { "db_keys", "Keys", METRIC_GAUGE, NULL };
@@ -23,7 +23,7 @@ static void expect(struct metric_page *page, const char *text)
     metric_page_destroy(page);
 }
 
-START_TEST(samples_are_grouped_by_metric_in_any_order_of_adding)
+TEST(samples_are_grouped_by_metric_in_any_order_of_adding)
 {
     struct metric_page *page = metric_page_create();
     metric_label(page, &(struct metric_label){ "of", "a" }, 1);
@@ -45,7 +45,6 @@ START_TEST(samples_are_grouped_by_metric_in_any_order_of_adding)
                  "redis_commands_total{of=\"a\"} 2\n"
                  "redis_commands_total{of=\"b\"} -4\n");
 }
-END_TEST
 
 static void expect_label(const char *text, const char *shown)
 {
@@ -59,15 +58,14 @@ static void expect_label(const char *text, const char *shown)
     expect(page, expected);
 }
 
-START_TEST(no_text_breaks_out_of_its_label)
+TEST(no_text_breaks_out_of_its_label)
 {
     expect_label("a\"} 1\nredis_up 0 \\", "a\\\"} 1\\nredis_up 0 \\\\");
     expect_label("\r\x1b[2J\x7f", "\\\\x0d\\\\x1b[2J\\\\x7f");
     expect_label("", "");
 }
-END_TEST
 
-START_TEST(labels_are_utf8_whatever_they_were_made_of)
+TEST(labels_are_utf8_whatever_they_were_made_of)
 {
     expect_label("\u00e9 \u20ac \U0001f600 \U0010ffff", "\u00e9 \u20ac \U0001f600 \U0010ffff");
     /* Each of these is no character: alone, cut off, too long, a surrogate, too high, a control. */
@@ -83,9 +81,8 @@ START_TEST(labels_are_utf8_whatever_they_were_made_of)
         expect_label(wrong[i], shown);
     }
 }
-END_TEST
 
-START_TEST(the_last_sample_of_a_series_counts)
+TEST(the_last_sample_of_a_series_counts)
 {
     struct metric_page *page = metric_page_create();
     metric_label(page, &(struct metric_label){ "of", "a" }, 1);
@@ -99,9 +96,8 @@ START_TEST(the_last_sample_of_a_series_counts)
                  "redis_db_keys{of=\"b\"} 2\n"
                  "redis_db_keys{of=\"a\"} 3\n");
 }
-END_TEST
 
-START_TEST(a_sample_may_have_a_suffix_a_label_and_a_unit_of_its_own)
+TEST(a_sample_may_have_a_suffix_a_label_and_a_unit_of_its_own)
 {
     static const struct metric part = { "eir_turn_seconds", "Turns", METRIC_SUMMARY, NULL };
     static const struct metric sum = { "eir_turn_seconds", "Turns", METRIC_SUMMARY, "_sum" };
@@ -115,9 +111,8 @@ START_TEST(a_sample_may_have_a_suffix_a_label_and_a_unit_of_its_own)
                  "eir_turn_seconds{cmd=\"get\",quantile=\"0.5\"} 2.5\n"
                  "eir_turn_seconds_sum{cmd=\"get\"} 0.001234\n");
 }
-END_TEST
 
-START_TEST(summaries_and_histograms_share_their_points)
+TEST(summaries_and_histograms_share_their_points)
 {
     static const struct metric times = { "times", "Times", METRIC_HISTOGRAM, NULL };
     static const struct metric parts = { "parts", "Parts", METRIC_SUMMARY, NULL };
@@ -146,17 +141,4 @@ START_TEST(summaries_and_histograms_share_their_points)
                  "redis_parts{cmd=\"get\",quantile=\"50\"} 1.5\n"
                  "redis_parts_sum{cmd=\"get\"} 9\n"
                  "redis_parts_count{cmd=\"get\"} 3\n");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("metric_text");
-    tcase_add_test(tests, samples_are_grouped_by_metric_in_any_order_of_adding);
-    tcase_add_test(tests, no_text_breaks_out_of_its_label);
-    tcase_add_test(tests, labels_are_utf8_whatever_they_were_made_of);
-    tcase_add_test(tests, the_last_sample_of_a_series_counts);
-    tcase_add_test(tests, a_sample_may_have_a_suffix_a_label_and_a_unit_of_its_own);
-    tcase_add_test(tests, summaries_and_histograms_share_their_points);
-    return suite_run("admin/metric_text", tests);
 }

@@ -4,6 +4,7 @@
 #include "engine/builtin/slot_samples.h"
 #include "keyspace/slot_memory.h"
 #include "lib/log_shell.h"
+#include "lib/unit.h"
 #include "node/bus/bus.h"
 #include "node/bus/load_report.h"
 #include <stdio.h>
@@ -37,6 +38,8 @@ static void tear_down(void)
     memory_disk_destroy(disk);
 }
 
+TEST_FIXTURE(set_up, tear_down);
+
 /* ---- commands ---- */
 
 static const char *const valid_words[] = {
@@ -53,7 +56,7 @@ static void expect_of_each(const char *part)
     }
 }
 
-START_TEST(bad_arguments_are_refused)
+TEST(bad_arguments_are_refused)
 {
     static const char *const exchanges[][2] = {
         { "CLUSTER SCALE SHARDS\r\n", "wrong number of arguments" },
@@ -77,17 +80,15 @@ START_TEST(bad_arguments_are_refused)
     };
     for (size_t i = 0; i < COUNT_OF(exchanges); i++) expect(exchanges[i][0], exchanges[i][1]);
 }
-END_TEST
 
-START_TEST(classic_mode_has_no_shape)
+TEST(classic_mode_has_no_shape)
 {
     expect_of_each("-ERR");
     expect_of_each("consensus mode");
     expect("CLUSTER INFO\r\n", "\r\neir_shape_state:none\r\n");
 }
-END_TEST
 
-START_TEST(only_administrators_may_use_them_and_never_by_a_script)
+TEST(only_administrators_may_use_them_and_never_by_a_script)
 {
     for (size_t i = 0; i < COUNT_OF(valid_words); i++) {
         char line[120];
@@ -101,9 +102,8 @@ START_TEST(only_administrators_may_use_them_and_never_by_a_script)
     expect("ACL SETUSER default +@all -@admin\r\n", "+OK");
     expect_of_each("-NOPERM");
 }
-END_TEST
 
-START_TEST(an_export_that_cannot_start_is_logged_and_leaves_no_job)
+TEST(an_export_that_cannot_start_is_logged_and_leaves_no_job)
 {
     struct slot_set slots = { { 0 } };
     slot_set_fill(&slots, 5, 10, true);
@@ -118,7 +118,6 @@ START_TEST(an_export_that_cannot_start_is_logged_and_leaves_no_job)
     expect("DEBUG EVENTS\r\n", "cannot start: the target is not known");
     ck_assert(!shell.node->bus->facts.exports_slots);
 }
-END_TEST
 
 /* ---- memory ---- */
 
@@ -146,7 +145,7 @@ static double repeat(const char *before, const char *after, int count)
     return (double)memory_used() - (double)used;
 }
 
-START_TEST(the_measure_of_a_slot_is_near_what_its_keys_take)
+TEST(the_measure_of_a_slot_is_near_what_its_keys_take)
 {
     repeat("SET {other}", " tables-and-buffers-exist", 100);
     double strings = repeat("SET {a}", " a-value-of-a-few-dozen-bytes-as-in-a-cache", 10000);
@@ -164,16 +163,14 @@ START_TEST(the_measure_of_a_slot_is_near_what_its_keys_take)
     expect("SELECT 1\r\nSET {a} other-database\r\n", "+OK\r\n+OK");
     ck_assert_uint_eq(measure(SLOT_OF_A, 100, &steps).key_count, 10001);
 }
-END_TEST
 
-START_TEST(the_limit_is_maxmemory_or_most_of_the_machine)
+TEST(the_limit_is_maxmemory_or_most_of_the_machine)
 {
     shell.node->options.memory_total = 1000000000;
     ck_assert_uint_eq(load_limit_bytes(shell.node), 700000000);
     expect("CONFIG SET maxmemory 900000000\r\n", "+OK");
     ck_assert_uint_eq(load_limit_bytes(shell.node), 900000000);
 }
-END_TEST
 
 /* ---- requests ---- */
 
@@ -186,7 +183,7 @@ static struct request_rates rates_of(const char *lines_each_ms)
     return engine_request_rates(shell.node->engine, shell.now_ms);
 }
 
-START_TEST(the_busiest_slot_is_found_in_a_loop_of_requests)
+TEST(the_busiest_slot_is_found_in_a_loop_of_requests)
 {
     struct request_rates rates = rates_of("GET {b}\r\nPING\r\nGET {a}1\r\nGET {a}2\r\n");
     ck_assert_uint_eq(rates.busiest_slot, SLOT_OF_A);
@@ -200,19 +197,4 @@ START_TEST(the_busiest_slot_is_found_in_a_loop_of_requests)
     rates = engine_request_rates(shell.node->engine, shell.now_ms + 11000);
     ck_assert_uint_eq(rates.per_s, 0);
     ck_assert_uint_eq(rates.busiest_per_s, 0);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("shape");
-    tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_add_test(tests, bad_arguments_are_refused);
-    tcase_add_test(tests, classic_mode_has_no_shape);
-    tcase_add_test(tests, only_administrators_may_use_them_and_never_by_a_script);
-    tcase_add_test(tests, an_export_that_cannot_start_is_logged_and_leaves_no_job);
-    tcase_add_test(tests, the_measure_of_a_slot_is_near_what_its_keys_take);
-    tcase_add_test(tests, the_limit_is_maxmemory_or_most_of_the_machine);
-    tcase_add_test(tests, the_busiest_slot_is_found_in_a_loop_of_requests);
-    return suite_run("shape", tests);
 }

@@ -1,14 +1,14 @@
 /* Tests who is admitted to the status page, by address and Host field. */
 #include "admin/status/access.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 static bool admits(enum status_audience audience, const char *ip, const char *host)
 {
     return status_refusal(audience, ip, bytes_text(host), false) == NULL;
 }
 
-START_TEST(loopback_peers_are_admitted_under_loopback_names)
+TEST(loopback_peers_are_admitted_under_loopback_names)
 {
     static const char *const hosts[] = { "localhost", "LocalHost:9121", "127.0.0.1",
                                          "[::1]",     "127.8.9.1:80",   "[::1]:9121" };
@@ -20,9 +20,8 @@ START_TEST(loopback_peers_are_admitted_under_loopback_names)
         ck_assert(!admits(AUDIENCE_NOBODY, "127.0.0.1", hosts[i]));
     }
 }
-END_TEST
 
-START_TEST(other_names_are_refused_however_much_they_look_like_loopback)
+TEST(other_names_are_refused_however_much_they_look_like_loopback)
 {
     static const char *const hosts[] = {
         "",
@@ -42,20 +41,9 @@ START_TEST(other_names_are_refused_however_much_they_look_like_loopback)
     }
     ck_assert_ptr_nonnull(status_refusal(AUDIENCE_LOOPBACK, "::1", BYTES("127.0.0.1\0.a"), false));
 }
-END_TEST
 
-START_TEST(a_proxy_on_this_machine_gets_only_a_public_page)
+TEST(a_proxy_on_this_machine_gets_only_a_public_page)
 {
     ck_assert_ptr_nonnull(status_refusal(AUDIENCE_LOOPBACK, "::1", BYTES("localhost"), true));
     ck_assert_ptr_null(status_refusal(AUDIENCE_EVERYBODY, "::1", BYTES("localhost"), true));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("status_access");
-    tcase_add_test(tests, loopback_peers_are_admitted_under_loopback_names);
-    tcase_add_test(tests, other_names_are_refused_however_much_they_look_like_loopback);
-    tcase_add_test(tests, a_proxy_on_this_machine_gets_only_a_public_page);
-    return suite_run("admin/status_access", tests);
 }

@@ -2,7 +2,7 @@
 #include "base/database_set.h"
 
 #include "base/digest.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 static struct database_set set_of(const char *text)
 {
@@ -11,7 +11,7 @@ static struct database_set set_of(const char *text)
     return set;
 }
 
-START_TEST(a_set_is_printed_in_its_shortest_form)
+TEST(a_set_is_printed_in_its_shortest_form)
 {
     static const char *const pairs[][2] = {
         { "", "" },         { "0", "0" },           { "3,1,2", "1-3" },
@@ -25,9 +25,8 @@ START_TEST(a_set_is_printed_in_its_shortest_form)
         buffer_fini(&text);
     }
 }
-END_TEST
 
-START_TEST(a_bad_text_leaves_the_set_alone)
+TEST(a_bad_text_leaves_the_set_alone)
 {
     static const char *const texts[] = { ",",   "1,", "-1",   "1-",     "2-1",
                                          "1 2", "01", "1024", "0-1024", "1-2-3" };
@@ -36,10 +35,9 @@ START_TEST(a_bad_text_leaves_the_set_alone)
         ck_assert_msg(!database_set_parse(bytes_text(texts[i]), &set), "%s", texts[i]);
     ck_assert(database_set_equal(&set, &before));
 }
-END_TEST
 
 /* Files and other nodes depend on these numbers. */
-START_TEST(a_slot_is_the_number_with_its_bits_reversed)
+TEST(a_slot_is_the_number_with_its_bits_reversed)
 {
     for (uint32_t db = 0; db < SLOT_COUNT; db++) {
         uint32_t slot = 0;
@@ -47,9 +45,8 @@ START_TEST(a_slot_is_the_number_with_its_bits_reversed)
         ck_assert(pinned_slot(db) == slot && pinned_database_of(slot) == db);
     }
 }
-END_TEST
 
-START_TEST(only_a_database_that_both_have_can_conflict)
+TEST(only_a_database_that_both_have_can_conflict)
 {
     struct database_layout pinning = { .count = 1, .pinned = set_of("2,70") };
     ck_assert_int_eq(database_layout_kind(&pinning, 1), DATABASE_ABSENT);
@@ -57,15 +54,4 @@ START_TEST(only_a_database_that_both_have_can_conflict)
                      -1);
     ck_assert_int_eq(database_layout_conflict(&(struct database_layout){ .count = 3 }, &pinning),
                      2);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("database_set");
-    tcase_add_test(tests, a_set_is_printed_in_its_shortest_form);
-    tcase_add_test(tests, a_bad_text_leaves_the_set_alone);
-    tcase_add_test(tests, a_slot_is_the_number_with_its_bits_reversed);
-    tcase_add_test(tests, only_a_database_that_both_have_can_conflict);
-    return suite_run("base/database_set", tests);
 }

@@ -2,7 +2,7 @@
 #include "base/event.h"
 
 #include "base/memory.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include <ctype.h>
 
 #define ID_A "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
@@ -19,7 +19,7 @@ static const struct event_node node_a = { ID_A, "10.0.0.1", 7000, true };
 static const struct event_node node_b = { ID_B, "::1", 7001, false };
 
 /* An unknown placeholder aborts. */
-START_TEST(every_kind_has_a_level_and_a_sentence_of_its_own_that_begins_with_a_capital)
+TEST(every_kind_has_a_level_and_a_sentence_of_its_own_that_begins_with_a_capital)
 {
     struct event event = { .node = node_a, .other = node_b, .cause = "Cause" };
     char *texts[EVENT_KIND_COUNT];
@@ -37,9 +37,8 @@ START_TEST(every_kind_has_a_level_and_a_sentence_of_its_own_that_begins_with_a_c
     }
     for (unsigned kind = 0; kind < EVENT_KIND_COUNT; kind++) memory_free(texts[kind]);
 }
-END_TEST
 
-START_TEST(a_node_is_named_by_what_is_known_of_it)
+TEST(a_node_is_named_by_what_is_known_of_it)
 {
     expect_text("Primary " ID_A " (10.0.0.1:7000) marked FAIL, reported by " ID_B " (::1:7001)",
                 EVENT_NODE_FAILURE_REPORTED, .node = node_a, .other = node_b);
@@ -50,22 +49,20 @@ START_TEST(a_node_is_named_by_what_is_known_of_it)
     expect_text("Address updated for node " ID_A ", now 10.0.0.1:7000 (bus port 17000)",
                 EVENT_NODE_ADDRESS_CHANGED, .node = node_a, .cause = "bus port 17000");
 }
-END_TEST
 
-START_TEST(a_noun_agrees_with_its_number)
+TEST(a_noun_agrees_with_its_number)
 {
     expect_text("The nodes have formed cluster 00000000000000ff: 3 shards with 1 replica each",
                 EVENT_FORMED, .cluster_id = 255, .count = 3, .total = 1);
     expect_text("The nodes have formed cluster 00000000000000ff: 1 shard with 0 replicas each",
                 EVENT_FORMED, .cluster_id = 255, .count = 1, .total = 0);
 }
-END_TEST
 
 #define expect_slots(expected, set)                                                                \
     expect_text("Slot migration job started: exporting " expected " to another node",              \
                 EVENT_EXPORT_STARTED, .name = BYTES("job"), .slots = (set))
 
-START_TEST(slots_are_shown_as_ranges_and_counted_beyond_the_first_few)
+TEST(slots_are_shown_as_ranges_and_counted_beyond_the_first_few)
 {
     struct event_slots slots = { 0 };
     expect_slots("no slots", slots);
@@ -76,9 +73,8 @@ START_TEST(slots_are_shown_as_ranges_and_counted_beyond_the_first_few)
     for (unsigned slot = 10; slot < 16384; slot += 2) event_slots_add(&slots, slot, slot);
     expect_slots("slots 0,2-8,10,12,14,16,18,20 and 8181 more", slots);
 }
-END_TEST
 
-START_TEST(text_of_users_forges_no_line_and_is_no_placeholder)
+TEST(text_of_users_forges_no_line_and_is_no_placeholder)
 {
     expect_text("== CRITICAL == This replica failed: "
                 "a\\x0d\\x0a\\x00\\x1b[2J\\x7f {node} %s \xc3\xa9 \\xff\\xc2\\x9b\\xe2",
@@ -87,9 +83,8 @@ START_TEST(text_of_users_forges_no_line_and_is_no_placeholder)
     expect_text("Disconnecting replica a\\x0ab:1: c\\x0ad", EVENT_REPLICA_DROPPED,
                 .node = { .host = "a\nb", .port = 1 }, .cause = "c\nd");
 }
-END_TEST
 
-START_TEST(a_copy_owns_its_texts_and_cuts_long_ones)
+TEST(a_copy_owns_its_texts_and_cuts_long_ones)
 {
     char source[2 * EVENT_TEXT_MAX] = { 0 };
     memset(source, 'a', sizeof(source) - 1);
@@ -114,18 +109,4 @@ START_TEST(a_copy_owns_its_texts_and_cuts_long_ones)
     ck_assert(bytes_equal(copy->other_name, BYTES("aaa")));
     ck_assert(bytes_equal(copy->quote, BYTES("aaa")));
     memory_free(copy);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("event");
-    tcase_add_test(tests,
-                   every_kind_has_a_level_and_a_sentence_of_its_own_that_begins_with_a_capital);
-    tcase_add_test(tests, a_node_is_named_by_what_is_known_of_it);
-    tcase_add_test(tests, a_noun_agrees_with_its_number);
-    tcase_add_test(tests, slots_are_shown_as_ranges_and_counted_beyond_the_first_few);
-    tcase_add_test(tests, text_of_users_forges_no_line_and_is_no_placeholder);
-    tcase_add_test(tests, a_copy_owns_its_texts_and_cuts_long_ones);
-    return suite_run("base/event", tests);
 }

@@ -2,11 +2,11 @@
 #include "base/event_record.h"
 
 #include "base/memory.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 #define ID "0123456789012345678901234567890123456789"
 
-START_TEST(a_record_has_the_facts_as_text)
+TEST(a_record_has_the_facts_as_text)
 {
     struct event event = { .kind = EVENT_FAILOVER,
                            .node = { .id = ID },
@@ -27,7 +27,6 @@ START_TEST(a_record_has_the_facts_as_text)
     ck_assert_mem_eq(&record->timeline, &expected, sizeof(expected));
     memory_free(record);
 }
-END_TEST
 
 static const char *const causes[][2] = {
     { "connection refused", "connection refused" },
@@ -44,7 +43,7 @@ static const char *const causes[][2] = {
     { "invalid function library: alice", "invalid function library *redacted*" },
 };
 
-START_TEST(what_a_cause_quotes_is_left_out)
+TEST_LOOP(what_a_cause_quotes_is_left_out, 0, COUNT_OF(causes))
 {
     struct event event = { .kind = EVENT_SYNC_FAILED, .cause = causes[_i][0] };
     struct event_record *record = event_record_create(&event, 1, 1);
@@ -52,9 +51,8 @@ START_TEST(what_a_cause_quotes_is_left_out)
     ck_assert_ptr_null(strstr(record->message, "alice"));
     memory_free(record);
 }
-END_TEST
 
-START_TEST(no_kind_shows_a_quote_or_a_private_cause)
+TEST(no_kind_shows_a_quote_or_a_private_cause)
 {
     for (enum event_kind kind = 0; kind < EVENT_KIND_COUNT; kind++) {
         if (event_level(kind) < LOG_LEVEL_NOTICE) continue;
@@ -69,9 +67,8 @@ START_TEST(no_kind_shows_a_quote_or_a_private_cause)
         memory_free(record);
     }
 }
-END_TEST
 
-START_TEST(a_long_text_is_cut_between_characters)
+TEST(a_long_text_is_cut_between_characters)
 {
     char cause[2000] = "x";
     for (size_t at = 1; at + 2 < sizeof(cause); at += 2) memcpy(cause + at, "\xc3\xa4", 2);
@@ -80,15 +77,4 @@ START_TEST(a_long_text_is_cut_between_characters)
     ck_assert_uint_eq(strlen(record->cause), EVENT_RECORD_TEXT_MAX - 1);
     ck_assert(event_text_is_plain(bytes_text(record->message)));
     memory_free(record);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("event_record");
-    tcase_add_test(tests, a_record_has_the_facts_as_text);
-    tcase_add_loop_test(tests, what_a_cause_quotes_is_left_out, 0, (int)COUNT_OF(causes));
-    tcase_add_test(tests, no_kind_shows_a_quote_or_a_private_cause);
-    tcase_add_test(tests, a_long_text_is_cut_between_characters);
-    return suite_run("base/event_record", tests);
 }

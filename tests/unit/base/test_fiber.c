@@ -2,7 +2,7 @@
 #include "base/fiber.h"
 
 #include "lib/expect.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include <string.h>
 
 #define STACK_SIZE (256 * 1024)
@@ -39,7 +39,7 @@ static void work(void *context)
     }
 }
 
-START_TEST(it_goes_on_where_it_was_left)
+TEST(it_goes_on_where_it_was_left)
 {
     struct steps steps = { .fiber = fiber_create(STACK_SIZE), .wanted = 10 };
     bool is_done = fiber_run(steps.fiber, work, &steps);
@@ -52,9 +52,8 @@ START_TEST(it_goes_on_where_it_was_left)
     expect(steps.sum == 50.0);
     fiber_destroy(steps.fiber);
 }
-END_TEST
 
-START_TEST(one_stack_serves_many_works)
+TEST(one_stack_serves_many_works)
 {
     struct fiber *fiber = fiber_create(STACK_SIZE);
     for (int i = 0; i < 1000; i++) {
@@ -65,9 +64,8 @@ START_TEST(one_stack_serves_many_works)
     }
     fiber_destroy(fiber);
 }
-END_TEST
 
-START_TEST(two_take_turns)
+TEST(two_take_turns)
 {
     struct steps one = { .fiber = fiber_create(STACK_SIZE), .wanted = 5 };
     struct steps other = { .fiber = fiber_create(STACK_SIZE), .wanted = 5 };
@@ -82,14 +80,4 @@ START_TEST(two_take_turns)
     expect(fiber_resume(one.fiber));
     fiber_destroy(one.fiber);
     fiber_destroy(other.fiber);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tcase = tcase_create("fiber");
-    tcase_add_test(tcase, it_goes_on_where_it_was_left);
-    tcase_add_test(tcase, one_stack_serves_many_works);
-    tcase_add_test(tcase, two_take_turns);
-    return suite_run("base/fiber", tcase);
 }

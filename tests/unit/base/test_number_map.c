@@ -2,12 +2,11 @@
 #include "base/ensure.h"
 #include "base/number_map.h"
 #include "base/prng.h"
-
-#include <check.h>
+#include "lib/unit.h"
 
 #define KEYS 2000
 
-START_TEST(what_is_put_is_found_and_what_is_removed_is_not)
+TEST(what_is_put_is_found_and_what_is_removed_is_not)
 {
     struct number_map map = { 0 };
     static char values[KEYS];
@@ -32,9 +31,8 @@ START_TEST(what_is_put_is_found_and_what_is_removed_is_not)
     ck_assert_uint_eq(map.count, count);
     number_map_fini(&map);
 }
-END_TEST
 
-START_TEST(an_empty_map_answers)
+TEST(an_empty_map_answers)
 {
     struct number_map map = { 0 };
     ck_assert_ptr_null(number_map_find(&map, 1));
@@ -42,19 +40,4 @@ START_TEST(an_empty_map_answers)
     number_map_prefetch(&map, 1);
     number_map_fini(&map);
     ck_assert_uint_eq(map.count, 0);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("number_map");
-    TCase *tcase = tcase_create("number_map");
-    tcase_add_test(tcase, what_is_put_is_found_and_what_is_removed_is_not);
-    tcase_add_test(tcase, an_empty_map_answers);
-    suite_add_tcase(suite, tcase);
-    SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_NORMAL);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? 0 : 1;
 }

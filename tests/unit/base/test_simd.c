@@ -15,13 +15,13 @@
 #define ALIGNMENTS 32
 #define SIZE_LIMIT 1100 /* more than two rounds of the widest loop */
 
-#define expect(condition) ((condition) ? (void)0 : fail(#condition, __LINE__))
+#define expect(condition) ((condition) ? (void)0 : give_up(#condition, __LINE__))
 
 static struct prng prng;
 static size_t size, gap; /* of the case that runs: its bytes end so far before an unreadable page */
 static uint8_t *first, *second, *result, *expected;
 
-static void fail(const char *condition, int line)
+static void give_up(const char *condition, int line)
 {
     printf("line %d: %s, with size %zu and gap %zu\n", line, condition, size, gap);
     exit(EXIT_FAILURE);

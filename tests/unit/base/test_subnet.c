@@ -1,8 +1,8 @@
 /* Subnets: what is one, and which addresses it holds. */
 #include "base/subnet.h"
-#include <check.h>
+#include "lib/unit.h"
 
-START_TEST(addresses_match_by_their_leading_bits)
+TEST(addresses_match_by_their_leading_bits)
 {
     static const struct {
         const char *list, *ip;
@@ -27,28 +27,12 @@ START_TEST(addresses_match_by_their_leading_bits)
                       "%s in %s", cases[i].ip, cases[i].list);
     }
 }
-END_TEST
 
-START_TEST(anything_else_is_no_subnet)
+TEST(anything_else_is_no_subnet)
 {
     static const char *const lists[] = { "10.0.0.0/33", "::/129", "10.0.0.0/", "10.0.0.0/-1",
                                          "/8",          "10/8",   "::1 host",  "10.0.0.0/8/8" };
     for (size_t i = 0; i < COUNT_OF(lists); i++)
         ck_assert_msg(!subnets_are_valid(bytes_text(lists[i])), "%s", lists[i]);
     ck_assert(!subnets_are_valid(BYTES("10.0.0.1\0x")));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("subnet");
-    tcase_add_test(tests, addresses_match_by_their_leading_bits);
-    tcase_add_test(tests, anything_else_is_no_subnet);
-    Suite *suite = suite_create("subnets");
-    suite_add_tcase(suite, tests);
-    SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_NORMAL);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed > 0;
 }

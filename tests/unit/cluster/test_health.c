@@ -1,6 +1,6 @@
 /* The health verdict, as a table of situations; and the message that carries a report. */
 #include "cluster/health.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 #define NOW_MS     100000
 #define TIMEOUT_MS 2000
@@ -156,13 +156,12 @@ static void expect_verdict(const struct situation *situation, int viewer)
     health_fini(&health);
 }
 
-START_TEST(each_situation_has_one_verdict_on_every_node)
+TEST_LOOP(each_situation_has_one_verdict_on_every_node, 0, COUNT_OF(situations))
 {
     for (int viewer = 0; viewer < NODE_COUNT; viewer++) expect_verdict(&situations[_i], viewer);
 }
-END_TEST
 
-START_TEST(a_node_without_slots_that_refuses_is_down_only_to_its_own_clients)
+TEST(a_node_without_slots_that_refuses_is_down_only_to_its_own_clients)
 {
     expect_verdict(&(struct situation){ "down fail 0/0/0 not-serving", REFUSING,
                                         .reports[B1] = PROBLEM_NOT_SERVING },
@@ -170,9 +169,8 @@ START_TEST(a_node_without_slots_that_refuses_is_down_only_to_its_own_clients)
     expect_verdict(&(struct situation){ "serving ok 0/0/0", .reports[B1] = PROBLEM_NOT_SERVING },
                    A);
 }
-END_TEST
 
-START_TEST(only_a_wait_without_a_bound_asks_for_the_operator)
+TEST_LOOP(only_a_wait_without_a_bound_asks_for_the_operator, 0, 2)
 {
     struct health_facts facts =
         facts_of(&(struct situation){ .reports[B] = PROBLEM_AWAITS_NODE }, A);
@@ -189,9 +187,8 @@ START_TEST(only_a_wait_without_a_bound_asks_for_the_operator)
     ck_assert((strstr(remedy, "eir-cli --cluster recover HOST:PORT") == NULL) == is_bounded);
     health_fini(&health);
 }
-END_TEST
 
-START_TEST(an_awaited_primary_is_named_once)
+TEST(an_awaited_primary_is_named_once)
 {
     struct health_problem problem = { .kind = PROBLEM_AWAITS_NODE };
     problem.node = problem.awaited = (struct event_node){ ids[B].hex, "host", B };
@@ -199,9 +196,8 @@ START_TEST(an_awaited_primary_is_named_once)
     problem_print_reason(&problem, &text);
     expect_text(&text, "A shard waits for its primary host:1, which may have newer data");
 }
-END_TEST
 
-START_TEST(a_report_arrives_on_another_clock_and_as_one_line)
+TEST(a_report_arrives_on_another_clock_and_as_one_line)
 {
     struct health_report sent = { PROBLEM_NOT_SERVING, .since_ms = 900, .until_ms = 1500,
                                   .text = "a\nb", .cannot_save = true };
@@ -218,17 +214,4 @@ START_TEST(a_report_arrives_on_another_clock_and_as_one_line)
         ck_assert_int_eq(health_report_read(bytes_of(message.data, size), 7000, &read),
                          ERR_MALFORMED);
     buffer_fini(&message);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("health");
-    tcase_add_loop_test(tests, each_situation_has_one_verdict_on_every_node, 0,
-                        COUNT_OF(situations));
-    tcase_add_test(tests, a_node_without_slots_that_refuses_is_down_only_to_its_own_clients);
-    tcase_add_loop_test(tests, only_a_wait_without_a_bound_asks_for_the_operator, 0, 2);
-    tcase_add_test(tests, an_awaited_primary_is_named_once);
-    tcase_add_test(tests, a_report_arrives_on_another_clock_and_as_one_line);
-    return suite_run("health", tests);
 }

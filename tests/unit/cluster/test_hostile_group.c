@@ -5,7 +5,7 @@
 #include "cluster/consensus/delta.h"
 #include "cluster/consensus/group_messages.h"
 #include "cluster/consensus/messages.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "unit/cluster/toy_group.h"
 
 #define NODES 6
@@ -280,7 +280,7 @@ static struct toy *create_preparing(uint64_t seed)
     return created;
 }
 
-START_TEST(nonsense_from_members_breaks_no_invariant)
+TEST_LOOP(nonsense_from_members_breaks_no_invariant, 0, 24)
 {
     bool has_values = _i % 2 == 1;
     prng_init(&prng, (uint64_t)_i);
@@ -308,12 +308,4 @@ START_TEST(nonsense_from_members_breaks_no_invariant)
     metadata_destroy(metadata);
     metadata = NULL;
     consensus_value_assign(&known, NULL);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("hostile_group");
-    tcase_add_loop_test(tests, nonsense_from_members_breaks_no_invariant, 0, 24);
-    return suite_run("hostile_group", tests);
 }

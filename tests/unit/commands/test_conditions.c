@@ -2,6 +2,7 @@
 #include "commands/commands.h"
 #include "engine/wait/synchronous.h"
 #include "engine/wait/uncommitted.h"
+#include "lib/unit.h"
 #include "unit/engine/runner.h"
 
 #define RAN     "*1\r\n+PONG\r\n"
@@ -29,6 +30,8 @@ static void tear_down(void)
     world_destroy(world);
 }
 
+TEST_FIXTURE(NULL, tear_down);
+
 static void expect(const char *line, const char *answer)
 {
     check_exchanges(world, &(struct exchange){ line, answer }, 1);
@@ -43,7 +46,7 @@ static void expect_exec(const char *queued, const char *exec, const char *answer
     expect("DISCARD", "-ERR DISCARD without MULTI\r\n");
 }
 
-START_TEST(a_transaction_runs_only_if_all_conditions_hold)
+TEST(a_transaction_runs_only_if_all_conditions_hold)
 {
     static const struct exchange cases[] = {
         { "EXEC IFEQ a 1", RAN },
@@ -68,9 +71,8 @@ START_TEST(a_transaction_runs_only_if_all_conditions_hold)
     expect("COMMAND GETKEYS EXEC IFEQ k nx NX l", "*2\r\n$1\r\nk\r\n$1\r\nl\r\n");
     expect("COMMAND GETKEYS EXEC", "-ERR The command has no key arguments\r\n");
 }
-END_TEST
 
-START_TEST(replicas_get_the_writes_without_the_conditions)
+TEST(replicas_get_the_writes_without_the_conditions)
 {
     begin(false);
     expect_exec("SET b 1", "EXEC NX a", NOT_RUN);
@@ -78,9 +80,8 @@ START_TEST(replicas_get_the_writes_without_the_conditions)
     expect_exec("SET b 1", "EXEC XX a", "*1\r\n+OK\r\n");
     ck_assert_str_eq(world_propagated(world), "0: SET b 1\n");
 }
-END_TEST
 
-START_TEST(the_keys_of_conditions_are_routed)
+TEST(the_keys_of_conditions_are_routed)
 {
     begin(true);
     struct permit *permit = engine_permit(world->engine);
@@ -94,9 +95,8 @@ START_TEST(the_keys_of_conditions_are_routed)
     permit->is_loading = true;
     expect_exec("SELECT 0", "EXEC NX b", "-LOADING Valkey is loading the dataset in memory\r\n");
 }
-END_TEST
 
-START_TEST(a_synchronous_condition_waits_for_a_barrier)
+TEST(a_synchronous_condition_waits_for_a_barrier)
 {
     begin(true);
     engine_permit(world->engine)->sync = SYNC_SERVED;
@@ -105,9 +105,8 @@ START_TEST(a_synchronous_condition_waits_for_a_barrier)
     world_feed(world, world->me, BYTES("MULTI\r\nEXEC NX a\r\n"));
     ck_assert(engine_wants_barrier(world->engine));
 }
-END_TEST
 
-START_TEST(move_replaces_and_is_passed_on_as_older_commands)
+TEST(move_replaces_and_is_passed_on_as_older_commands)
 {
     begin(false);
     expect("MOVE a 1 REPLACE", ":1\r\n");
@@ -123,9 +122,8 @@ START_TEST(move_replaces_and_is_passed_on_as_older_commands)
     expect("PTTL a", ":100\r\n");
     expect("DBSIZE", ":1\r\n");
 }
-END_TEST
 
-START_TEST(xx_tells_an_absent_key_from_an_empty_answer)
+TEST(xx_tells_an_absent_key_from_an_empty_answer)
 {
     static const struct exchange exchanges[] = {
         { "SISMEMBER set m XX", ":1\r\n" },
@@ -142,18 +140,4 @@ START_TEST(xx_tells_an_absent_key_from_an_empty_answer)
     };
     begin(false);
     CHECK_EXCHANGES(world, exchanges);
-}
-END_TEST
-
-int main(void)
-{
-    const TTest *const tests[] = {
-        a_transaction_runs_only_if_all_conditions_hold,
-        replicas_get_the_writes_without_the_conditions,
-        the_keys_of_conditions_are_routed,
-        a_synchronous_condition_waits_for_a_barrier,
-        move_replaces_and_is_passed_on_as_older_commands,
-        xx_tells_an_absent_key_from_an_empty_answer,
-    };
-    return run_tests("conditions", tests, COUNT_OF(tests), NULL, tear_down);
 }

@@ -1,6 +1,7 @@
 /* HOTKEYS in virtual time. */
 #include "commands/commands.h"
 #include "engine/builtin/hot_keys.h"
+#include "lib/unit.h"
 #include "unit/engine/runner.h"
 #include <stdio.h>
 
@@ -17,6 +18,8 @@ static void tear_down(void)
     world_destroy(world);
 }
 
+TEST_FIXTURE(set_up, tear_down);
+
 static void sample(uint32_t top_count, uint32_t percent)
 {
     hot_keys_configure(world->engine, (struct hot_keys_options){ top_count, percent, 1000 });
@@ -28,7 +31,7 @@ static size_t look_after(time_ms wait_ms, const struct hot_key **keys)
     return hot_keys_look(world->engine, world->clock.now_ms, keys);
 }
 
-START_TEST(the_last_complete_window_is_reported_hottest_first)
+TEST(the_last_complete_window_is_reported_hottest_first)
 {
     const struct hot_key *keys;
     ck_assert_str_eq(world_ask(world, "HOTKEYS GET"), "*0\r\n");
@@ -49,9 +52,8 @@ START_TEST(the_last_complete_window_is_reported_hottest_first)
     world_ask(world, "HOTKEYS RESET");
     ck_assert_uint_eq(look_after(0, &keys), 0);
 }
-END_TEST
 
-START_TEST(a_hot_key_is_found_among_many_in_bounded_memory)
+TEST(a_hot_key_is_found_among_many_in_bounded_memory)
 {
     const struct hot_key *keys;
     sample(3, 25);
@@ -68,9 +70,8 @@ START_TEST(a_hot_key_is_found_among_many_in_bounded_memory)
     ck_assert(keys[0].per_s > 3500 && keys[0].per_s < 4500);
     ck_assert_uint_le(keys[1].per_s, 4);
 }
-END_TEST
 
-START_TEST(long_names_are_cut_and_counted_apart)
+TEST(long_names_are_cut_and_counted_apart)
 {
     const struct hot_key *keys;
     char line[2 * HOT_KEY_NAME_MAX];
@@ -81,15 +82,4 @@ START_TEST(long_names_are_cut_and_counted_apart)
     }
     ck_assert_uint_eq(look_after(1000, &keys), 2);
     ck_assert_uint_eq(keys[0].name.size, HOT_KEY_NAME_MAX);
-}
-END_TEST
-
-int main(void)
-{
-    const TTest *const tests[] = {
-        the_last_complete_window_is_reported_hottest_first,
-        a_hot_key_is_found_among_many_in_bounded_memory,
-        long_names_are_cut_and_counted_apart,
-    };
-    return run_tests("hot keys", tests, COUNT_OF(tests), set_up, tear_down);
 }

@@ -1,6 +1,7 @@
 /* Commands and options from Redis: those that clients get, and those that only a primary's stream
  * may use. tests/interop/test_redis_writes.py compares them with the real program. */
 #include "commands/commands.h"
+#include "lib/unit.h"
 #include "unit/engine/runner.h"
 
 #define SYNTAX     "-ERR syntax error\r\n"
@@ -20,6 +21,8 @@ static void tear_down(void)
 {
     world_destroy(world);
 }
+
+TEST_FIXTURE(set_up, tear_down);
 
 static void expect(const char *line, const char *answer)
 {
@@ -57,7 +60,7 @@ static void skip_unsupported(void)
     engine_settings(world->engine)->skips_unsupported = true;
 }
 
-START_TEST(set_ifne_is_propagated_without_its_condition)
+TEST(set_ifne_is_propagated_without_its_condition)
 {
     expect_write("SET k a IFNE a", "+OK\r\n", "0: SET k a\n");
     expect_write("SET k b IFNE a", "$-1\r\n", "");
@@ -74,9 +77,8 @@ START_TEST(set_ifne_is_propagated_without_its_condition)
     expect("SET l v IFNE a", WRONG_TYPE);
     ck_assert_uint_eq(engine_counters(world->engine)->redis_writes, 0);
 }
-END_TEST
 
-START_TEST(delex_is_propagated_as_del)
+TEST(delex_is_propagated_as_del)
 {
     expect_write("DELEX k IFNE a", ":0\r\n", "");
     expect_write("MSET k a j 12", "+OK\r\n", "0: MSET k a j 12\n");
@@ -87,9 +89,8 @@ START_TEST(delex_is_propagated_as_del)
     expect("RPUSH l a", ":1\r\n");
     expect("DELEX l IFNE a", "-ERR Key should be of string type if conditions are specified\r\n");
 }
-END_TEST
 
-START_TEST(increx_is_propagated_as_its_result)
+TEST(increx_is_propagated_as_its_result)
 {
     expect_write("INCREX k XX", "*2\r\n:0\r\n:0\r\n", "");
     expect_write("INCREX k NX PX 5 ENX", "*2\r\n:1\r\n:1\r\n", "0: SET k 1 PXAT 1700000000005\n");
@@ -106,9 +107,8 @@ START_TEST(increx_is_propagated_as_its_result)
     expect("INCREX k NX XX", SYNTAX);
     expect("INCREX k ENX", "-ERR ENX flag requires an expiration\r\n");
 }
-END_TEST
 
-START_TEST(increx_does_not_overflow)
+TEST(increx_does_not_overflow)
 {
     expect("SET k 9223372036854775806", "+OK\r\n");
     expect("INCREX k BYINT 2", "*2\r\n:9223372036854775806\r\n:0\r\n");
@@ -116,9 +116,8 @@ START_TEST(increx_does_not_overflow)
     expect("INCREX k BYINT -1 UBOUND -5 SATURATE", "-ERR applied increment would overflow\r\n");
     expect("GET k", "$19\r\n9223372036854775807\r\n");
 }
-END_TEST
 
-START_TEST(the_new_commands_notify)
+TEST(the_new_commands_notify)
 {
     struct session *listener = world_session(world);
     engine_notify(world->engine, NOTIFY_KEYSPACE | NOTIFY_STRING | NOTIFY_GENERIC);
@@ -135,19 +134,17 @@ START_TEST(the_new_commands_notify)
         ck_assert_msg(first != NULL && strstr(first, steps[i][2]) != NULL, "%s", steps[i][0]);
     }
 }
-END_TEST
 
-START_TEST(the_only_module_is_json)
+TEST(the_only_module_is_json)
 {
     expect("MODULE LIST", "*1\r\n*8\r\n$4\r\nname\r\n$4\r\njson\r\n$3\r\nver\r\n:10002\r\n"
                           "$4\r\npath\r\n$4\r\njson\r\n$4\r\nargs\r\n*0\r\n");
     expect("MODULE LOAD x",
            "-ERR MODULE command not allowed. This server does not support modules\r\n");
 }
-END_TEST
 
 /* Each follows the same command of the primary, whose row the engine may have cached. */
-START_TEST(clients_do_not_get_what_only_redis_has)
+TEST(clients_do_not_get_what_only_redis_has)
 {
     static const struct exchange exchanges[] = {
         { "DELEX k", "-ERR wrong number of arguments for 'delex' command\r\n" },
@@ -169,9 +166,8 @@ START_TEST(clients_do_not_get_what_only_redis_has)
     replay_new("DELEX h");
     expect("EXISTS h", ":0\r\n");
 }
-END_TEST
 
-START_TEST(bitop_selects_bits)
+TEST(bitop_selects_bits)
 {
     replay("MSET x 77777777777 y 1111111111 z 333333333"); /* 0x37, 0x31 and 0x33 */
     replay_new("BITOP DIFF d x y z");
@@ -184,9 +180,8 @@ START_TEST(bitop_selects_bits)
     expect("GET x", "$11\r\n\4\4\4\4\4\4\4\4\4\0067\r\n");
     ck_assert(replay_fails("BITOP DIFF d x"));
 }
-END_TEST
 
-START_TEST(aggregate_count_adds_the_weights)
+TEST(aggregate_count_adds_the_weights)
 {
     replay("ZADD a 5 x inf y");
     replay("SADD b y z");
@@ -195,9 +190,8 @@ START_TEST(aggregate_count_adds_the_weights)
     replay_new("ZINTERSTORE d 2 b a WEIGHTS 3 4 AGGREGATE COUNT");
     expect("ZRANGE d 0 -1 WITHSCORES", "*2\r\n$1\r\ny\r\n$1\r\n7\r\n");
 }
-END_TEST
 
-START_TEST(hash_options_may_follow_the_fields)
+TEST(hash_options_may_follow_the_fields)
 {
     replay_new("HSETEX h FNX FIELDS 2 a 1 nx 2 PXAT 1700000000009");
     replay_new("HSETEX h FIELDS 1 a 3 KEEPTTL FXX");
@@ -210,9 +204,8 @@ START_TEST(hash_options_may_follow_the_fields)
     ck_assert(replay_fails("HSETEX h FIELDS 1 a 1 b 2"));
     ck_assert(replay_fails("HSETEX h FIELDS 9223372036854775807 a 1 KEEPTTL"));
 }
-END_TEST
 
-START_TEST(unsupported_types_fail_without_the_option)
+TEST(unsupported_types_fail_without_the_option)
 {
     replay("SET k v");
     engine_counters(world->engine)->replays_redis = true;
@@ -224,9 +217,8 @@ START_TEST(unsupported_types_fail_without_the_option)
     replay_new("FT.CREATE k SCHEMA f TEXT");
     expect("GET k", "$1\r\nv\r\n");
 }
-END_TEST
 
-START_TEST(a_skipped_value_leaves_none_of_ours_behind)
+TEST(a_skipped_value_leaves_none_of_ours_behind)
 {
     static const char *const lines[] = { "RENAME skipped k", "COPY skipped k REPLACE",
                                          "JSON.MSET j $ 1 k $ 2", "VADD k VALUES 1 1 e" };
@@ -244,9 +236,8 @@ START_TEST(a_skipped_value_leaves_none_of_ours_behind)
     expect("RENAME absent other", "-ERR no such key\r\n");
     expect("SET absent v XX", "$-1\r\n");
 }
-END_TEST
 
-START_TEST(what_may_change_our_keys_is_never_skipped)
+TEST(what_may_change_our_keys_is_never_skipped)
 {
     static const char *const lines[] = { "NEWCOMMAND j",      "unsupported j", "OTHER.SET k v",
                                          "FT.DROPINDEX i DD", "FT.DEL i k",    "OTHER.FLUSH",
@@ -257,25 +248,4 @@ START_TEST(what_may_change_our_keys_is_never_skipped)
     replay_new("OTHER.SET j v");
     replay_new("FT.DROPINDEX k");
     expect("GET k", "$1\r\nv\r\n");
-}
-END_TEST
-
-int main(void)
-{
-    const TTest *tests[] = {
-        set_ifne_is_propagated_without_its_condition,
-        delex_is_propagated_as_del,
-        increx_is_propagated_as_its_result,
-        increx_does_not_overflow,
-        the_new_commands_notify,
-        the_only_module_is_json,
-        clients_do_not_get_what_only_redis_has,
-        bitop_selects_bits,
-        aggregate_count_adds_the_weights,
-        hash_options_may_follow_the_fields,
-        unsupported_types_fail_without_the_option,
-        a_skipped_value_leaves_none_of_ours_behind,
-        what_may_change_our_keys_is_never_skipped,
-    };
-    return run_tests("writes of Redis", tests, COUNT_OF(tests), set_up, tear_down);
 }

@@ -1,5 +1,6 @@
 /* Tests that SORT with LIMIT returns the same range as the fully sorted result. */
 #include "commands/commands.h"
+#include "lib/unit.h"
 #include "unit/engine/runner.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,6 +30,8 @@ static void tear_down(void)
     world_destroy(world);
 }
 
+TEST_FIXTURE(set_up, tear_down);
+
 /* The elements of an answer, from one to another. */
 static void cut(const char *answer, int from, int to, struct buffer *into)
 {
@@ -40,7 +43,7 @@ static void cut(const char *answer, int from, int to, struct buffer *into)
     }
 }
 
-START_TEST(a_limited_result_is_a_range_of_the_full_result)
+TEST(a_limited_result_is_a_range_of_the_full_result)
 {
     static const char *const orders[] = { "",           "DESC",        "ALPHA",
                                           "ALPHA DESC", "BY weight_*", "BY weight_* ALPHA DESC" };
@@ -61,9 +64,8 @@ START_TEST(a_limited_result_is_a_range_of_the_full_result)
             buffer_fini(&part);
         }
 }
-END_TEST
 
-START_TEST(numbers_rise_and_equal_ones_are_ordered_as_texts)
+TEST(numbers_rise_and_equal_ones_are_ordered_as_texts)
 {
     struct buffer all = { 0 };
     cut(world_ask(world, "SORT list"), 0, ELEMENTS, &all);
@@ -82,12 +84,4 @@ START_TEST(numbers_rise_and_equal_ones_are_ordered_as_texts)
     }
     ck_assert_int_eq(count, ELEMENTS);
     buffer_fini(&all);
-}
-END_TEST
-
-int main(void)
-{
-    const TTest *tests[] = { a_limited_result_is_a_range_of_the_full_result,
-                             numbers_rise_and_equal_ones_are_ordered_as_texts };
-    return run_tests("sort", tests, COUNT_OF(tests), set_up, tear_down);
 }

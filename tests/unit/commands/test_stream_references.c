@@ -1,5 +1,6 @@
 /* Deleting and trimming with regard to groups, and the writes that only Redis replicates. */
 #include "commands/commands.h"
+#include "lib/unit.h"
 #include "unit/engine/runner.h"
 #include <stdio.h>
 
@@ -40,6 +41,8 @@ static void tear_down(void)
     world_destroy(world);
 }
 
+TEST_FIXTURE(set_up, tear_down);
+
 /* The values of a reply, without its framing. */
 static const char *ask(const char *line)
 {
@@ -71,7 +74,7 @@ static void expect_entries(const char *digits)
     ck_assert_str_eq(found, digits);
 }
 
-START_TEST(keepref_deletes_and_leaves_entries_pending)
+TEST(keepref_deletes_and_leaves_entries_pending)
 {
     EXPECT("XDELEX s IDS 4 3 9 1 3", "1 -1 1 -1");
     EXPECT_EFFECTS("0: XDEL s 1 3\n");
@@ -81,9 +84,8 @@ START_TEST(keepref_deletes_and_leaves_entries_pending)
     EXPECT("XPENDING s h", "2 2-0 3-0 b 2");
     expect_entries("456");
 }
-END_TEST
 
-START_TEST(delref_acknowledges_in_every_group_even_what_is_gone)
+TEST(delref_acknowledges_in_every_group_even_what_is_gone)
 {
     EXPECT("XDEL s 3", "1");
     world_propagated(world);
@@ -95,9 +97,8 @@ START_TEST(delref_acknowledges_in_every_group_even_what_is_gone)
     EXPECT_TRANSACTION("0: XDEL s 1 4 6\n0: XACK s g 4 1\n");
     EXPECT("XPENDING s g", "0");
 }
-END_TEST
 
-START_TEST(acked_spares_what_is_pending_or_unread)
+TEST(acked_spares_what_is_pending_or_unread)
 {
     EXPECT("XDELEX s ACKED IDS 5 6 5 1 9 0-1", "2 1 2 2 -1");
     EXPECT_EFFECTS("0: XDEL s 5\n");
@@ -107,9 +108,8 @@ START_TEST(acked_spares_what_is_pending_or_unread)
     EXPECT_EFFECTS("0: XACK s g 3\n");
     expect_entries("2346");
 }
-END_TEST
 
-START_TEST(a_request_that_is_wrong_or_finds_nothing_changes_nothing)
+TEST(a_request_that_is_wrong_or_finds_nothing_changes_nothing)
 {
     EXPECT("XDELEX none IDS 2 1 2", "-1 -1");
     EXPECT("XACKDEL s none IDS 1 1", "-1");
@@ -123,9 +123,8 @@ START_TEST(a_request_that_is_wrong_or_finds_nothing_changes_nothing)
     EXPECT_EFFECTS("");
     expect_entries("123456");
 }
-END_TEST
 
-START_TEST(only_a_deletion_is_published_and_concerns_watchers)
+TEST(only_a_deletion_is_published_and_concerns_watchers)
 {
     struct session *listener = world_session(world), *watcher = world_session(world);
     engine_notify(world->engine, NOTIFY_KEYSPACE | NOTIFY_STREAM);
@@ -138,9 +137,8 @@ START_TEST(only_a_deletion_is_published_and_concerns_watchers)
         ck_assert_str_eq(world_ask_as(world, watcher, "EXEC"), id == 1 ? "*-1\r\n" : "*0\r\n");
     }
 }
-END_TEST
 
-START_TEST(clients_do_not_get_what_only_redis_has)
+TEST(clients_do_not_get_what_only_redis_has)
 {
     const char *no_id = "-ERR Invalid stream ID specified as stream command argument";
     EXPECT("XTRIM s MAXLEN 0 KEEPREF", "-ERR syntax error");
@@ -152,9 +150,8 @@ START_TEST(clients_do_not_get_what_only_redis_has)
     EXPECT("XDELEX s IDS 1 1", "1");
     ck_assert_uint_eq(engine_counters(world->engine)->redis_writes, 0);
 }
-END_TEST
 
-START_TEST(each_write_of_redis_is_counted)
+TEST(each_write_of_redis_is_counted)
 {
     static const char *const lines[] = {
         "XDELEX s IDS 1 1 KEEPREF", "XACKDEL s g IDS 1 2",       "XTRIM s KEEPREF MINID 0",
@@ -171,18 +168,16 @@ START_TEST(each_write_of_redis_is_counted)
     ck_assert_uint_eq(counters->redis_writes, COUNT_OF(lines));
     expect_entries("345678");
 }
-END_TEST
 
-START_TEST(a_duplicate_adds_and_trims_nothing)
+TEST(a_duplicate_adds_and_trims_nothing)
 {
     replay("XADD s IDMP p i MAXLEN ~ 1 DELREF * f v");
     replay("XADD new IDMPAUTO p * f v");
     expect_entries("123456");
     EXPECT("EXISTS new", "0");
 }
-END_TEST
 
-START_TEST(a_trim_with_delref_acknowledges_what_it_removes)
+TEST(a_trim_with_delref_acknowledges_what_it_removes)
 {
     replay("XDEL s 2");
     replay("XADD s DELREF MINID 4 7 f v");
@@ -190,9 +185,8 @@ START_TEST(a_trim_with_delref_acknowledges_what_it_removes)
     EXPECT("XPENDING s g", "2 2-0 4-0 a 2");
     EXPECT("XPENDING s h", "1 2-0 2-0 b 1");
 }
-END_TEST
 
-START_TEST(a_trim_with_acked_ends_with_the_first_node_that_could_not_go)
+TEST(a_trim_with_acked_ends_with_the_first_node_that_could_not_go)
 {
     replay("XTRIM s MAXLEN = 5 ACKED");
     expect_entries("123456");
@@ -202,16 +196,14 @@ START_TEST(a_trim_with_acked_ends_with_the_first_node_that_could_not_go)
     replay("XTRIM s ACKED MINID 9");
     expect_entries("236");
 }
-END_TEST
 
-START_TEST(a_rewritten_trim_reaches_its_threshold_whatever_the_nodes)
+TEST(a_rewritten_trim_reaches_its_threshold_whatever_the_nodes)
 {
     replay("XTRIM s MAXLEN = 1 LIMIT 1");
     expect_entries("6");
 }
-END_TEST
 
-START_TEST(released_entries_stay_pending_with_their_counts)
+TEST(released_entries_stay_pending_with_their_counts)
 {
     replay("XNACK s g SILENT IDS 3 1 1 5");
     replay("XNACK s g FAIL FORCE IDS 3 2 6 9");
@@ -222,9 +214,8 @@ START_TEST(released_entries_stay_pending_with_their_counts)
     EXPECT("XCLAIM s g a 999999 3", "3-0 f v");
     EXPECT("XPENDING s g - + 9 a", "3-0 a 0 9223372036854775807");
 }
-END_TEST
 
-START_TEST(the_consumer_of_released_entries_goes_with_the_last_one)
+TEST(the_consumer_of_released_entries_goes_with_the_last_one)
 {
     static const char *const lines[] = {
         "XACK s h 6",
@@ -244,9 +235,8 @@ START_TEST(the_consumer_of_released_entries_goes_with_the_last_one)
         ck_assert_ptr_null(strstr(ask("XINFO CONSUMERS s h"), "name  "));
     }
 }
-END_TEST
 
-START_TEST(a_claim_drops_a_released_entry_that_is_gone_by_xack)
+TEST(a_claim_drops_a_released_entry_that_is_gone_by_xack)
 {
     replay("XNACK s h FAIL IDS 2 2 3");
     replay("XDEL s 2");
@@ -257,9 +247,8 @@ START_TEST(a_claim_drops_a_released_entry_that_is_gone_by_xack)
     EXPECT_TRANSACTION("0: XACK s h 3-0\n0: XGROUP DELCONSUMER s h \n"
                        "0: XGROUP SETID s h 6-0 ENTRIESREAD -1\n");
 }
-END_TEST
 
-START_TEST(replicas_learn_that_a_client_has_used_the_empty_name)
+TEST(replicas_learn_that_a_client_has_used_the_empty_name)
 {
     replay("XNACK s h FAIL IDS 1 2");
     EXPECT("XCLAIM s h \"\" 0 6", "");
@@ -267,9 +256,8 @@ START_TEST(replicas_learn_that_a_client_has_used_the_empty_name)
     EXPECT("XCLAIM s h \"\" 0 6", "");
     EXPECT_EFFECTS("");
 }
-END_TEST
 
-START_TEST(only_a_client_deletes_released_entries_with_their_consumer)
+TEST(only_a_client_deletes_released_entries_with_their_consumer)
 {
     replay("XNACK s h FAIL IDS 1 2");
     replay("XCLAIM s h \"\" 0 3");
@@ -279,10 +267,9 @@ START_TEST(only_a_client_deletes_released_entries_with_their_consumer)
     EXPECT_TRANSACTION("0: XACK s h 2-0\n0: XGROUP DELCONSUMER s h \n");
     EXPECT("XPENDING s h", "0");
 }
-END_TEST
 
 /* Each group has two ids pending, in another order than that of the groups' names. */
-START_TEST(many_groups_each_hold_their_own_entries)
+TEST(many_groups_each_hold_their_own_entries)
 {
     enum { GROUP_COUNT = 101 };
     char line[64];
@@ -308,29 +295,4 @@ START_TEST(many_groups_each_hold_their_own_entries)
     ck_assert_ptr_null(strstr(ask("XINFO GROUPS many"), "pending 1"));
     ck_assert_ptr_null(strstr(ask("XINFO GROUPS many"), "pending 2"));
     buffer_fini(&ids);
-}
-END_TEST
-
-int main(void)
-{
-    const TTest *tests[] = {
-        keepref_deletes_and_leaves_entries_pending,
-        delref_acknowledges_in_every_group_even_what_is_gone,
-        acked_spares_what_is_pending_or_unread,
-        a_request_that_is_wrong_or_finds_nothing_changes_nothing,
-        only_a_deletion_is_published_and_concerns_watchers,
-        clients_do_not_get_what_only_redis_has,
-        each_write_of_redis_is_counted,
-        a_duplicate_adds_and_trims_nothing,
-        a_trim_with_delref_acknowledges_what_it_removes,
-        a_trim_with_acked_ends_with_the_first_node_that_could_not_go,
-        a_rewritten_trim_reaches_its_threshold_whatever_the_nodes,
-        released_entries_stay_pending_with_their_counts,
-        the_consumer_of_released_entries_goes_with_the_last_one,
-        a_claim_drops_a_released_entry_that_is_gone_by_xack,
-        replicas_learn_that_a_client_has_used_the_empty_name,
-        only_a_client_deletes_released_entries_with_their_consumer,
-        many_groups_each_hold_their_own_entries,
-    };
-    return run_tests("references to stream entries", tests, COUNT_OF(tests), set_up, tear_down);
 }

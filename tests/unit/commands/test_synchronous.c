@@ -5,6 +5,7 @@
 #include "engine/wait/synchronous.h"
 #include "engine/wait/uncommitted.h"
 #include "engine/wait/waits.h"
+#include "lib/unit.h"
 #include "unit/engine/runner.h"
 
 static struct world *world;
@@ -25,6 +26,8 @@ static void tear_down(void)
     world_destroy(world);
 }
 
+TEST_FIXTURE(set_up, tear_down);
+
 static void send_text(const char *text)
 {
     world_feed(world, world->me, bytes_text(text));
@@ -40,7 +43,7 @@ static bool shows_flag(struct session *session)
     return strstr(world_ask_as(world, session, "CLIENT INFO"), " flags=y ") != NULL;
 }
 
-START_TEST(a_choice_overrides_the_default_until_reset)
+TEST(a_choice_overrides_the_default_until_reset)
 {
     struct session *other = world_session(world);
     ck_assert(shows_flag(world->me) && !shows_flag(other));
@@ -55,9 +58,8 @@ START_TEST(a_choice_overrides_the_default_until_reset)
     world_ask(world, "MULTI");
     ck_assert_ptr_nonnull(strstr(world_ask(world, "CLIENT SYNC ON"), "not allowed inside"));
 }
-END_TEST
 
-START_TEST(the_replies_of_a_turn_share_a_barrier_and_barriers_overlap)
+TEST(the_replies_of_a_turn_share_a_barrier_and_barriers_overlap)
 {
     send_text("PING\r\nMULTI\r\nSET a 1\r\nDISCARD\r\n");
     ck_assert(!engine_wants_barrier(world->engine));
@@ -71,9 +73,8 @@ START_TEST(the_replies_of_a_turn_share_a_barrier_and_barriers_overlap)
     engine_pass_barriers(world->engine, second);
     ck_assert_ptr_null(session_first_uncommitted(world->engine, world->me));
 }
-END_TEST
 
-START_TEST(a_barrier_of_a_later_tenure_confirms_no_lost_reply)
+TEST(a_barrier_of_a_later_tenure_confirms_no_lost_reply)
 {
     send_text("GET a\r\n");
     engine_close_barrier(world->engine);
@@ -83,9 +84,8 @@ START_TEST(a_barrier_of_a_later_tenure_confirms_no_lost_reply)
     engine_pass_barriers(world->engine, engine_close_barrier(world->engine));
     ck_assert_uint_eq(unconfirmed(), 2);
 }
-END_TEST
 
-START_TEST(an_error_replaces_no_reply_that_waits_only_for_the_aof)
+TEST(an_error_replaces_no_reply_that_waits_only_for_the_aof)
 {
     engine_track_uncommitted(world->engine, UNCOMMITTED_WRITES);
     send_text("INCR a\r\nINCR a\r\nCLIENT SYNC OFF\r\nINCR a\r\n");
@@ -96,7 +96,6 @@ START_TEST(an_error_replaces_no_reply_that_waits_only_for_the_aof)
     ck_assert(!session_depends_on(world->engine, world->me, DEPENDS_ON_BARRIER));
     ck_assert_str_eq(world_heard(world, world->me), "-LATE x\r\n-LATE x\r\n+OK\r\n:3\r\n");
 }
-END_TEST
 
 /* Whether a reply to these requests is not confirmed by a barrier that passes after `delay_ms`. */
 static bool expires(const char *requests, time_ms delay_ms)
@@ -115,7 +114,7 @@ static bool expires(const char *requests, time_ms delay_ms)
     return has_expired;
 }
 
-START_TEST(a_reply_that_may_grant_a_lock_expires_with_it)
+TEST(a_reply_that_may_grant_a_lock_expires_with_it)
 {
     static const char *const locks[] = {
         "SET k v NX PX 500\r\n",
@@ -134,18 +133,16 @@ START_TEST(a_reply_that_may_grant_a_lock_expires_with_it)
     ck_assert(!expires("SET k v NX PX 1\r\n", SYNCHRONOUS_EXPIRY_MIN_MS - 1));
     ck_assert(expires("SET k v NX PX 1\r\n", SYNCHRONOUS_EXPIRY_MIN_MS));
 }
-END_TEST
 
-START_TEST(a_reply_that_grants_nothing_outlasts_its_time_to_live)
+TEST(a_reply_that_grants_nothing_outlasts_its_time_to_live)
 {
     ck_assert(!expires("SET k v PX 500\r\n", 5000));
     ck_assert(!expires("SET k v XX PX 500\r\n", 5000));
     ck_assert(!expires("SET k v NX\r\nPEXPIRE k -1\r\n", 5000));
     ck_assert(!expires("HSETEX h PX 500 FIELDS 1 g v\r\n", 5000));
 }
-END_TEST
 
-START_TEST(without_copies_a_command_waits_briefly_and_is_refused)
+TEST(without_copies_a_command_waits_briefly_and_is_refused)
 {
     permit->sync = SYNC_LACKS_COPIES;
     wait_set(world->engine, WAIT_COPIES, world->clock.now_ms + 1000);
@@ -156,7 +153,6 @@ START_TEST(without_copies_a_command_waits_briefly_and_is_refused)
     ck_assert_uint_eq(unconfirmed(), 0);
     ck_assert_str_eq(world_ask_as(world, world_session(world), "INCR a"), ":1\r\n");
 }
-END_TEST
 
 static bool waits(const char *request, bool is_synchronous)
 {
@@ -167,7 +163,7 @@ static bool waits(const char *request, bool is_synchronous)
     return !has_reply;
 }
 
-START_TEST(reads_wait_while_their_slot_or_the_shard_is_handed_over)
+TEST(reads_wait_while_their_slot_or_the_shard_is_handed_over)
 {
     migration_lock_slot(world->engine, key_slot(BYTES("a")), SLOT_LOCKED);
     ck_assert(waits("GET a", true) && waits("KEYS *", true) && waits("SORT_RO b", true));
@@ -180,20 +176,4 @@ START_TEST(reads_wait_while_their_slot_or_the_shard_is_handed_over)
         ck_assert(waits("GET a", true) && !waits("GET a", false));
         wait_lift(world->engine, reasons[i]);
     }
-}
-END_TEST
-
-int main(void)
-{
-    const TTest *const tests[] = {
-        a_choice_overrides_the_default_until_reset,
-        the_replies_of_a_turn_share_a_barrier_and_barriers_overlap,
-        a_barrier_of_a_later_tenure_confirms_no_lost_reply,
-        an_error_replaces_no_reply_that_waits_only_for_the_aof,
-        a_reply_that_may_grant_a_lock_expires_with_it,
-        a_reply_that_grants_nothing_outlasts_its_time_to_live,
-        without_copies_a_command_waits_briefly_and_is_refused,
-        reads_wait_while_their_slot_or_the_shard_is_handed_over,
-    };
-    return run_tests("synchronous", tests, COUNT_OF(tests), set_up, tear_down);
 }

@@ -1,6 +1,6 @@
 /* Listing the keys of a slot while they are deleted, as a reshard does. */
 #include "keyspace/internal.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include <stdio.h>
 
 #define KEYS 40000
@@ -35,7 +35,7 @@ static size_t longest_empty_run(const struct table *table)
     return longest;
 }
 
-START_TEST(a_slot_that_is_drained_has_no_long_run_of_empty_buckets)
+TEST(a_slot_that_is_drained_has_no_long_run_of_empty_buckets)
 {
     struct keyspace_options options = { .database_count = 1, .is_clustered = true };
     struct keyspace *keyspace = keyspace_create(&options);
@@ -62,12 +62,4 @@ START_TEST(a_slot_that_is_drained_has_no_long_run_of_empty_buckets)
     }
     ck_assert_uint_eq(keyspace_slot_count(keyspace, 0, slot), 0);
     keyspace_destroy(keyspace);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tcase = tcase_create("draining");
-    tcase_add_test(tcase, a_slot_that_is_drained_has_no_long_run_of_empty_buckets);
-    return suite_run("keyspace/draining", tcase);
 }

@@ -2,7 +2,7 @@
 #include "base/memory.h"
 #include "keyspace/inline.h"
 #include "keyspace/keyspace.h"
-#include <check.h>
+#include "lib/unit.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -28,6 +28,8 @@ static void tear_down(void)
     keyspace_destroy(keyspace);
     ck_assert_uint_eq(memory_used(), memory_before);
 }
+
+TEST_FIXTURE(set_up, tear_down);
 
 static struct key key_of(uint32_t db, uint64_t number)
 {
@@ -69,7 +71,7 @@ static void change_something(void)
     }
 }
 
-START_TEST(what_ends_is_found_in_any_of_many_databases)
+TEST(what_ends_is_found_in_any_of_many_databases)
 {
     for (int round = 0; round < 200; round++) {
         for (int i = 0; i < 10; i++) change_something();
@@ -82,11 +84,10 @@ START_TEST(what_ends_is_found_in_any_of_many_databases)
     keyspace_flush_all(keyspace, &access);
     ck_assert_int_eq(keyspace_next_expiry_ms(keyspace), TIME_NEVER);
 }
-END_TEST
 
 /* --- watchers ---------------------------------------------------------------------------- */
 
-START_TEST(each_of_many_watchers_hears_of_its_own_keys)
+TEST(each_of_many_watchers_hears_of_its_own_keys)
 {
     enum { WATCHERS = 100 };
     static struct watcher watchers[WATCHERS];
@@ -119,20 +120,4 @@ START_TEST(each_of_many_watchers_hears_of_its_own_keys)
         if (round % 2 == 0) ck_assert_uint_eq(keyspace_watched_count(keyspace), 0);
         for (int i = 0; i < WATCHERS; i++) watcher_clear(&watchers[i]);
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tcase = tcase_create("many");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, what_ends_is_found_in_any_of_many_databases);
-    tcase_add_test(tcase, each_of_many_watchers_hears_of_its_own_keys);
-    Suite *suite = suite_create("keyspace/many");
-    suite_add_tcase(suite, tcase);
-    SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_ENV);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -1,7 +1,7 @@
 /* Tests alarms in an event loop. */
 #include "os/alarm.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "os/clock.h"
 #include "os/loop.h"
 
@@ -19,7 +19,7 @@ static void wait_for_alarm(struct loop *loop)
     ck_assert_uint_eq(events[0].tag, TAG);
 }
 
-START_TEST(it_wakes_a_loop_each_time_and_never_early)
+TEST(it_wakes_a_loop_each_time_and_never_early)
 {
     struct loop *loop = loop_create(LOOP_EPOLL);
     loop_handle handle;
@@ -36,12 +36,4 @@ START_TEST(it_wakes_a_loop_each_time_and_never_early)
     alarm_set(fd, clock_ticks() - 1); /* a moment that is over */
     wait_for_alarm(loop);
     loop_destroy(loop);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("alarm");
-    tcase_add_test(tests, it_wakes_a_loop_each_time_and_never_early);
-    return suite_run("os/alarm", tests);
 }

@@ -1,7 +1,7 @@
 /* Tests cgroup limits of memory and CPU, in directories that imitate those of a container. */
 #include "os/cgroup.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "os/append.h"
 #include "os/cpu_limit.h"
 #include "os/memory_limit.h"
@@ -45,7 +45,9 @@ static void tear_down(void)
     nftw(root, remove_one, 16, FTW_DEPTH | FTW_PHYS);
 }
 
-START_TEST(without_groups_the_machine_is_the_limit)
+TEST_FIXTURE(set_up, tear_down);
+
+TEST(without_groups_the_machine_is_the_limit)
 {
     ck_assert_uint_eq(memory_limit(root, INSTALLED), INSTALLED);
     put("/proc/self/cgroup", "0::/\n");
@@ -53,9 +55,8 @@ START_TEST(without_groups_the_machine_is_the_limit)
     put("/proc/self/cgroup", "nonsense\n1:\n::\n\n2:memory");
     ck_assert_uint_eq(memory_limit(root, INSTALLED), INSTALLED);
 }
-END_TEST
 
-START_TEST(the_tightest_group_above_counts)
+TEST(the_tightest_group_above_counts)
 {
     put("/proc/self/cgroup", "0::/pods/eir/main\n");
     put("/sys/fs/cgroup/pods/eir/main/memory.max", "max\n");
@@ -67,9 +68,8 @@ START_TEST(the_tightest_group_above_counts)
     put("/sys/fs/cgroup/pods/eir/main/memory.max", "3221225472\n");
     ck_assert_uint_eq(memory_limit(root, INSTALLED), 1 * GIB);
 }
-END_TEST
 
-START_TEST(the_limit_that_throttles_counts_too)
+TEST(the_limit_that_throttles_counts_too)
 {
     put("/proc/self/cgroup", "0::/system.slice/eir.service\n");
     put("/sys/fs/cgroup/system.slice/eir.service/memory.max", "2147483648\n");
@@ -78,9 +78,8 @@ START_TEST(the_limit_that_throttles_counts_too)
     put("/sys/fs/cgroup/system.slice/memory.high", "1073741824\n");
     ck_assert_uint_eq(memory_limit(root, INSTALLED), 1 * GIB);
 }
-END_TEST
 
-START_TEST(a_container_sees_its_group_as_the_root)
+TEST(a_container_sees_its_group_as_the_root)
 {
     put("/proc/self/cgroup", "0::/docker/of-the-host\n");
     put("/sys/fs/cgroup/memory.max", "536870912\n");
@@ -88,9 +87,8 @@ START_TEST(a_container_sees_its_group_as_the_root)
     put("/proc/self/cgroup", "0::/../../elsewhere\n");
     ck_assert_uint_eq(memory_limit(root, INSTALLED), 512 * MIB);
 }
-END_TEST
 
-START_TEST(the_first_version_has_a_hierarchy_of_memory)
+TEST(the_first_version_has_a_hierarchy_of_memory)
 {
     put("/proc/self/cgroup", "9:cpu,cpuacct:/a\n4:hugetlb,memory:/docker/a\n0::/\n");
     put("/sys/fs/cgroup/cpu,cpuacct/a/memory.limit_in_bytes", "1000000\n");
@@ -99,9 +97,8 @@ START_TEST(the_first_version_has_a_hierarchy_of_memory)
     put("/sys/fs/cgroup/memory/docker/a/memory.limit_in_bytes", "805306368\n");
     ck_assert_uint_eq(memory_limit(root, INSTALLED), 768 * MIB);
 }
-END_TEST
 
-START_TEST(what_cannot_be_a_limit_is_none)
+TEST(what_cannot_be_a_limit_is_none)
 {
     static const char *const texts[] = { "",        "0\n",
                                          "-1\n",    "99999999999999999999999\n",
@@ -112,7 +109,6 @@ START_TEST(what_cannot_be_a_limit_is_none)
         ck_assert_uint_eq(memory_limit(root, INSTALLED), INSTALLED);
     }
 }
-END_TEST
 
 /* What cpu_limit() gives under a quota of so many CPUs, on this machine. */
 static unsigned allowed_of(unsigned quota)
@@ -122,7 +118,7 @@ static unsigned allowed_of(unsigned quota)
     return MIN((unsigned)CPU_COUNT(&set), quota);
 }
 
-START_TEST(the_affinity_limits_the_cpus)
+TEST(the_affinity_limits_the_cpus)
 {
     ck_assert_uint_eq(cpu_limit(root), allowed_of(CPU_SETSIZE));
     put("/proc/self/cgroup", "0::/\n");
@@ -136,9 +132,8 @@ START_TEST(the_affinity_limits_the_cpus)
     ck_assert_uint_eq(cpu_limit(root), 1);
     ck_assert_int_eq(sched_setaffinity(0, sizeof(before), &before), 0);
 }
-END_TEST
 
-START_TEST(the_tightest_quota_counts_rounded_down)
+TEST(the_tightest_quota_counts_rounded_down)
 {
     put("/proc/self/cgroup", "0::/pods/eir\n");
     put("/sys/fs/cgroup/pods/eir/cpu.max", "100000 50000\n");
@@ -148,9 +143,8 @@ START_TEST(the_tightest_quota_counts_rounded_down)
     put("/sys/fs/cgroup/pods/cpu.max", "10000 100000\n");
     ck_assert_uint_eq(cpu_limit(root), 1);
 }
-END_TEST
 
-START_TEST(the_first_version_has_a_hierarchy_of_cpu)
+TEST(the_first_version_has_a_hierarchy_of_cpu)
 {
     put("/proc/self/cgroup", "9:cpu,cpuacct:/docker/a\n4:cpuset:/b\n0::/\n");
     put("/sys/fs/cgroup/cpu/b/cpu.cfs_quota_us", "100000\n");
@@ -161,9 +155,8 @@ START_TEST(the_first_version_has_a_hierarchy_of_cpu)
     put("/sys/fs/cgroup/cpu/docker/cpu.cfs_quota_us", "150000\n");
     ck_assert_uint_eq(cpu_limit(root), 1);
 }
-END_TEST
 
-START_TEST(what_cannot_be_a_quota_is_none)
+TEST(what_cannot_be_a_quota_is_none)
 {
     static const char *const texts[] = { "",        "max 100000\n", "100000\n", "100000 0\n",
                                          "1 max\n", "0 100000\n",   "1 1 1\n" };
@@ -172,22 +165,4 @@ START_TEST(what_cannot_be_a_quota_is_none)
         put("/sys/fs/cgroup/cpu.max", texts[i]);
         ck_assert_uint_eq(cpu_limit(root), allowed_of(CPU_SETSIZE));
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tcase = tcase_create("cgroup");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, without_groups_the_machine_is_the_limit);
-    tcase_add_test(tcase, the_tightest_group_above_counts);
-    tcase_add_test(tcase, the_limit_that_throttles_counts_too);
-    tcase_add_test(tcase, a_container_sees_its_group_as_the_root);
-    tcase_add_test(tcase, the_first_version_has_a_hierarchy_of_memory);
-    tcase_add_test(tcase, what_cannot_be_a_limit_is_none);
-    tcase_add_test(tcase, the_affinity_limits_the_cpus);
-    tcase_add_test(tcase, the_tightest_quota_counts_rounded_down);
-    tcase_add_test(tcase, the_first_version_has_a_hierarchy_of_cpu);
-    tcase_add_test(tcase, what_cannot_be_a_quota_is_none);
-    return suite_run("os/cgroup", tcase);
 }

@@ -1,7 +1,7 @@
 /* Tests the HTTP head parser with requests of probes and monitors, and with malformed ones. */
 #include "os/http_head.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include <stdio.h>
 
 static struct http_head head;
@@ -18,7 +18,7 @@ static void expect_path(const char *request, const char *path)
     ck_assert(bytes_equal(head.path, bytes_text(path)));
 }
 
-START_TEST(the_path_is_found_in_each_form_of_a_request)
+TEST(the_path_is_found_in_each_form_of_a_request)
 {
     expect_path("GET /live HTTP/1.1\r\nHost: a\r\n\r\n", "/live");
     expect_path("GET /live HTTP/1.0\n\n", "/live");
@@ -29,18 +29,16 @@ START_TEST(the_path_is_found_in_each_form_of_a_request)
     ck_assert(bytes_equal(head.method, BYTES("HEAD")));
     ck_assert_uint_eq(head.size, strlen("HEAD / HTTP/1.1\r\n\r\n"));
 }
-END_TEST
 
-START_TEST(every_beginning_of_a_request_is_partial)
+TEST(every_beginning_of_a_request_is_partial)
 {
     static const char request[] = "GET /metrics HTTP/1.1\r\nHost: a\r\nAccept: b\r\n\r\n";
     for (size_t size = 0; size < sizeof(request) - 1; size++)
         ck_assert_int_eq(http_head_parse(bytes_of(request, size), &head), HTTP_PARTIAL);
     ck_assert_int_eq(parse(request), HTTP_COMPLETE);
 }
-END_TEST
 
-START_TEST(what_is_no_request_is_malformed)
+TEST(what_is_no_request_is_malformed)
 {
     static const char *const lines[] = {
         "PING",
@@ -60,7 +58,6 @@ START_TEST(what_is_no_request_is_malformed)
         ck_assert_msg(parse(request) == HTTP_MALFORMED, "%s", lines[i]);
     }
 }
-END_TEST
 
 static time_ms scrape_timeout(const char *value)
 {
@@ -71,7 +68,7 @@ static time_ms scrape_timeout(const char *value)
     return head.timeout_ms;
 }
 
-START_TEST(prometheus_says_how_long_it_waits)
+TEST(prometheus_says_how_long_it_waits)
 {
     ck_assert_int_eq(scrape_timeout("10"), 10000);
     ck_assert_int_eq(scrape_timeout("1.500000"), 1500);
@@ -83,7 +80,6 @@ START_TEST(prometheus_says_how_long_it_waits)
     ck_assert_int_eq(scrape_timeout("soon"), 0);
     ck_assert_int_eq(scrape_timeout(""), 0);
 }
-END_TEST
 
 static void expect_host(const char *request, const char *host)
 {
@@ -91,14 +87,13 @@ static void expect_host(const char *request, const char *host)
     ck_assert(bytes_equal(head.host, bytes_text(host)));
 }
 
-START_TEST(a_request_has_one_host_or_none)
+TEST(a_request_has_one_host_or_none)
 {
     expect_host("GET / HTTP/1.1\r\nhOsT:  a:1 \r\nX-Forwarded-Host: b\r\n\r\n", "a:1");
     expect_host("GET http://b:2/x HTTP/1.1\r\nHost: a\r\n\r\n", "b:2");
     expect_host("GET / HTTP/1.1\r\nHost: a\r\nHost: b\r\n\r\n", "");
     expect_host("GET / HTTP/1.0\r\n\r\n", "");
 }
-END_TEST
 
 static bool is_forwarded(const char *field)
 {
@@ -108,24 +103,11 @@ static bool is_forwarded(const char *field)
     return head.is_forwarded;
 }
 
-START_TEST(a_proxy_shows_in_the_fields_that_it_adds)
+TEST(a_proxy_shows_in_the_fields_that_it_adds)
 {
     static const char *const added[] = { "X-Forwarded-For", "x-forwarded-proto", "Forwarded", "VIA",
                                          "X-Real-IP" };
     static const char *const others[] = { "Cookie", "X", "X-Forward", "Viable", "Referer" };
     for (size_t i = 0; i < COUNT_OF(added); i++) ck_assert(is_forwarded(added[i]));
     for (size_t i = 0; i < COUNT_OF(others); i++) ck_assert(!is_forwarded(others[i]));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("http_head");
-    tcase_add_test(tests, the_path_is_found_in_each_form_of_a_request);
-    tcase_add_test(tests, every_beginning_of_a_request_is_partial);
-    tcase_add_test(tests, what_is_no_request_is_malformed);
-    tcase_add_test(tests, prometheus_says_how_long_it_waits);
-    tcase_add_test(tests, a_request_has_one_host_or_none);
-    tcase_add_test(tests, a_proxy_shows_in_the_fields_that_it_adds);
-    return suite_run("os/http_head", tests);
 }

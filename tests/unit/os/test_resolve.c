@@ -1,8 +1,8 @@
 /* Tests the resolver with host names that every machine knows. */
+#include "lib/unit.h"
 #include "os/resolve.h"
 
 #include "os/process.h"
-#include <check.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,7 +20,7 @@ static struct resolved take(struct resolver *resolver)
     return answer;
 }
 
-START_TEST(every_request_gets_an_answer)
+TEST(every_request_gets_an_answer)
 {
     atomic_int wakes = 0;
     struct resolver *resolver = resolver_create(count_wake, &wakes);
@@ -37,9 +37,8 @@ START_TEST(every_request_gets_an_answer)
     ck_assert_int_ge(wakes, 1);
     resolver_destroy(resolver);
 }
-END_TEST
 
-START_TEST(a_name_that_cannot_be_says_why)
+TEST(a_name_that_cannot_be_says_why)
 {
     atomic_int wakes = 0;
     struct resolver *resolver = resolver_create(count_wake, &wakes);
@@ -53,9 +52,8 @@ START_TEST(a_name_that_cannot_be_says_why)
     resolver_ask(resolver, 8, "never taken");
     resolver_destroy(resolver);
 }
-END_TEST
 
-START_TEST(shuffling_keeps_every_address)
+TEST(shuffling_keeps_every_address)
 {
     enum { COUNT = 40 };
     struct resolved answer = { .count = COUNT };
@@ -72,20 +70,4 @@ START_TEST(shuffling_keeps_every_address)
     ck_assert_int_gt(moved, COUNT / 2);
     ck_assert_int_eq(sum, (COUNT - 1) * COUNT / 2);
     free(answer.addresses);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("resolve");
-    TCase *tcase = tcase_create("resolve");
-    tcase_add_test(tcase, every_request_gets_an_answer);
-    tcase_add_test(tcase, a_name_that_cannot_be_says_why);
-    tcase_add_test(tcase, shuffling_keeps_every_address);
-    suite_add_tcase(suite, tcase);
-    SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_ENV);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? 0 : 1;
 }

@@ -4,7 +4,7 @@
  * with a module, are spelled out here. The contents of the samples are compared by
  * tests/integration/persistence/test_redis_samples.py. */
 #include "base/memory.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "persist/dump.h"
 #include "types/hash.h"
 
@@ -50,6 +50,8 @@ static void tear_down(void)
     buffer_fini(&file);
     ck_assert_uint_eq(memory_used(), memory_before);
 }
+
+TEST_FIXTURE(set_up, tear_down);
 
 static void start_anew(void)
 {
@@ -114,7 +116,7 @@ static bool wants_no_key(void *context, struct bytes key)
     return false;
 }
 
-START_TEST(samples_load_in_any_pieces_and_can_be_stepped_over)
+TEST(samples_load_in_any_pieces_and_can_be_stepped_over)
 {
     static const struct {
         const char *name;
@@ -133,9 +135,8 @@ START_TEST(samples_load_in_any_pieces_and_can_be_stepped_over)
         ck_assert(expect(buffer_bytes(&file), ERR_NONE, "")->has_checksum);
     }
 }
-END_TEST
 
-START_TEST(damage_is_noticed_also_in_what_is_skipped)
+TEST(damage_is_noticed_also_in_what_is_skipped)
 {
     static const char *const names[] = { "8.8/dump.rdb", "8.8/unsupported.rdb" };
     options.skips_unsupported = true;
@@ -150,9 +151,8 @@ START_TEST(damage_is_noticed_also_in_what_is_skipped)
         }
     }
 }
-END_TEST
 
-START_TEST(the_version_decides_what_a_number_means)
+TEST(the_version_decides_what_a_number_means)
 {
 #define REDIS_22  "\x16" KEY "\x01\x81\0\0\x03\xbb\x2c\xc3\xd8\0\x01x\x01v" END
 #define VALKEY_22 "\x16" KEY "\x01\x01x\x01v" FAR END
@@ -184,9 +184,8 @@ START_TEST(the_version_decides_what_a_number_means)
     ck_assert_int_eq(expect(BYTES("REDIS0015" END), ERR_UNSUPPORTED, "version 15")->version, 15);
     ck_assert(snapshot_reader_is_refused(reader));
 }
-END_TEST
 
-START_TEST(hashes_with_field_expiry_are_checked)
+TEST(hashes_with_field_expiry_are_checked)
 {
 #define TRIPLE "\x81x\x02\x01\x01\xf4" FAR "\x09"
     expect(BYTES("REDIS0012\x17" KEY "\x1d\x1d\0\0\0\x06\0" TRIPLE
@@ -213,9 +212,8 @@ START_TEST(hashes_with_field_expiry_are_checked)
     expect(BYTES("REDIS0012\x18" KEY "\xfe\xff\xff\xff\xff\xff\xff\xff\x01\x01\x01x\x01v"),
            ERR_MALFORMED, "invalid expiry time");
 }
-END_TEST
 
-START_TEST(a_pending_entry_has_one_consumer_or_is_released)
+TEST(a_pending_entry_has_one_consumer_or_is_released)
 {
 #define OWNER "\x01\x01x" FAR FAR "\x01" ID_1
     ck_assert_uint_eq(
@@ -226,9 +224,8 @@ START_TEST(a_pending_entry_has_one_consumer_or_is_released)
     expect(BYTES(GROUP "\0\x02" ID_1 ID_1), ERR_MALFORMED, "a released entry");
     expect(BYTES(GROUP OWNER "\x01" ID_1), ERR_MALFORMED, "a released entry");
 }
-END_TEST
 
-START_TEST(what_modules_attach_is_counted_and_the_key_keeps_its_expiry)
+TEST(what_modules_attach_is_counted_and_the_key_keeps_its_expiry)
 {
     const struct snapshot_result *result =
         expect(BYTES("REDIS0013\xf7" JSON "\x02\x01" ITEMS "\xfc" FAR "\xf3\x02name" ITEMS "more\0"
@@ -240,9 +237,8 @@ START_TEST(what_modules_attach_is_counted_and_the_key_keeps_its_expiry)
     ck_assert_int_eq(entry_expiry_ms(find("k")), FAR_MS);
     ck_assert_int_eq(entry_expiry_ms(find("j")), EXPIRY_NONE);
 }
-END_TEST
 
-START_TEST(unsupported_keys_refuse_the_snapshot_at_its_end_or_are_skipped)
+TEST(unsupported_keys_refuse_the_snapshot_at_its_end_or_are_skipped)
 {
 #define MIXED                                                                                      \
     "REDIS0014\xfc" FAR "\x07\x02\n\"" JSON ITEMS "\0" KEY                                         \
@@ -265,9 +261,8 @@ START_TEST(unsupported_keys_refuse_the_snapshot_at_its_end_or_are_skipped)
     expect(BYTES("REDIS0014\x1c" KEY "\x01\x02"), ERR_MALFORMED, "unknown flag");
     expect(BYTES("REDIS0014\x1c" KEY "\x01\0\0\x04"), ERR_MALFORMED, "unknown kind");
 }
-END_TEST
 
-START_TEST(a_summary_always_fits_and_names_the_option)
+TEST(a_summary_always_fits_and_names_the_option)
 {
     struct unsupported_keys keys = { 0 };
     char name[1000], type[16], text[SNAPSHOT_REASON_SIZE];
@@ -287,7 +282,6 @@ START_TEST(a_summary_always_fits_and_names_the_option)
     ck_assert_str_eq(last->name, "other");
     ck_assert_uint_eq(last->count, 400 - 10 * (UNSUPPORTED_TYPES_MAX - 1));
 }
-END_TEST
 
 static enum err restore(struct bytes payload, struct dump_outcome *outcome)
 {
@@ -296,7 +290,7 @@ static enum err restore(struct bytes payload, struct dump_outcome *outcome)
     return dump_restore(options.keyspace, &access_now, &key, payload, PUT_PLAIN, outcome);
 }
 
-START_TEST(payloads_follow_the_same_rules)
+TEST(payloads_follow_the_same_rules)
 {
 #define FOOTER(version) version "\0\0\0\0\0\0\0\0\0"
     struct dump_outcome outcome;
@@ -318,22 +312,4 @@ START_TEST(payloads_follow_the_same_rules)
     ck_assert(dump_verify(BYTES("\0\x01v" FOOTER("\x50")), true, replayed));
     ck_assert(dump_verify(BYTES("\0\x01v" FOOTER("\x0b")), true, replayed));
     ck_assert(dump_verify(BYTES("\0\x01v\x0e\0\0\0\0\0\0\0\0\x01"), true, replayed));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("all");
-    tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_set_timeout(tests, 120);
-    tcase_add_test(tests, samples_load_in_any_pieces_and_can_be_stepped_over);
-    tcase_add_test(tests, damage_is_noticed_also_in_what_is_skipped);
-    tcase_add_test(tests, the_version_decides_what_a_number_means);
-    tcase_add_test(tests, hashes_with_field_expiry_are_checked);
-    tcase_add_test(tests, a_pending_entry_has_one_consumer_or_is_released);
-    tcase_add_test(tests, what_modules_attach_is_counted_and_the_key_keeps_its_expiry);
-    tcase_add_test(tests, unsupported_keys_refuse_the_snapshot_at_its_end_or_are_skipped);
-    tcase_add_test(tests, a_summary_always_fits_and_names_the_option);
-    tcase_add_test(tests, payloads_follow_the_same_rules);
-    return suite_run("persist/rdb_redis", tests);
 }

@@ -1,7 +1,7 @@
 /* Tests the optimizations of snapshot writing and reading: skipped compression and prefetching. A
  * round trip would pass even if they stopped working. */
 #include "base/prng.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "persist/internal.h"
 
 #define TEXT_SIZE 60
@@ -28,7 +28,7 @@ static void put_noise(struct rdb_writer *writer, struct prng *prng, unsigned cou
     }
 }
 
-START_TEST(compressing_pauses_behind_much_noise_and_comes_back_when_it_pays)
+TEST(compressing_pauses_behind_much_noise_and_comes_back_when_it_pays)
 {
     static const char zeros[1000];
     struct bytes plain = bytes_of(zeros, TEXT_SIZE);
@@ -49,7 +49,6 @@ START_TEST(compressing_pauses_behind_much_noise_and_comes_back_when_it_pays)
     }
     rdb_writer_fini(&writer);
 }
-END_TEST
 
 /* Octal escapes, which unlike hex escapes have a fixed length. */
 #define ONE_STRING_EACH                                                                            \
@@ -59,7 +58,7 @@ END_TEST
     "\371\5\20\1c\3???"          /* a small hash with a frequency */
 #define A_LARGE_SET "\2\1d"
 
-START_TEST(prefetching_steps_over_single_strings_and_stays_within_its_input)
+TEST_LOOP(prefetching_steps_over_single_strings_and_stays_within_its_input, 0, 2)
 {
     struct keyspace *keyspace =
         keyspace_create(&(struct keyspace_options){ .database_count = 1, .is_clustered = _i });
@@ -70,14 +69,4 @@ START_TEST(prefetching_steps_over_single_strings_and_stays_within_its_input)
         ck_assert_uint_le(snapshot_prefetch(keyspace, 0, bytes_of(input.data, size)), size);
     ck_assert_uint_eq(keyspace_count(keyspace, 0), 0);
     keyspace_destroy(keyspace);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("shortcuts");
-    tcase_add_test(tests, compressing_pauses_behind_much_noise_and_comes_back_when_it_pays);
-    tcase_add_loop_test(tests, prefetching_steps_over_single_strings_and_stays_within_its_input, 0,
-                        2);
-    return suite_run("persist/snapshot_shortcuts", tests);
 }

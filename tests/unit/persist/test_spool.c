@@ -3,7 +3,7 @@
 #include "base/hash.h"
 #include "base/memory.h"
 #include "lib/memory_disk.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "persist/spool.h"
 
 static struct spool_options options_on(struct memory_disk *disk)
@@ -32,7 +32,7 @@ static void read_more(struct spool *spool, uint64_t *at, size_t size)
     buffer_fini(&got);
 }
 
-START_TEST(readers_of_any_pace_get_all_bytes_though_the_disk_fails)
+TEST(readers_of_any_pace_get_all_bytes_though_the_disk_fails)
 {
     uint64_t spilled = 0;
     for (uint64_t seed = 1; seed <= 60; seed++) {
@@ -60,9 +60,8 @@ START_TEST(readers_of_any_pace_get_all_bytes_though_the_disk_fails)
     ck_assert_uint_gt(spilled, 0);
     ck_assert_uint_eq(memory_waiting(MEMORY_SNAPSHOTS), 0);
 }
-END_TEST
 
-START_TEST(past_both_limits_writing_fails)
+TEST(past_both_limits_writing_fails)
 {
     struct memory_disk *disk = memory_disk_create();
     struct spool_options options = options_on(disk);
@@ -74,13 +73,4 @@ START_TEST(past_both_limits_writing_fails)
     ck_assert_int_eq(write_more(&spool, 1), ERR_TOO_LARGE);
     spool_fini(&spool);
     memory_disk_destroy(disk);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tcase = tcase_create("spool");
-    tcase_add_test(tcase, readers_of_any_pace_get_all_bytes_though_the_disk_fails);
-    tcase_add_test(tcase, past_both_limits_writing_fails);
-    return suite_run("persist/spool", tcase);
 }

@@ -1,9 +1,9 @@
 /* The back-off between full syncs of a replica that keeps diverging. */
 #include "repl/resync.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 
-START_TEST(the_delay_doubles_up_to_a_limit_and_is_reset_after_a_calm_period)
+TEST(the_delay_doubles_up_to_a_limit_and_is_reset_after_a_calm_period)
 {
     static const time_ms waits_s[] = { 1, 2, 4, 8, 16, 32, 64, 128, 256, 300, 300 };
     struct resync resync = { 0 };
@@ -15,12 +15,4 @@ START_TEST(the_delay_doubles_up_to_a_limit_and_is_reset_after_a_calm_period)
         now_ms += RESYNC_CALM_MS - 1;
     }
     ck_assert_int_eq(resync_plan(&resync, now_ms + 1), RESYNC_DELAY_FIRST_MS);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("all");
-    tcase_add_test(tests, the_delay_doubles_up_to_a_limit_and_is_reset_after_a_calm_period);
-    return suite_run("resync", tests);
 }

@@ -3,7 +3,7 @@
 
 #include "base/memory.h"
 #include "lib/expect.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "resp/inline.h"
 #include <string.h>
 
@@ -39,7 +39,7 @@ static void end(void)
     output_fini(&output);
 }
 
-START_TEST(every_kind_comes_back)
+TEST(every_kind_comes_back)
 {
     struct resp_writer writer = begin(3);
     resp_fast_ok(&writer);
@@ -74,9 +74,8 @@ START_TEST(every_kind_comes_back)
     expect_value('*', 4);
     end();
 }
-END_TEST
 
-START_TEST(the_older_protocol_knows_fewer_kinds)
+TEST(the_older_protocol_knows_fewer_kinds)
 {
     struct resp_writer writer = begin(2);
     resp_bool(&writer, true);
@@ -90,9 +89,8 @@ START_TEST(the_older_protocol_knows_fewer_kinds)
     expect_text('$', BYTES("text"));
     end();
 }
-END_TEST
 
-START_TEST(a_header_that_is_written_late_is_read_first)
+TEST(a_header_that_is_written_late_is_read_first)
 {
     struct resp_writer writer = begin(2);
     resp_integer(&writer, 1);
@@ -110,9 +108,8 @@ START_TEST(a_header_that_is_written_late_is_read_first)
     for (int i = 0; i < 5000; i++) expect_value(':', i);
     end();
 }
-END_TEST
 
-START_TEST(large_texts_are_put_together)
+TEST(large_texts_are_put_together)
 {
     struct resp_writer writer = begin(2);
     struct buffer text = { 0 };
@@ -124,15 +121,4 @@ START_TEST(large_texts_are_put_together)
         expect_text('$', bytes_of(text.data, size));
     end();
     buffer_fini(&text);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tcase = tcase_create("tape");
-    tcase_add_test(tcase, every_kind_comes_back);
-    tcase_add_test(tcase, the_older_protocol_knows_fewer_kinds);
-    tcase_add_test(tcase, a_header_that_is_written_late_is_read_first);
-    tcase_add_test(tcase, large_texts_are_put_together);
-    return suite_run("resp/tape", tcase);
 }

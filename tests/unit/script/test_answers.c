@@ -1,7 +1,7 @@
 /* Hundreds of scripts and a running Valkey's replies (tests/data/scripting): what the libraries
  * return and the text of their errors. */
 #include "lib/interpreter.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include <stdio.h>
 
 /* As from_peer.py writes bytes. */
@@ -34,7 +34,7 @@ static bool read_line(FILE *file, char *line, size_t capacity)
     return true;
 }
 
-START_TEST(every_reply_is_valkeys)
+TEST(every_reply_is_valkeys)
 {
     static char script[64 * KIB], expected[64 * KIB];
     FILE *file = fopen(TESTS_DATA "/scripting/answers.txt", "re");
@@ -62,12 +62,4 @@ START_TEST(every_reply_is_valkeys)
     interpreter_destroy(interpreter);
     ck_assert_uint_eq(wrong, 0);
     ck_assert_uint_ge(count, 600);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("answers");
-    tcase_add_test(tests, every_reply_is_valkeys);
-    return suite_run("script/answers", tests);
 }

@@ -1,6 +1,6 @@
 /* The libraries of scripts under limits: long work is counted, and memory may run out anywhere. */
 #include "lib/interpreter.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 /* Thirty entries, and a length of 2^29. */
 #define LONG_TABLE                                                                                 \
@@ -35,7 +35,7 @@ static const char *run(struct interpreter *interpreter, const char *script, stru
     return reply->data;
 }
 
-START_TEST(long_work_in_a_library_can_be_ended)
+TEST_LOOP(long_work_in_a_library_can_be_ended, 0, COUNT_OF(endless))
 {
     struct interpreter *interpreter = interpreter_create();
     struct buffer reply = { 0 };
@@ -45,9 +45,8 @@ START_TEST(long_work_in_a_library_can_be_ended)
     buffer_fini(&reply);
     interpreter_destroy(interpreter);
 }
-END_TEST
 
-START_TEST(under_any_limit_there_is_the_result_or_an_error)
+TEST_LOOP(under_any_limit_there_is_the_result_or_an_error, 0, COUNT_OF(hungry))
 {
     struct interpreter *interpreter = interpreter_create();
     struct buffer reply = { 0 }, expected = { 0 };
@@ -64,7 +63,6 @@ START_TEST(under_any_limit_there_is_the_result_or_an_error)
     buffer_fini(&expected);
     interpreter_destroy(interpreter);
 }
-END_TEST
 
 /* Each makes the i-th value of an array. */
 static const char *const sorted[] = {
@@ -80,7 +78,7 @@ static const char *const sorted[] = {
 };
 
 /* With a comparison function, table.sort is Lua's own. */
-START_TEST(sorting_gives_what_lua_gives)
+TEST_LOOP(sorting_gives_what_lua_gives, 0, COUNT_OF(sorted))
 {
     static const char code[] =
         "local make = loadstring('local i = ... return ' .. ...) "
@@ -95,9 +93,8 @@ START_TEST(sorting_gives_what_lua_gives)
     ck_assert(interpreter_check(interpreter, code, &maker, 1));
     interpreter_destroy(interpreter);
 }
-END_TEST
 
-START_TEST(sorting_needs_no_memory)
+TEST(sorting_needs_no_memory)
 {
     struct interpreter *interpreter = interpreter_create();
     ck_assert(interpreter_check(interpreter, "t = {} for i = 1, 1e4 do t[i] = -i end", NULL, 0));
@@ -107,10 +104,9 @@ START_TEST(sorting_needs_no_memory)
     ck_assert_uint_eq(interpreter->failures, 1);
     interpreter_destroy(interpreter);
 }
-END_TEST
 
 /* Lua's string.format and tonumber call the C library. */
-START_TEST(json_numbers_are_those_of_the_c_library)
+TEST(json_numbers_are_those_of_the_c_library)
 {
     static const char code[] =
         "for round = 1, 30000 do "
@@ -129,9 +125,8 @@ START_TEST(json_numbers_are_those_of_the_c_library)
     ck_assert(interpreter_check(interpreter, code, NULL, 0));
     interpreter_destroy(interpreter);
 }
-END_TEST
 
-START_TEST(json_escapes_a_byte_wherever_it_stands)
+TEST(json_escapes_a_byte_wherever_it_stands)
 {
     static const char code[] =
         "for byte = 0, 255 do for at = 0, 17 do for _, other in ipairs{ 'a', '\\255', ' ' } do "
@@ -144,14 +139,13 @@ START_TEST(json_escapes_a_byte_wherever_it_stands)
     ck_assert(interpreter_check(interpreter, code, NULL, 0));
     interpreter_destroy(interpreter);
 }
-END_TEST
 
 static int format_plain(lua_State *lua)
 {
     return script_format_plain(lua) ? 1 : 0;
 }
 
-START_TEST(a_plain_format_gives_what_lua_gives_or_nothing)
+TEST(a_plain_format_gives_what_lua_gives_or_nothing)
 {
     static const char code[] =
         "local pieces = { '%d', '%s', '%d', '%s', 'a:', '%', '%%', '%5d', '\\0', ('b'):rep(127) } "
@@ -171,19 +165,4 @@ START_TEST(a_plain_format_gives_what_lua_gives_or_nothing)
     lua_register(interpreter->lua, "plain", format_plain);
     ck_assert(interpreter_check(interpreter, code, NULL, 0));
     interpreter_destroy(interpreter);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("libs");
-    tcase_add_loop_test(tests, long_work_in_a_library_can_be_ended, 0, COUNT_OF(endless));
-    tcase_add_loop_test(tests, under_any_limit_there_is_the_result_or_an_error, 0,
-                        COUNT_OF(hungry));
-    tcase_add_loop_test(tests, sorting_gives_what_lua_gives, 0, COUNT_OF(sorted));
-    tcase_add_test(tests, sorting_needs_no_memory);
-    tcase_add_test(tests, json_numbers_are_those_of_the_c_library);
-    tcase_add_test(tests, json_escapes_a_byte_wherever_it_stands);
-    tcase_add_test(tests, a_plain_format_gives_what_lua_gives_or_nothing);
-    return suite_run("script/libs", tests);
 }

@@ -1,6 +1,6 @@
 /* Interning of Lua's strings: similar strings do not collide, and scripts see no other change. */
 #include "lib/interpreter.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "script/string_table.h"
 #include <stdlib.h>
 
@@ -55,7 +55,7 @@ static size_t places_of_jobs(lua_State *lua)
 }
 
 /* A random hash takes 1.5 comparisons a string in a full table, and fills 64 % of the places. */
-START_TEST(similar_strings_are_found_with_few_comparisons)
+TEST_LOOP(similar_strings_are_found_with_few_comparisons, 0, COUNT_OF(shapes))
 {
     for (size_t i = 0; i < COUNT_OF(makers); i++) {
         struct interpreter *interpreter = interpreter_create();
@@ -70,12 +70,11 @@ START_TEST(similar_strings_are_found_with_few_comparisons)
         interpreter_destroy(interpreter);
     }
 }
-END_TEST
 
 #endif
 
 /* The expected order is that of an unchanged Lua 5.1.5. */
-START_TEST(keys_of_up_to_127_bytes_keep_their_order)
+TEST(keys_of_up_to_127_bytes_keep_their_order)
 {
     struct interpreter *interpreter = interpreter_create();
     check(interpreter, "local t, sum = {}, 0 "
@@ -84,11 +83,10 @@ START_TEST(keys_of_up_to_127_bytes_keep_their_order)
                        "assert(sum == 455044626, sum)");
     interpreter_destroy(interpreter);
 }
-END_TEST
 
 /* Strings die and are made again in every phase of the collector, while the table grows and
  * shrinks. Lua compares strings by address, so a string that was interned twice fails here. */
-START_TEST(equal_strings_stay_one_string_while_the_collector_runs)
+TEST(equal_strings_stay_one_string_while_the_collector_runs)
 {
     struct interpreter *interpreter = interpreter_create();
     check(interpreter, "local function make(i) return ('y'):rep(i % 150) .. i end "
@@ -103,9 +101,8 @@ START_TEST(equal_strings_stay_one_string_while_the_collector_runs)
                        "end");
     interpreter_destroy(interpreter);
 }
-END_TEST
 
-START_TEST(memory_may_run_out_for_a_string_or_for_the_buckets)
+TEST(memory_may_run_out_for_a_string_or_for_the_buckets)
 {
     static const char code[] = "local t = {} for i = 1, 600 do t[i] = ('z'):rep(i % 140) .. i end "
                                "for i = 1, 600 do assert(t[i] == ('z'):rep(i % 140) .. i) end";
@@ -118,17 +115,4 @@ START_TEST(memory_may_run_out_for_a_string_or_for_the_buckets)
     } while (!interpreter_check(interpreter, code, NULL, 0));
     ck_assert_uint_gt(interpreter->failures, 50);
     interpreter_destroy(interpreter);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("string_table");
-#ifdef EIR_STATIC_LUA
-    tcase_add_loop_test(tests, similar_strings_are_found_with_few_comparisons, 0, COUNT_OF(shapes));
-#endif
-    tcase_add_test(tests, keys_of_up_to_127_bytes_keep_their_order);
-    tcase_add_test(tests, equal_strings_stay_one_string_while_the_collector_runs);
-    tcase_add_test(tests, memory_may_run_out_for_a_string_or_for_the_buckets);
-    return suite_run("script/string_table", tests);
 }

@@ -1,7 +1,7 @@
 /* Proofs of the secret: who is believed, and that nothing which was overheard is good again. */
 #include "cluster/codec/auth.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 struct end {
     struct authenticator authenticator;
@@ -48,7 +48,7 @@ static bool settle(void)
     return caller.proof.is_proved;
 }
 
-START_TEST(hmac_is_that_of_rfc_4231)
+TEST(hmac_is_that_of_rfc_4231)
 {
     uint8_t key[SHA256_SIZE] = "Jefe", digest[SHA256_SIZE];
     char hex[2 * SHA256_SIZE + 1] = "";
@@ -56,9 +56,8 @@ START_TEST(hmac_is_that_of_rfc_4231)
     digest_hex(digest, sizeof(digest), hex);
     ck_assert_str_eq(hex, "5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843");
 }
-END_TEST
 
-START_TEST(the_first_is_proved_and_both_are_accepted)
+TEST(the_first_is_proved_and_both_are_accepted)
 {
     static const char *const sets[] = { "", "o", "on", "no", "n" };
     for (int a = 0; a < 5; a++)
@@ -68,9 +67,8 @@ START_TEST(the_first_is_proved_and_both_are_accepted)
             ck_assert(settle() == (a > 0 && b > 0 && a - b <= 1 && b - a <= 1));
         }
 }
-END_TEST
 
-START_TEST(every_byte_of_id_and_nonce_counts)
+TEST(every_byte_of_id_and_nonce_counts)
 {
     for (size_t at = 20; at < PROOF_SIZE; at++)
         for (int side = 0; side < 2; side++) {
@@ -80,9 +78,8 @@ START_TEST(every_byte_of_id_and_nonce_counts)
             ck_assert(!settle());
         }
 }
-END_TEST
 
-START_TEST(a_proof_is_good_neither_again_nor_backwards)
+TEST(a_proof_is_good_neither_again_nor_backwards)
 {
     begin("s", "s");
     ck_assert(settle());
@@ -97,9 +94,8 @@ START_TEST(a_proof_is_good_neither_again_nor_backwards)
     }
     ck_assert(!caller.proof.is_proved);
 }
-END_TEST
 
-START_TEST(a_ticket_is_good_once)
+TEST(a_ticket_is_good_once)
 {
     char ticket[AUTH_TICKET_SIZE];
     begin("on", "no");
@@ -110,9 +106,8 @@ START_TEST(a_ticket_is_good_once)
     ticket[15]++;
     ck_assert(!auth_take_ticket(&called.proof, bytes_of(ticket, sizeof(ticket))));
 }
-END_TEST
 
-START_TEST(tickets_may_overtake_each_other_within_a_window)
+TEST(tickets_may_overtake_each_other_within_a_window)
 {
     char tickets[66][AUTH_TICKET_SIZE];
     begin("o", "o");
@@ -123,9 +118,8 @@ START_TEST(tickets_may_overtake_each_other_within_a_window)
             ck_assert(auth_take_ticket(&called.proof, bytes_of(tickets[i], AUTH_TICKET_SIZE)) ==
                       (pass == 0 && i >= 2));
 }
-END_TEST
 
-START_TEST(rounds_for_the_password_are_told_apart)
+TEST(rounds_for_the_password_are_told_apart)
 {
     for (int is_same = 0; is_same < 2; is_same++) {
         end_init(&caller, "p");
@@ -137,18 +131,4 @@ START_TEST(rounds_for_the_password_are_told_apart)
             ck_assert(auth_kind_of(bytes_of(called.said.data + at, PROOF_SIZE)) ==
                       AUTH_BY_PASSWORD);
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("all");
-    tcase_add_test(tests, hmac_is_that_of_rfc_4231);
-    tcase_add_test(tests, the_first_is_proved_and_both_are_accepted);
-    tcase_add_test(tests, every_byte_of_id_and_nonce_counts);
-    tcase_add_test(tests, a_proof_is_good_neither_again_nor_backwards);
-    tcase_add_test(tests, a_ticket_is_good_once);
-    tcase_add_test(tests, tickets_may_overtake_each_other_within_a_window);
-    tcase_add_test(tests, rounds_for_the_password_are_told_apart);
-    return suite_run("proof", tests);
 }

@@ -3,7 +3,7 @@
 
 #include "base/prng.h"
 #include "cluster/consensus/metadata.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 static struct prng prng;
 static struct voter_config config;
@@ -30,6 +30,8 @@ static void tear_down(void)
 {
     buffer_fini(&delta);
 }
+
+TEST_FIXTURE(set_up, tear_down);
 
 static struct consensus_value *value_of(uint64_t version, struct bytes data)
 {
@@ -83,7 +85,7 @@ static size_t commit(const struct metadata *metadata, struct consensus_value **v
     return delta.size;
 }
 
-START_TEST(a_commit_among_1000_nodes_costs_a_few_hundred_bytes)
+TEST(a_commit_among_1000_nodes_costs_a_few_hundred_bytes)
 {
     struct metadata *metadata = metadata_of_1000_nodes();
     struct consensus_value *value = NULL;
@@ -111,7 +113,6 @@ START_TEST(a_commit_among_1000_nodes_costs_a_few_hundred_bytes)
     consensus_value_destroy(value);
     metadata_destroy(metadata);
 }
-END_TEST
 
 /* Random bytes from a small or a large alphabet, and pieces of `source` from anywhere in it. */
 static void append_pieces(struct buffer *into, struct bytes source)
@@ -126,7 +127,7 @@ static void append_pieces(struct buffer *into, struct bytes source)
     }
 }
 
-START_TEST(any_value_comes_back_and_its_delta_is_hardly_longer_than_it)
+TEST(any_value_comes_back_and_its_delta_is_hardly_longer_than_it)
 {
     for (unsigned round = 0; round < 2000; round++) {
         struct buffer before = { 0 };
@@ -143,9 +144,8 @@ START_TEST(any_value_comes_back_and_its_delta_is_hardly_longer_than_it)
         buffer_fini(&after);
     }
 }
-END_TEST
 
-START_TEST(the_largest_value_has_a_delta)
+TEST(the_largest_value_has_a_delta)
 {
     struct voter_identity last = random_identity();
     ck_assert(voter_config_add(&config, &last));
@@ -159,7 +159,6 @@ START_TEST(the_largest_value_has_a_delta)
     consensus_value_destroy(value);
     buffer_fini(&data);
 }
-END_TEST
 
 static enum err read_error(const struct consensus_value *base, struct bytes bytes)
 {
@@ -170,7 +169,7 @@ static enum err read_error(const struct consensus_value *base, struct bytes byte
     return err;
 }
 
-START_TEST(a_delta_fits_its_own_base_only)
+TEST(a_delta_fits_its_own_base_only)
 {
     struct consensus_value *base = value_of(1, BYTES("the first shard, and the second shard"));
     struct consensus_value *value = value_of(2, BYTES("the first shard, and the second shard too"));
@@ -186,9 +185,8 @@ START_TEST(a_delta_fits_its_own_base_only)
     consensus_value_destroy(other);
     consensus_value_destroy(shorter);
 }
-END_TEST
 
-START_TEST(no_cut_and_no_changed_bit_gives_another_value)
+TEST(no_cut_and_no_changed_bit_gives_another_value)
 {
     struct consensus_value *base = value_of(1, BYTES("the first shard, and the second shard"));
     struct consensus_value *value = value_of(2, BYTES("no first shard, and the second shard"));
@@ -207,17 +205,4 @@ START_TEST(no_cut_and_no_changed_bit_gives_another_value)
     }
     consensus_value_destroy(base);
     consensus_value_destroy(value);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("delta");
-    tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_add_test(tests, a_commit_among_1000_nodes_costs_a_few_hundred_bytes);
-    tcase_add_test(tests, any_value_comes_back_and_its_delta_is_hardly_longer_than_it);
-    tcase_add_test(tests, the_largest_value_has_a_delta);
-    tcase_add_test(tests, a_delta_fits_its_own_base_only);
-    tcase_add_test(tests, no_cut_and_no_changed_bit_gives_another_value);
-    return suite_run("delta", tests);
 }

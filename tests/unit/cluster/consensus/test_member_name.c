@@ -1,7 +1,6 @@
 /* Names in the metadata and in statuses. */
 #include "cluster/consensus/group_messages.h"
-
-#include <check.h>
+#include "lib/unit.h"
 
 static struct metadata *two_witnesses(void)
 {
@@ -16,7 +15,7 @@ static struct metadata *two_witnesses(void)
     return metadata;
 }
 
-START_TEST(names_are_read_as_they_were_written)
+TEST(names_are_read_as_they_were_written)
 {
     struct metadata *metadata = two_witnesses(), *read;
     for (size_t i = 0; i < 2; i++) memset(metadata->members[i].name, '~', MEMBER_NAME_MAX);
@@ -32,9 +31,8 @@ START_TEST(names_are_read_as_they_were_written)
     metadata_destroy(read);
     metadata_destroy(metadata);
 }
-END_TEST
 
-START_TEST(a_malformed_section_of_names_is_refused)
+TEST(a_malformed_section_of_names_is_refused)
 {
     const struct bytes sections[] = {
         BYTES("\0\0\0\1\0\1\0\1x"),          /* the only valid one */
@@ -56,9 +54,8 @@ START_TEST(a_malformed_section_of_names_is_refused)
         metadata_destroy(metadata);
     }
 }
-END_TEST
 
-START_TEST(a_status_carries_a_name_only_if_there_is_one)
+TEST(a_status_carries_a_name_only_if_there_is_one)
 {
     struct group_message status = { .type = GROUP_STATUS, .status.store_id = 1 }, read;
     struct buffer plain = { 0 }, named = { 0 };
@@ -74,20 +71,4 @@ START_TEST(a_status_carries_a_name_only_if_there_is_one)
     ck_assert_str_eq(read.name, "");
     buffer_fini(&plain);
     buffer_fini(&named);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("member_name");
-    TCase *tests = tcase_create("member_name");
-    tcase_add_test(tests, names_are_read_as_they_were_written);
-    tcase_add_test(tests, a_malformed_section_of_names_is_refused);
-    tcase_add_test(tests, a_status_carries_a_name_only_if_there_is_one);
-    suite_add_tcase(suite, tests);
-    SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_ENV);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? 0 : 1;
 }

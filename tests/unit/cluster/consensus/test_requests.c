@@ -4,7 +4,7 @@
 #include "cluster/consensus/requests.h"
 
 #include "base/prng.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 static struct metadata *metadata;
 static uint64_t version;
@@ -125,7 +125,9 @@ static void tear_down(void)
     metadata_destroy(metadata);
 }
 
-START_TEST(a_successor_starts_with_a_new_epoch_when_the_fence_is_complete)
+TEST_FIXTURE(set_up, tear_down);
+
+TEST(a_successor_starts_with_a_new_epoch_when_the_fence_is_complete)
 {
     ck_assert_int_eq(PROMOTE(FAILURE, 'a', '4'), REQUEST_IMPOSSIBLE);
     ck_assert_int_eq(PROMOTE(FAILURE, 0, '5'), REQUEST_IMPOSSIBLE);
@@ -138,9 +140,8 @@ START_TEST(a_successor_starts_with_a_new_epoch_when_the_fence_is_complete)
     ck_assert_uint_eq(shard_of('a')->primary.version, promoted);
     ck_assert_uint_eq(shard_of('a')->config_epoch, 11);
 }
-END_TEST
 
-START_TEST(a_successor_that_has_not_started_is_replaced_behind_the_same_fence)
+TEST(a_successor_that_has_not_started_is_replaced_behind_the_same_fence)
 {
     struct tenure first = shard_of('a')->primary;
     ck_assert_int_eq(PROMOTE(FAILURE, 'a', '2'), REQUEST_APPLIED);
@@ -151,9 +152,8 @@ START_TEST(a_successor_that_has_not_started_is_replaced_behind_the_same_fence)
     complete_fence('a');
     ck_assert_uint_ne(shard_of('a')->primary.incarnation, first.incarnation);
 }
-END_TEST
 
-START_TEST(a_planned_promotion_starts_at_once_but_only_in_a_serving_shard)
+TEST(a_planned_promotion_starts_at_once_but_only_in_a_serving_shard)
 {
     ck_assert_int_eq(PROMOTE(PLANNED, 'a', '2'), REQUEST_APPLIED);
     expect_shard('a', SHARD_SERVING, '2', 0);
@@ -162,9 +162,8 @@ START_TEST(a_planned_promotion_starts_at_once_but_only_in_a_serving_shard)
     ck_assert_int_eq(PROMOTE(PLANNED, 'a', '1'), REQUEST_IMPOSSIBLE);
     expect_shard('a', SHARD_FENCING, '2', '1');
 }
-END_TEST
 
-START_TEST(a_tenure_that_ends_without_a_successor_leaves_a_vacancy_that_needs_no_fence)
+TEST(a_tenure_that_ends_without_a_successor_leaves_a_vacancy_that_needs_no_fence)
 {
     ck_assert_int_eq(APPLY(END_TENURE, 'a', 0, '0'), REQUEST_APPLIED);
     ck_assert_int_eq(APPLY(END_TENURE, 'a', 0, '0'), REQUEST_IMPOSSIBLE);
@@ -174,9 +173,8 @@ START_TEST(a_tenure_that_ends_without_a_successor_leaves_a_vacancy_that_needs_no
     ck_assert_int_eq(PROMOTE(FAILURE, 'a', '2'), REQUEST_APPLIED);
     expect_shard('a', SHARD_SERVING, '2', 0);
 }
-END_TEST
 
-START_TEST(a_new_epoch_exceeds_those_of_the_metadata_and_of_the_bus)
+TEST(a_new_epoch_exceeds_those_of_the_metadata_and_of_the_bus)
 {
     ck_assert_int_eq(APPLY(RAISE_EPOCH, 0, 0, '0'), REQUEST_IMPOSSIBLE);
     ck_assert_int_eq(APPLY(RAISE_EPOCH, 'a', 0, '0'), REQUEST_APPLIED);
@@ -184,9 +182,8 @@ START_TEST(a_new_epoch_exceeds_those_of_the_metadata_and_of_the_bus)
     ck_assert_uint_eq(shard_of('a')->config_epoch, 11);
     ck_assert_uint_eq(shard_of('b')->config_epoch, 12);
 }
-END_TEST
 
-START_TEST(a_slot_moves_only_from_its_owner)
+TEST(a_slot_moves_only_from_its_owner)
 {
     ck_assert_int_eq(APPLY(MOVE_SLOTS, 'b', 'a', '0'), REQUEST_IMPOSSIBLE);
     ck_assert_int_eq(APPLY(MOVE_SLOTS, 0, 'b', '0'), REQUEST_IMPOSSIBLE);
@@ -198,9 +195,8 @@ START_TEST(a_slot_moves_only_from_its_owner)
     ck_assert_uint_eq(metadata->owners[1], 0);
     ck_assert_uint_eq(shard_of('b')->config_epoch, 11);
 }
-END_TEST
 
-START_TEST(no_slot_leaves_a_shard_that_is_being_fenced_or_enters_one_that_does_not_serve)
+TEST_LOOP(no_slot_leaves_a_shard_that_is_being_fenced_or_enters_one_that_does_not_serve, 0, 2)
 {
     char ended = "ab"[_i];
     ck_assert_int_eq(APPLY(END_TENURE, ended, 0, '0'), REQUEST_APPLIED);
@@ -209,9 +205,8 @@ START_TEST(no_slot_leaves_a_shard_that_is_being_fenced_or_enters_one_that_does_n
     ck_assert_int_eq(APPLY(MOVE_SLOTS, 'a', 'b', '0'),
                      ended == 'a' ? REQUEST_APPLIED : REQUEST_IMPOSSIBLE);
 }
-END_TEST
 
-START_TEST(a_replica_without_the_moved_keys_is_promoted_only_by_force)
+TEST(a_replica_without_the_moved_keys_is_promoted_only_by_force)
 {
     struct metadata_request move = request_of(REQUEST_MOVE_SLOTS, 'a', 'b', '0');
     struct shard_position minimum = { .epoch = 2, .offset = 500 };
@@ -226,9 +221,8 @@ START_TEST(a_replica_without_the_moved_keys_is_promoted_only_by_force)
     ck_assert_int_eq(promote(PROMOTION_FORCED, 'b', '4', behind), REQUEST_APPLIED);
     ck_assert_uint_eq(shard_of('b')->minimum.offset, 0);
 }
-END_TEST
 
-START_TEST(a_successor_that_leaves_its_shard_does_not_start)
+TEST_LOOP(a_successor_that_leaves_its_shard_does_not_start, 0, 3)
 {
     ck_assert_int_eq(PROMOTE(FAILURE, 'a', '2'), REQUEST_APPLIED);
     if (_i == 0) ck_assert_int_eq(APPLY(JOIN_SHARD, 'a', 'b', '2'), REQUEST_APPLIED);
@@ -238,9 +232,8 @@ START_TEST(a_successor_that_leaves_its_shard_does_not_start)
     complete_fence('a');
     expect_shard('a', SHARD_VACANT, '1', 0);
 }
-END_TEST
 
-START_TEST(a_primary_joins_another_shard_only_without_slots_and_takes_its_replicas_along)
+TEST(a_primary_joins_another_shard_only_without_slots_and_takes_its_replicas_along)
 {
     ck_assert_int_eq(APPLY(JOIN_SHARD, 'a', 'b', '1'), REQUEST_IMPOSSIBLE);
     ck_assert_int_eq(APPLY(JOIN_SHARD, 0, 'b', '5'), REQUEST_IMPOSSIBLE);
@@ -251,9 +244,8 @@ START_TEST(a_primary_joins_another_shard_only_without_slots_and_takes_its_replic
     expect_shard('b', SHARD_SERVING, '3', 0);
     ck_assert_ptr_eq(&metadata->shards[metadata->owners[0]], shard_of('b'));
 }
-END_TEST
 
-START_TEST(a_replica_becomes_the_primary_of_a_new_shard_without_slots)
+TEST(a_replica_becomes_the_primary_of_a_new_shard_without_slots)
 {
     ck_assert_int_eq(APPLY(NEW_SHARD, 'a', 0, '1'), REQUEST_IMPOSSIBLE);
     ck_assert_int_eq(APPLY(NEW_SHARD, 'a', 0, '2'), REQUEST_APPLIED);
@@ -261,9 +253,8 @@ START_TEST(a_replica_becomes_the_primary_of_a_new_shard_without_slots)
     ck_assert(!metadata_shard_has_slots(metadata, shard_of('c')));
     ck_assert_int_eq(APPLY(NEW_SHARD, 'b', 0, '4'), REQUEST_IMPOSSIBLE); /* that id is taken */
 }
-END_TEST
 
-START_TEST(a_request_that_is_repeated_applies_once)
+TEST(a_request_that_is_repeated_applies_once)
 {
     struct metadata_request promotion = request_of(REQUEST_PROMOTE, 'a', 0, '2');
     ck_assert(!request_is_settled(metadata, &promotion));
@@ -271,9 +262,8 @@ START_TEST(a_request_that_is_repeated_applies_once)
     ck_assert(request_is_settled(metadata, &promotion));
     ck_assert_int_eq(apply(promotion), REQUEST_OUTDATED);
 }
-END_TEST
 
-START_TEST(a_cancellation_at_either_end_settles_a_move)
+TEST_LOOP(a_cancellation_at_either_end_settles_a_move, 0, 2)
 {
     struct metadata_request move = request_of(REQUEST_MOVE_SLOTS, 'a', 'b', '0');
     ck_assert_int_eq(APPLY(REMOVE_MEMBER, 0, 0, '5'), REQUEST_APPLIED);
@@ -283,18 +273,16 @@ START_TEST(a_cancellation_at_either_end_settles_a_move)
     ck_assert_int_eq(apply(move), REQUEST_OUTDATED);
     ck_assert_uint_eq(metadata->owners[0], 0);
 }
-END_TEST
 
-START_TEST(the_end_of_the_group_settles_every_request)
+TEST_LOOP(the_end_of_the_group_settles_every_request, 0, 2)
 {
     struct metadata_request move = request_of(REQUEST_MOVE_SLOTS, 'a', 'b', '0');
     metadata->group.phase = _i == 0 ? GROUP_OFF : GROUP_CANCELLED;
     ck_assert(request_is_settled(metadata, &move));
     ck_assert_int_eq(apply(move), REQUEST_OUTDATED);
 }
-END_TEST
 
-START_TEST(a_shard_loses_its_slots_with_its_last_member_after_the_fence)
+TEST(a_shard_loses_its_slots_with_its_last_member_after_the_fence)
 {
     struct metadata_request cancellation = request_of(REQUEST_CANCEL, 'a', 0, '0');
     ck_assert_int_eq(APPLY(REMOVE_MEMBER, 0, 0, '1'), REQUEST_IMPOSSIBLE); /* must name its shard */
@@ -310,9 +298,8 @@ START_TEST(a_shard_loses_its_slots_with_its_last_member_after_the_fence)
     ck_assert_uint_eq(metadata->owners[100], 0);
     ck_assert(request_is_settled(metadata, &cancellation));
 }
-END_TEST
 
-START_TEST(any_requests_in_any_order_keep_the_metadata_valid_and_apply_at_most_once)
+TEST_LOOP(any_requests_in_any_order_keep_the_metadata_valid_and_apply_at_most_once, 0, 10)
 {
     enum { KEPT = 8 };
     struct metadata_request requests[KEPT];
@@ -341,7 +328,6 @@ START_TEST(any_requests_in_any_order_keep_the_metadata_valid_and_apply_at_most_o
         is_settled[at] |= verdict == REQUEST_APPLIED;
     }
 }
-END_TEST
 
 /* --- in-sync sets --- */
 
@@ -380,7 +366,7 @@ static void expect_in_sync(char shard, const char *nodes)
     for (unsigned i = 0; i < set.count; i++) ck_assert_int_eq(set.items[i].node.hex[0], nodes[i]);
 }
 
-START_TEST(a_set_is_filled_at_once_and_shrinks_only_while_enough_remain)
+TEST(a_set_is_filled_at_once_and_shrinks_only_while_enough_remain)
 {
     ck_assert_int_eq(set_in_sync('a', "12"), REQUEST_IMPOSSIBLE);
     set_copies("2");
@@ -399,9 +385,8 @@ START_TEST(a_set_is_filled_at_once_and_shrinks_only_while_enough_remain)
     set_copies("0");
     ck_assert(!shard_of('a')->has_in_sync_set);
 }
-END_TEST
 
-START_TEST(a_promotion_keeps_the_set_and_drops_the_old_primary_if_enough_remain)
+TEST_LOOP(a_promotion_keeps_the_set_and_drops_the_old_primary_if_enough_remain, 0, 2)
 {
     set_copies(_i == 0 ? "1" : "2");
     ck_assert_int_eq(set_in_sync('a', "12"), REQUEST_APPLIED);
@@ -412,9 +397,8 @@ START_TEST(a_promotion_keeps_the_set_and_drops_the_old_primary_if_enough_remain)
     complete_fence('a');
     expect_in_sync('a', _i == 0 ? "2" : "12");
 }
-END_TEST
 
-START_TEST(another_process_of_a_member_is_promoted_only_by_a_recovery_and_is_the_set_alone)
+TEST(another_process_of_a_member_is_promoted_only_by_a_recovery_and_is_the_set_alone)
 {
     set_copies("2");
     ck_assert_int_eq(set_in_sync('a', "12"), REQUEST_APPLIED);
@@ -432,9 +416,8 @@ START_TEST(another_process_of_a_member_is_promoted_only_by_a_recovery_and_is_the
     expect_in_sync('a', "1");
     ck_assert_int_eq(PROMOTE(TAKEOVER, 'a', '2'), REQUEST_APPLIED);
 }
-END_TEST
 
-START_TEST(slots_leave_a_set_only_for_enough_copies)
+TEST(slots_leave_a_set_only_for_enough_copies)
 {
     set_copies("2");
     ck_assert_int_eq(set_in_sync('a', "12"), REQUEST_APPLIED);
@@ -442,9 +425,8 @@ START_TEST(slots_leave_a_set_only_for_enough_copies)
     ck_assert_int_eq(set_in_sync('b', "34"), REQUEST_APPLIED);
     ck_assert_int_eq(APPLY(MOVE_SLOTS, 'a', 'b', '1'), REQUEST_APPLIED);
 }
-END_TEST
 
-START_TEST(a_damaged_section_of_sets_is_refused)
+TEST_LOOP(a_damaged_section_of_sets_is_refused, 0, 6)
 {
     set_copies("2");
     ck_assert_int_eq(set_in_sync('a', "12"), REQUEST_APPLIED);
@@ -460,39 +442,4 @@ START_TEST(a_damaged_section_of_sets_is_refused)
     struct metadata *read;
     ck_assert_int_eq(metadata_read(buffer_bytes(&bytes), &read), ERR_MALFORMED);
     buffer_fini(&bytes);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("requests");
-    tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_add_test(tests, a_successor_starts_with_a_new_epoch_when_the_fence_is_complete);
-    tcase_add_test(tests, a_successor_that_has_not_started_is_replaced_behind_the_same_fence);
-    tcase_add_test(tests, a_planned_promotion_starts_at_once_but_only_in_a_serving_shard);
-    tcase_add_test(tests,
-                   a_tenure_that_ends_without_a_successor_leaves_a_vacancy_that_needs_no_fence);
-    tcase_add_test(tests, a_new_epoch_exceeds_those_of_the_metadata_and_of_the_bus);
-    tcase_add_test(tests, a_slot_moves_only_from_its_owner);
-    tcase_add_loop_test(
-        tests, no_slot_leaves_a_shard_that_is_being_fenced_or_enters_one_that_does_not_serve, 0, 2);
-    tcase_add_test(tests, a_replica_without_the_moved_keys_is_promoted_only_by_force);
-    tcase_add_loop_test(tests, a_successor_that_leaves_its_shard_does_not_start, 0, 3);
-    tcase_add_test(tests,
-                   a_primary_joins_another_shard_only_without_slots_and_takes_its_replicas_along);
-    tcase_add_test(tests, a_replica_becomes_the_primary_of_a_new_shard_without_slots);
-    tcase_add_test(tests, a_request_that_is_repeated_applies_once);
-    tcase_add_loop_test(tests, a_cancellation_at_either_end_settles_a_move, 0, 2);
-    tcase_add_loop_test(tests, the_end_of_the_group_settles_every_request, 0, 2);
-    tcase_add_test(tests, a_shard_loses_its_slots_with_its_last_member_after_the_fence);
-    tcase_add_loop_test(
-        tests, any_requests_in_any_order_keep_the_metadata_valid_and_apply_at_most_once, 0, 10);
-    tcase_add_test(tests, a_set_is_filled_at_once_and_shrinks_only_while_enough_remain);
-    tcase_add_loop_test(tests, a_promotion_keeps_the_set_and_drops_the_old_primary_if_enough_remain,
-                        0, 2);
-    tcase_add_test(tests,
-                   another_process_of_a_member_is_promoted_only_by_a_recovery_and_is_the_set_alone);
-    tcase_add_test(tests, slots_leave_a_set_only_for_enough_copies);
-    tcase_add_loop_test(tests, a_damaged_section_of_sets_is_refused, 0, 6);
-    return suite_run("requests", tests);
 }

@@ -5,7 +5,7 @@
 
 #include "base/memory.h"
 #include "base/prng.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 #define SETTING "maxmemory"
 
@@ -38,6 +38,8 @@ static void teardown(void)
     metadata_destroy(metadata);
     shared_items_fini(&change);
 }
+
+TEST_FIXTURE(setup, teardown);
 
 static enum request_verdict apply(struct metadata_request request)
 {
@@ -126,7 +128,7 @@ static void expect_due(const char *setting, const char *value)
 
 /* --- changes --- */
 
-START_TEST(of_two_changes_from_one_revision_one_applies_once_and_both_learn_their_outcome)
+TEST(of_two_changes_from_one_revision_one_applies_once_and_both_learn_their_outcome)
 {
     ck_assert_int_eq(shared_outcome(&metadata->shared, 0, 11), SHARED_OPEN);
     shared_items_put(&change, SHARED_OPTION, BYTES(SHARED_ACCEPT_LOSS), BYTES("yes"));
@@ -143,9 +145,8 @@ START_TEST(of_two_changes_from_one_revision_one_applies_once_and_both_learn_thei
     ck_assert_int_eq(shared_outcome(&metadata->shared, 0, 11), SHARED_UNKNOWN);
     ck_assert_int_eq(shared_outcome(&metadata->shared, 1000, 11), SHARED_UNKNOWN);
 }
-END_TEST
 
-START_TEST(random_changes_give_what_a_table_gives)
+TEST_LOOP(random_changes_give_what_a_table_gives, 0, 3)
 {
     struct prng prng;
     prng_init(&prng, (uint64_t)_i);
@@ -173,9 +174,8 @@ START_TEST(random_changes_give_what_a_table_gives)
         ck_assert_uint_eq(metadata->shared.items.count, count);
     }
 }
-END_TEST
 
-START_TEST(a_change_beyond_the_limit_is_impossible_unless_it_makes_room)
+TEST(a_change_beyond_the_limit_is_impossible_unless_it_makes_room)
 {
     char *code = memory_alloc_zero(SHARED_BYTES_MAX);
     struct bytes half = bytes_of(code, SHARED_BYTES_MAX / 2);
@@ -188,11 +188,10 @@ START_TEST(a_change_beyond_the_limit_is_impossible_unless_it_makes_room)
     commit();
     memory_free(code);
 }
-END_TEST
 
 #define ITEM(kind, removed, name) kind removed "\0\0\0\1" name "\0\0\0\1v"
 
-START_TEST(a_malformed_change_or_note_is_impossible)
+TEST(a_malformed_change_or_note_is_impossible)
 {
     const struct bytes changes[] = {
         BYTES(""),
@@ -216,7 +215,6 @@ START_TEST(a_malformed_change_or_note_is_impossible)
     ck_assert_int_eq(note_bytes('9', BYTES("\1a\0\0\0\0\0")), REQUEST_OUTDATED);
     ck_assert_int_eq(note_bytes('1', BYTES("\1a\0\0\0\0\0")), REQUEST_APPLIED);
 }
-END_TEST
 
 /* --- files --- */
 
@@ -227,7 +225,7 @@ static void begin_with_equal_files(void)
     expect_due(SETTING, NULL);
 }
 
-START_TEST(a_rolling_restart_makes_a_setting_due_once_when_most_files_agree)
+TEST(a_rolling_restart_makes_a_setting_due_once_when_most_files_agree)
 {
     begin_with_equal_files();
     note("12", "new");
@@ -242,18 +240,16 @@ START_TEST(a_rolling_restart_makes_a_setting_due_once_when_most_files_agree)
     note("123", "old");
     expect_due(SETTING, "old");
 }
-END_TEST
 
-START_TEST(a_stale_file_and_its_repair_change_nothing)
+TEST(a_stale_file_and_its_repair_change_nothing)
 {
     begin_with_equal_files();
     note("1", "stale");
     note("1", "old");
     expect_due(SETTING, NULL);
 }
-END_TEST
 
-START_TEST(new_members_count_only_when_an_old_one_changes_too)
+TEST(new_members_count_only_when_an_old_one_changes_too)
 {
     begin_with_equal_files();
     for (const char *digit = "6789ab"; *digit != '\0'; digit++) add_member(*digit);
@@ -262,9 +258,8 @@ START_TEST(new_members_count_only_when_an_old_one_changes_too)
     note("1", "new");
     expect_due(SETTING, "new");
 }
-END_TEST
 
-START_TEST(files_that_the_nodes_have_rewritten_undo_no_later_command)
+TEST(files_that_the_nodes_have_rewritten_undo_no_later_command)
 {
     begin_with_equal_files();
     note_entry("12345", SETTING, "by command", true);
@@ -272,10 +267,9 @@ START_TEST(files_that_the_nodes_have_rewritten_undo_no_later_command)
     note("12345", "by command"); /* after their restart */
     expect_due(SETTING, NULL);
 }
-END_TEST
 
 /* No node without a disk knows what its file said before. */
-START_TEST(a_successor_inherits_the_note_by_its_name)
+TEST(a_successor_inherits_the_note_by_its_name)
 {
     for (size_t i = 0; i < 5; i++) metadata->members[i].name[0] = (char)('a' + i);
     begin_with_equal_files();
@@ -287,9 +281,8 @@ START_TEST(a_successor_inherits_the_note_by_its_name)
     }
     expect_due(SETTING, "new");
 }
-END_TEST
 
-START_TEST(the_notes_of_former_members_neither_count_nor_stay)
+TEST(the_notes_of_former_members_neither_count_nor_stay)
 {
     begin_with_equal_files();
     note("12", "new");
@@ -301,9 +294,8 @@ START_TEST(the_notes_of_former_members_neither_count_nor_stay)
     SHARED_EACH(&metadata->shared.items, SHARED_NOTE, item) count++;
     ck_assert_uint_eq(count, 3);
 }
-END_TEST
 
-START_TEST(files_begin_the_sharing_and_change_accept_loss)
+TEST(files_begin_the_sharing_and_change_accept_loss)
 {
     note_entry("12", SHARED_LIST, SETTING, false);
     expect_due(SHARED_LIST, NULL);
@@ -314,24 +306,4 @@ START_TEST(files_begin_the_sharing_and_change_accept_loss)
     expect_due(SHARED_ACCEPT_LOSS, NULL);
     note_entry("3", SHARED_ACCEPT_LOSS, "yes", false);
     expect_due(SHARED_ACCEPT_LOSS, "yes");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("all");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests,
-                   of_two_changes_from_one_revision_one_applies_once_and_both_learn_their_outcome);
-    tcase_add_loop_test(tests, random_changes_give_what_a_table_gives, 0, 3);
-    tcase_add_test(tests, a_change_beyond_the_limit_is_impossible_unless_it_makes_room);
-    tcase_add_test(tests, a_malformed_change_or_note_is_impossible);
-    tcase_add_test(tests, a_rolling_restart_makes_a_setting_due_once_when_most_files_agree);
-    tcase_add_test(tests, a_stale_file_and_its_repair_change_nothing);
-    tcase_add_test(tests, new_members_count_only_when_an_old_one_changes_too);
-    tcase_add_test(tests, files_that_the_nodes_have_rewritten_undo_no_later_command);
-    tcase_add_test(tests, a_successor_inherits_the_note_by_its_name);
-    tcase_add_test(tests, the_notes_of_former_members_neither_count_nor_stay);
-    tcase_add_test(tests, files_begin_the_sharing_and_change_accept_loss);
-    return suite_run("shared", tests);
 }

@@ -1,7 +1,7 @@
 /* The consensus store's file: it is read back whole, and any damage makes it a lost store. */
 #include "cluster/consensus/store.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 enum { STORE_ID = 7, FRESH_ID = 8 };
 
@@ -29,6 +29,8 @@ static void tear_down(void)
     buffer_fini(&file);
 }
 
+TEST_FIXTURE(set_up, tear_down);
+
 static enum err expect_lost(struct bytes bytes, const struct voter_identity *expected)
 {
     struct consensus_store store;
@@ -40,7 +42,7 @@ static enum err expect_lost(struct bytes bytes, const struct voter_identity *exp
     return err;
 }
 
-START_TEST(a_store_is_read_as_it_was_written)
+TEST(a_store_is_read_as_it_was_written)
 {
     struct consensus_store store;
     ck_assert_int_eq(consensus_store_open(buffer_bytes(&file), &me, FRESH_ID, &store), ERR_NONE);
@@ -50,9 +52,8 @@ START_TEST(a_store_is_read_as_it_was_written)
     ck_assert(bytes_equal(consensus_value_bytes(store.committed), BYTES("old")));
     consensus_store_fini(&store);
 }
-END_TEST
 
-START_TEST(every_cut_and_every_changed_bit_makes_it_a_new_store)
+TEST(every_cut_and_every_changed_bit_makes_it_a_new_store)
 {
     ck_assert_int_eq(expect_lost(BYTES_EMPTY, &me), ERR_NOT_FOUND);
     for (size_t size = 1; size < file.size; size++) expect_lost(bytes_of(file.data, size), &me);
@@ -62,9 +63,8 @@ START_TEST(every_cut_and_every_changed_bit_makes_it_a_new_store)
         file.data[bit / 8] = (char)(file.data[bit / 8] ^ 1 << bit % 8);
     }
 }
-END_TEST
 
-START_TEST(a_file_that_nodes_conf_does_not_name_is_not_used)
+TEST(a_file_that_nodes_conf_does_not_name_is_not_used)
 {
     struct voter_identity other = me;
     other.store_id = 0;
@@ -72,15 +72,4 @@ START_TEST(a_file_that_nodes_conf_does_not_name_is_not_used)
     other = me;
     other.node.hex[0] = 'b';
     ck_assert_int_eq(expect_lost(buffer_bytes(&file), &other), ERR_STALE);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("store");
-    tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_add_test(tests, a_store_is_read_as_it_was_written);
-    tcase_add_test(tests, every_cut_and_every_changed_bit_makes_it_a_new_store);
-    tcase_add_test(tests, a_file_that_nodes_conf_does_not_name_is_not_used);
-    return suite_run("store", tests);
 }

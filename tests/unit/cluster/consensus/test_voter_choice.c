@@ -2,7 +2,7 @@
 #include "cluster/consensus/voter_choice.h"
 
 #include "base/prng.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include <ctype.h>
 
 #define MEMBERS_MAX 12
@@ -69,7 +69,7 @@ static unsigned settle(time_ms stable_for_ms)
     return voters_now();
 }
 
-START_TEST(a_failed_voter_is_removed_before_another_is_added)
+TEST(a_failed_voter_is_removed_before_another_is_added)
 {
     begin(4, 0x7, 0x1);
     members[2].health = MEMBER_FAILED;
@@ -77,7 +77,6 @@ START_TEST(a_failed_voter_is_removed_before_another_is_added)
     ck_assert_uint_eq(voters_now(), 0x3);
     ck_assert_uint_eq(settle(0), 0xb);
 }
-END_TEST
 
 /* A letter for each member: healthy, stopping, failed or removed. A capital one votes. */
 static const struct {
@@ -108,7 +107,8 @@ static unsigned capitals_of(const char *letters)
     return bits;
 }
 
-START_TEST(three_voters_stay_unless_members_leave_or_one_node_can_serve_alone)
+TEST_LOOP(three_voters_stay_unless_members_leave_or_one_node_can_serve_alone, 0,
+          COUNT_OF(floor_cases))
 {
     static const char healths[] = "hsfr";
     const char *before = floor_cases[_i].before;
@@ -119,9 +119,8 @@ START_TEST(three_voters_stay_unless_members_leave_or_one_node_can_serve_alone)
     }
     ck_assert_uint_eq(settle(VOTER_IMPROVEMENT_WAIT_MS), capitals_of(floor_cases[_i].after));
 }
-END_TEST
 
-START_TEST(a_witness_waits_for_its_vote_and_another_zone_does_not)
+TEST(a_witness_waits_for_its_vote_and_another_zone_does_not)
 {
     begin(4, 0x7, 0x0);
     members[3].is_witness = true;
@@ -134,9 +133,8 @@ START_TEST(a_witness_waits_for_its_vote_and_another_zone_does_not)
     members[2].zone = 2;
     ck_assert_uint_eq(settle(0), 0xe);
 }
-END_TEST
 
-START_TEST(the_preferred_role_has_three_of_five_voters)
+TEST_LOOP(the_preferred_role_has_three_of_five_voters, 0, 2)
 {
     begin(6, _i ? 0x1f : 0x3b, 0x7);
     choice.prefers_replicas = _i;
@@ -144,9 +142,8 @@ START_TEST(the_preferred_role_has_three_of_five_voters)
     ck_assert_int_eq(__builtin_popcount(voters), 5);
     ck_assert_int_eq(__builtin_popcount(voters & 0x7), _i ? 2 : 3);
 }
-END_TEST
 
-START_TEST(more_voters_come_as_soon_as_all_voters_answer)
+TEST(more_voters_come_as_soon_as_all_voters_answer)
 {
     begin(6, 0x7, 0x0);
     members[1].is_silent = true;
@@ -154,18 +151,16 @@ START_TEST(more_voters_come_as_soon_as_all_voters_answer)
     members[1].is_silent = false;
     ck_assert_int_eq(__builtin_popcount(settle(0)), 5);
 }
-END_TEST
 
-START_TEST(without_a_primary_a_replica_votes_alone_and_not_the_witness)
+TEST(without_a_primary_a_replica_votes_alone_and_not_the_witness)
 {
     begin(3, 0x7, 0x4);
     members[0].is_witness = true;
     members[2].health = MEMBER_REMOVED;
     ck_assert_uint_eq(settle(0), 0x2);
 }
-END_TEST
 
-START_TEST(from_any_start_the_voters_become_the_largest_odd_number_of_healthy_members)
+TEST(from_any_start_the_voters_become_the_largest_odd_number_of_healthy_members)
 {
     struct prng prng;
     prng_init(&prng, 1);
@@ -188,9 +183,8 @@ START_TEST(from_any_start_the_voters_become_the_largest_odd_number_of_healthy_me
         ck_assert_int_eq(__builtin_popcount(voters & ~healthy), keeps_absent);
     }
 }
-END_TEST
 
-START_TEST(spares_become_a_minority_of_the_voters_at_once)
+TEST_LOOP(spares_become_a_minority_of_the_voters_at_once, 1, 5)
 {
     begin(6, 0x3e, 1);
     for (unsigned i = _i; i < 6; i++) members[i].is_spare = true;
@@ -198,21 +192,4 @@ START_TEST(spares_become_a_minority_of_the_voters_at_once)
     while (take_step()) continue;
     ck_assert_uint_eq(config.count, MIN(2 * _i - 1, 5));
     ck_assert_uint_lt(2 * __builtin_popcount(voters_now() >> _i), config.count);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("voter_choice");
-    tcase_add_test(tests, a_failed_voter_is_removed_before_another_is_added);
-    tcase_add_loop_test(tests, three_voters_stay_unless_members_leave_or_one_node_can_serve_alone,
-                        0, COUNT_OF(floor_cases));
-    tcase_add_test(tests, a_witness_waits_for_its_vote_and_another_zone_does_not);
-    tcase_add_loop_test(tests, the_preferred_role_has_three_of_five_voters, 0, 2);
-    tcase_add_test(tests, more_voters_come_as_soon_as_all_voters_answer);
-    tcase_add_test(tests, without_a_primary_a_replica_votes_alone_and_not_the_witness);
-    tcase_add_test(tests,
-                   from_any_start_the_voters_become_the_largest_odd_number_of_healthy_members);
-    tcase_add_loop_test(tests, spares_become_a_minority_of_the_voters_at_once, 1, 5);
-    return suite_run("voter_choice", tests);
 }

@@ -1,6 +1,6 @@
 /* The table of recovery, row by row. */
 #include "cluster/election/recovery_rules.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include <stdlib.h>
 
 #define TIMEOUT_MS 15000
@@ -142,7 +142,7 @@ static struct recovery_verdict decide_after(struct recovery_case shard, time_ms 
     return recovery_decide(&shard);
 }
 
-START_TEST(each_case_has_its_row_its_bound_and_its_winner)
+TEST_LOOP(each_case_has_its_row_its_bound_and_its_winner, 0, COUNT_OF(cases))
 {
     struct copy copies[3];
     struct recovery_case shard = case_of(cases[_i].nodes, cases[_i].settings, copies);
@@ -160,30 +160,18 @@ START_TEST(each_case_has_its_row_its_bound_and_its_winner)
     }
     ck_assert_int_eq(last.gives_up, cases[_i].gives_up);
 }
-END_TEST
 
-START_TEST(a_replica_that_returns_late_leaves_the_next_one_a_moment)
+TEST(a_replica_that_returns_late_leaves_the_next_one_a_moment)
 {
     struct copy copies[3];
     struct recovery_case shard = case_of("0 5e ?", "", copies);
     shard.waited_ms = 50000;
     ck_assert_int_eq(recovery_decide(&shard).left_ms, RECOVERY_GRACE_MS);
 }
-END_TEST
 
-START_TEST(a_cache_does_not_promote_a_replica_that_may_not_fail_over)
+TEST(a_cache_does_not_promote_a_replica_that_may_not_fail_over)
 {
     struct copy copies[2];
     struct recovery_case shard = case_of("? 5n", "Y", copies);
     ck_assert_int_eq(decide_after(shard, 600000).reason, RECOVERY_NO_FAILOVER);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("recovery rules");
-    tcase_add_loop_test(tests, each_case_has_its_row_its_bound_and_its_winner, 0, COUNT_OF(cases));
-    tcase_add_test(tests, a_replica_that_returns_late_leaves_the_next_one_a_moment);
-    tcase_add_test(tests, a_cache_does_not_promote_a_replica_that_may_not_fail_over);
-    return suite_run("recovery rules", tests);
 }

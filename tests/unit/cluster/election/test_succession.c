@@ -2,7 +2,7 @@
  * primaries; 3 and 6 are the replicas of node 0. */
 #include "unit/cluster/toy_story.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 enum { FIRST = 3, SECOND = 6, SLOT_OF_1 = SLOT_COUNT / 2 };
 
@@ -29,7 +29,7 @@ static void fail_over(struct toy *toy, int index, enum failover_kind kind)
     ck_assert_str_eq(toy_do(toy, index, order), "OK");
 }
 
-START_TEST(reads_need_the_lease_before_the_former_primary_has_become_a_replica)
+TEST(reads_need_the_lease_before_the_former_primary_has_become_a_replica)
 {
     struct toy *toy = toy_settled(6, 3, 1);
     toy_crash(toy, 0);
@@ -42,9 +42,8 @@ START_TEST(reads_need_the_lease_before_the_former_primary_has_become_a_replica)
     ck_assert(!toy_status(toy, 0).reads_need_lease);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_replica_that_alone_knows_of_an_imported_slot_follows_its_elected_sibling)
+TEST_LOOP(a_replica_that_alone_knows_of_an_imported_slot_follows_its_elected_sibling, 0, 4)
 {
     struct toy *toy = toy_settled(9, 3, (uint64_t)_i);
     for (int i = 0; i < 9; i += 3) set_slot(toy, i, SET_SLOT_IMPORTING, 1);
@@ -59,9 +58,8 @@ START_TEST(a_replica_that_alone_knows_of_an_imported_slot_follows_its_elected_si
     ck_assert(toy_executes(toy, 1, SLOT_OF_1));
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_restarted_primary_is_judged_by_the_offset_of_its_files)
+TEST(a_restarted_primary_is_judged_by_the_offset_of_its_files)
 {
     struct toy *toy = toy_settled(6, 3, 1);
     toy_set_offset(toy, FIRST, 1100);
@@ -74,9 +72,8 @@ START_TEST(a_restarted_primary_is_judged_by_the_offset_of_its_files)
     ck_assert_int_ge(toy_await(toy, FIRST, 0, 3000), 0);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_restarted_replica_does_not_take_over_while_another_one_is_absent)
+TEST(a_restarted_replica_does_not_take_over_while_another_one_is_absent)
 {
     struct toy *toy = toy_settled(9, 3, 1);
     toy_set_offset(toy, SECOND, 1100);
@@ -94,9 +91,8 @@ START_TEST(a_restarted_replica_does_not_take_over_while_another_one_is_absent)
     ck_assert_int_ge(toy_await(toy, SECOND, 0, 30000), 0);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_replica_that_is_connected_and_slow_to_answer_is_waited_for)
+TEST_LOOP(a_replica_that_is_connected_and_slow_to_answer_is_waited_for, 0, 2)
 {
     struct toy *toy = toy_settled(9, 3, 1);
     toy->nodes[SECOND].facts.is_loading = true; /* it does not report its position */
@@ -116,9 +112,8 @@ START_TEST(a_replica_that_is_connected_and_slow_to_answer_is_waited_for)
     ck_assert_int_ge(toy_await(toy, _i == 0 ? SECOND : FIRST, 0, 20000), 0);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_primary_that_is_elected_again_after_a_forced_failover_gets_its_lease_at_once)
+TEST(a_primary_that_is_elected_again_after_a_forced_failover_gets_its_lease_at_once)
 {
     struct toy *toy = toy_settled(6, 3, 1);
     fail_over(toy, FIRST, FAILOVER_FORCE);
@@ -131,9 +126,8 @@ START_TEST(a_primary_that_is_elected_again_after_a_forced_failover_gets_its_leas
     ck_assert_int_ge(toy_await(toy, 0, 0, 300), 0);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_stranger_at_the_address_of_a_member_is_not_met)
+TEST_LOOP(a_stranger_at_the_address_of_a_member_is_not_met, 0, 3)
 {
     struct toy *toy = toy_settled(6, 3, (uint64_t)_i);
     toy_crash(toy, FIRST);
@@ -146,9 +140,8 @@ START_TEST(a_stranger_at_the_address_of_a_member_is_not_met)
     ck_assert_uint_eq(cluster_peer_count(toy->nodes[0].core), 6);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_replica_that_missed_the_failure_of_a_replaced_primary_is_told_of_it)
+TEST_LOOP(a_replica_that_missed_the_failure_of_a_replaced_primary_is_told_of_it, 0, 3)
 {
     struct toy *toy = toy_settled(6, 3, (uint64_t)_i);
     toy->nodes[FIRST].is_cut = true;
@@ -162,9 +155,8 @@ START_TEST(a_replica_that_missed_the_failure_of_a_replaced_primary_is_told_of_it
     ck_assert_int_ge(toy_await(toy, FIRST, 0, 30000), 0);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_replica_waits_for_a_sibling_that_is_still_applying_the_stream)
+TEST_LOOP(a_replica_waits_for_a_sibling_that_is_still_applying_the_stream, 0, 6)
 {
     struct toy *toy = toy_settled(9, 3, (uint64_t)_i);
     toy->nodes[SECOND].drains_slowly = true;
@@ -172,24 +164,4 @@ START_TEST(a_replica_waits_for_a_sibling_that_is_still_applying_the_stream)
     toy_crash(toy, 0);
     ck_assert_int_ge(toy_await(toy, SECOND, 0, 1000), 0);
     toy_destroy(toy);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("succession");
-    tcase_add_test(tests, reads_need_the_lease_before_the_former_primary_has_become_a_replica);
-    tcase_add_loop_test(
-        tests, a_replica_that_alone_knows_of_an_imported_slot_follows_its_elected_sibling, 0, 4);
-    tcase_add_test(tests, a_restarted_primary_is_judged_by_the_offset_of_its_files);
-    tcase_add_test(tests, a_restarted_replica_does_not_take_over_while_another_one_is_absent);
-    tcase_add_test(tests,
-                   a_primary_that_is_elected_again_after_a_forced_failover_gets_its_lease_at_once);
-    tcase_add_loop_test(tests, a_replica_that_is_connected_and_slow_to_answer_is_waited_for, 0, 2);
-    tcase_add_loop_test(tests, a_stranger_at_the_address_of_a_member_is_not_met, 0, 3);
-    tcase_add_loop_test(
-        tests, a_replica_that_missed_the_failure_of_a_replaced_primary_is_told_of_it, 0, 3);
-    tcase_add_loop_test(tests, a_replica_waits_for_a_sibling_that_is_still_applying_the_stream, 0,
-                        6);
-    return suite_run("succession", tests);
 }

@@ -1,5 +1,6 @@
 /* The end of a slot migration, with a fault at every step of it; and other config epochs that must
  * not give a replaced node its slots back. */
+#include "lib/unit.h"
 #include "unit/cluster/toy_story.h"
 
 /* Three shards; node i + 3 replicates node i. */
@@ -97,7 +98,7 @@ static void all_agree(struct story *story)
     toy_destroy(toy);
 }
 
-START_TEST(the_target_serves_and_the_source_deletes_only_when_a_majority_has_saved_the_owner)
+TEST(the_target_serves_and_the_source_deletes_only_when_a_majority_has_saved_the_owner)
 {
     struct story story = begin(1);
     struct toy *toy = story.toy;
@@ -113,9 +114,8 @@ START_TEST(the_target_serves_and_the_source_deletes_only_when_a_majority_has_sav
     ck_assert_uint_eq(toy->nodes[SOURCE].drops, 1);
     all_agree(&story);
 }
-END_TEST
 
-START_TEST(a_transfer_without_a_fault_takes_a_few_trips)
+TEST(a_transfer_without_a_fault_takes_a_few_trips)
 {
     struct story story = begin(2);
     order(story.toy, TARGET, ORDER_CLAIM_SLOTS, SOURCE);
@@ -123,9 +123,8 @@ START_TEST(a_transfer_without_a_fault_takes_a_few_trips)
     ck_assert_int_eq(story.winner, TARGET);
     all_agree(&story);
 }
-END_TEST
 
-START_TEST(a_claim_that_comes_after_the_source_has_resumed_loses)
+TEST_LOOP(a_claim_that_comes_after_the_source_has_resumed_loses, 0, 10)
 {
     struct story story = begin(3);
     struct toy *toy = story.toy;
@@ -141,7 +140,6 @@ START_TEST(a_claim_that_comes_after_the_source_has_resumed_loses)
     if (_i == 9) ck_assert_int_eq(story.winner, SOURCE);
     all_agree(&story);
 }
-END_TEST
 
 static void inflict(struct story *story, enum fault fault, int victim)
 {
@@ -163,7 +161,8 @@ static void inflict(struct story *story, enum fault fault, int victim)
     }
 }
 
-START_TEST(a_fault_of_any_node_at_any_step_leaves_one_owner_that_has_the_keys)
+TEST_LOOP(a_fault_of_any_node_at_any_step_leaves_one_owner_that_has_the_keys, 0,
+          NODES *FAULTS *STEPS)
 {
     int victim = _i % NODES;
     enum fault fault = (enum fault)(_i / NODES % FAULTS);
@@ -177,10 +176,9 @@ START_TEST(a_fault_of_any_node_at_any_step_leaves_one_owner_that_has_the_keys)
     if (toy->nodes[SOURCE].drops > 0 && !story.has_failed_over[SOURCE]) decide(&story, TARGET);
     all_agree(&story);
 }
-END_TEST
 
 /* The claim stands in nodes.conf and has reached nobody, or only one node. */
-START_TEST(a_claim_that_was_saved_and_hardly_heard_wins_nothing_back)
+TEST_LOOP(a_claim_that_was_saved_and_hardly_heard_wins_nothing_back, 0, 2 * NODES)
 {
     int hearer = _i % NODES;
     struct story story = begin((uint64_t)_i);
@@ -203,9 +201,8 @@ START_TEST(a_claim_that_was_saved_and_hardly_heard_wins_nothing_back)
     ck_assert_uint_eq(toy->nodes[TARGET].drops, 0);
     all_agree(&story);
 }
-END_TEST
 
-START_TEST(a_source_keeps_its_place_until_its_last_slots_are_confirmed_elsewhere)
+TEST(a_source_keeps_its_place_until_its_last_slots_are_confirmed_elsewhere)
 {
     struct toy *toy = toy_create(2, 4);
     toy_meet(toy, SOURCE, TARGET);
@@ -219,7 +216,6 @@ START_TEST(a_source_keeps_its_place_until_its_last_slots_are_confirmed_elsewhere
     ck_assert(!toy_status(toy, SOURCE).is_primary && !is_in_doubt(toy, TARGET));
     toy_destroy(toy);
 }
-END_TEST
 
 /* Returns when the target has sent its claim. */
 static void run_to_claim(struct toy *toy, bool gives_all)
@@ -232,7 +228,7 @@ static void run_to_claim(struct toy *toy, bool gives_all)
     while (!toy_owns(toy, TARGET, MOVED)) toy_run(toy, 1);
 }
 
-START_TEST(a_replica_stays_with_the_source_until_its_last_slots_are_confirmed_elsewhere)
+TEST(a_replica_stays_with_the_source_until_its_last_slots_are_confirmed_elsewhere)
 {
     struct toy *toy = toy_settled(NODES, 3, 7);
     unsigned follows = toy->nodes[SOURCE_REPLICA].follows;
@@ -248,12 +244,11 @@ START_TEST(a_replica_stays_with_the_source_until_its_last_slots_are_confirmed_el
     ck_assert(node_id_equal(&primary, &target) && !is_in_doubt(toy, SOURCE_REPLICA));
     toy_destroy(toy);
 }
-END_TEST
 
 /* Five shards, so that two can fail at once. The target's successor is elected without the slots
  * and drops their keys: the source's replica has the last copy, and it alone has heard the claim.
  */
-START_TEST(the_successor_of_the_source_takes_back_slots_that_were_never_confirmed)
+TEST_LOOP(the_successor_of_the_source_takes_back_slots_that_were_never_confirmed, 0, 8)
 {
     enum { SHARDS = 5, REPLICA = SOURCE + SHARDS };
     struct toy *toy = toy_settled(2 * SHARDS, SHARDS, (uint64_t)_i);
@@ -280,11 +275,10 @@ START_TEST(the_successor_of_the_source_takes_back_slots_that_were_never_confirme
     ck_assert_uint_eq(toy->nodes[REPLICA].follows, follows);
     toy_destroy(toy);
 }
-END_TEST
 
 /* The source has deleted the keys, and its replica has not heard the outcome. The replica's own
  * epoch is above that of the claim by now, which must not win it the slots. */
-START_TEST(the_successor_of_the_source_leaves_slots_that_were_confirmed)
+TEST_LOOP(the_successor_of_the_source_leaves_slots_that_were_confirmed, 0, 4)
 {
     enum { SHARDS = 5, REPLICA = SOURCE + SHARDS };
     struct toy *toy = toy_settled(2 * SHARDS, SHARDS, (uint64_t)_i);
@@ -303,7 +297,6 @@ START_TEST(the_successor_of_the_source_leaves_slots_that_were_confirmed)
     ck_assert(serves(toy, TARGET + SHARDS) && !is_in_doubt(toy, REPLICA));
     toy_destroy(toy);
 }
-END_TEST
 
 static struct toy *begin_forced_failover(void)
 {
@@ -314,7 +307,7 @@ static struct toy *begin_forced_failover(void)
     return toy;
 }
 
-START_TEST(votes_do_not_elect_a_candidate_whose_primary_has_gained_slots_since)
+TEST(votes_do_not_elect_a_candidate_whose_primary_has_gained_slots_since)
 {
     struct toy *toy = begin_forced_failover();
     while (!toy_status(toy, TARGET_REPLICA).is_primary) toy_run(toy, 1);
@@ -336,9 +329,8 @@ START_TEST(votes_do_not_elect_a_candidate_whose_primary_has_gained_slots_since)
     ck_assert_uint_gt(toy_self(toy, TARGET_REPLICA).config_epoch, epoch);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(setslot_node_is_refused_without_a_lease_while_an_election_has_no_known_outcome)
+TEST(setslot_node_is_refused_without_a_lease_while_an_election_has_no_known_outcome)
 {
     struct toy *toy = begin_forced_failover();
     struct cluster_order set = {
@@ -355,9 +347,8 @@ START_TEST(setslot_node_is_refused_without_a_lease_while_an_election_has_no_know
     ck_assert_uint_eq(toy_self(toy, TARGET).config_epoch, epoch);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_planned_failover_begins_when_no_write_is_unfinished)
+TEST(a_planned_failover_begins_when_no_write_is_unfinished)
 {
     struct toy *toy = toy_settled(NODES, 3, 10);
     toy->nodes[SOURCE].facts.has_unfinished_writes = true;
@@ -372,10 +363,9 @@ START_TEST(a_planned_failover_begins_when_no_write_is_unfinished)
     ck_assert(serves(toy, SOURCE_REPLICA));
     toy_destroy(toy);
 }
-END_TEST
 
 /* By SETSLOT NODE, or by a hand-over with Valkey: both ids get their turn as the lesser one. */
-START_TEST(an_unheard_epoch_without_votes_loses_against_the_elected_successor)
+TEST_LOOP(an_unheard_epoch_without_votes_loses_against_the_elected_successor, 0, 8)
 {
     struct toy *toy = toy_settled(NODES, 3, (uint64_t)_i);
     struct story story = { .toy = toy, .winner = SOURCE };
@@ -391,9 +381,8 @@ START_TEST(an_unheard_epoch_without_votes_loses_against_the_elected_successor)
     ck_assert(toy_executes(toy, TARGET_REPLICA, OF_TARGET));
     all_agree(&story);
 }
-END_TEST
 
-START_TEST(a_replaced_node_does_not_finish_the_import_that_its_nodes_conf_remembers)
+TEST_LOOP(a_replaced_node_does_not_finish_the_import_that_its_nodes_conf_remembers, 0, 4)
 {
     struct toy *toy = toy_settled(NODES, 3, (uint64_t)_i);
     struct story story = { .toy = toy, .winner = TARGET };
@@ -416,9 +405,8 @@ START_TEST(a_replaced_node_does_not_finish_the_import_that_its_nodes_conf_rememb
     ck_assert(toy_executes(toy, TARGET_REPLICA, OF_TARGET));
     all_agree(&story);
 }
-END_TEST
 
-START_TEST(a_collision_of_primaries_with_replicas_is_resolved_by_a_vote)
+TEST(a_collision_of_primaries_with_replicas_is_resolved_by_a_vote)
 {
     struct toy *toy = toy_settled(NODES, 3, 5);
     struct slot_set none = { { 0 } };
@@ -431,9 +419,8 @@ START_TEST(a_collision_of_primaries_with_replicas_is_resolved_by_a_vote)
               toy_trace_has(toy, TARGET, "with the votes"));
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(forgetting_the_partner_ends_a_doubt_that_outlasts_restarts)
+TEST(forgetting_the_partner_ends_a_doubt_that_outlasts_restarts)
 {
     struct toy *toy = toy_settled(2, 2, 6);
     order(toy, SOURCE, ORDER_GRANT_SLOTS, TARGET);
@@ -447,42 +434,4 @@ START_TEST(forgetting_the_partner_ends_a_doubt_that_outlasts_restarts)
     toy_run(toy, 1000);
     ck_assert(!is_in_doubt(toy, SOURCE) && toy_owns(toy, SOURCE, MOVED));
     toy_destroy(toy);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("transfer");
-    TCase *tests = tcase_create("transfer");
-    tcase_set_timeout(tests, 60);
-    tcase_add_test(
-        tests, the_target_serves_and_the_source_deletes_only_when_a_majority_has_saved_the_owner);
-    tcase_add_test(tests, a_transfer_without_a_fault_takes_a_few_trips);
-    tcase_add_loop_test(tests, a_claim_that_comes_after_the_source_has_resumed_loses, 0, 10);
-    tcase_add_loop_test(tests, a_fault_of_any_node_at_any_step_leaves_one_owner_that_has_the_keys,
-                        0, NODES * FAULTS * STEPS);
-    tcase_add_loop_test(tests, a_claim_that_was_saved_and_hardly_heard_wins_nothing_back, 0,
-                        2 * NODES);
-    tcase_add_test(tests, a_source_keeps_its_place_until_its_last_slots_are_confirmed_elsewhere);
-    tcase_add_loop_test(tests, an_unheard_epoch_without_votes_loses_against_the_elected_successor,
-                        0, 8);
-    tcase_add_loop_test(
-        tests, a_replaced_node_does_not_finish_the_import_that_its_nodes_conf_remembers, 0, 4);
-    tcase_add_test(tests,
-                   a_replica_stays_with_the_source_until_its_last_slots_are_confirmed_elsewhere);
-    tcase_add_loop_test(
-        tests, the_successor_of_the_source_takes_back_slots_that_were_never_confirmed, 0, 8);
-    tcase_add_loop_test(tests, the_successor_of_the_source_leaves_slots_that_were_confirmed, 0, 4);
-    tcase_add_test(tests, votes_do_not_elect_a_candidate_whose_primary_has_gained_slots_since);
-    tcase_add_test(tests,
-                   setslot_node_is_refused_without_a_lease_while_an_election_has_no_known_outcome);
-    tcase_add_test(tests, a_planned_failover_begins_when_no_write_is_unfinished);
-    tcase_add_test(tests, a_collision_of_primaries_with_replicas_is_resolved_by_a_vote);
-    tcase_add_test(tests, forgetting_the_partner_ends_a_doubt_that_outlasts_restarts);
-    suite_add_tcase(suite, tests);
-    SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_ENV);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? 0 : 1;
 }

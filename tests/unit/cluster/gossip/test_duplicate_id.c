@@ -1,8 +1,7 @@
 /* Duplicate node ids: a data directory was copied and both processes run. One of them is the node,
  * whatever their addresses, and a node that restarts elsewhere is not mistaken for a copy. */
+#include "lib/unit.h"
 #include "unit/cluster/toy_net.h"
-
-#include <check.h>
 
 #define COPY 6
 
@@ -47,7 +46,7 @@ static void check_is_at(struct toy *toy, int node, int process)
     }
 }
 
-START_TEST(of_a_node_and_its_copy_only_the_first_serves)
+TEST(of_a_node_and_its_copy_only_the_first_serves)
 {
     for (int of = 1; of < 6; of += 3) { /* a primary, and a replica */
         struct toy *toy = formed(1 + (uint64_t)of);
@@ -68,9 +67,8 @@ START_TEST(of_a_node_and_its_copy_only_the_first_serves)
         toy_destroy(toy);
     }
 }
-END_TEST
 
-START_TEST(a_copy_stays_out_when_the_first_ends_and_counts_after_a_restart)
+TEST(a_copy_stays_out_when_the_first_ends_and_counts_after_a_restart)
 {
     struct toy *toy = formed(3);
     toy_forbid_failover(toy, 4);
@@ -87,11 +85,10 @@ START_TEST(a_copy_stays_out_when_the_first_ends_and_counts_after_a_restart)
     check_is_at(toy, 1, COPY);
     toy_destroy(toy);
 }
-END_TEST
 
 /* The directory moves to another machine: the old process ends, the new one starts in the same
  * moment. Nobody waits for anything. */
-START_TEST(a_node_that_moves_is_no_copy)
+TEST(a_node_that_moves_is_no_copy)
 {
     struct toy *toy = formed(4);
     toy_forbid_failover(toy, 4);
@@ -106,10 +103,9 @@ START_TEST(a_node_that_moves_is_no_copy)
         if (i != 1) ck_assert(!toy_trace_has(toy, i, "Two processes"));
     toy_destroy(toy);
 }
-END_TEST
 
 /* Its machine is unreachable: the node counts as gone once it was silent for a timeout. */
-START_TEST(a_node_whose_machine_is_unreachable_may_start_elsewhere)
+TEST(a_node_whose_machine_is_unreachable_may_start_elsewhere)
 {
     struct toy *toy = formed(5);
     toy_forbid_failover(toy, 4);
@@ -130,9 +126,8 @@ START_TEST(a_node_whose_machine_is_unreachable_may_start_elsewhere)
     check_is_at(toy, 1, COPY);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(of_two_that_start_at_once_one_serves)
+TEST(of_two_that_start_at_once_one_serves)
 {
     for (uint64_t seed = 0; seed < 20; seed++) {
         struct toy *toy = formed(10 + seed);
@@ -148,22 +143,4 @@ START_TEST(of_two_that_start_at_once_one_serves)
         ck_assert_int_ne(toy_status(toy, 1).serves, toy_status(toy, COPY).serves);
         toy_destroy(toy);
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tcase = tcase_create("duplicate_id");
-    tcase_add_test(tcase, of_a_node_and_its_copy_only_the_first_serves);
-    tcase_add_test(tcase, a_copy_stays_out_when_the_first_ends_and_counts_after_a_restart);
-    tcase_add_test(tcase, a_node_that_moves_is_no_copy);
-    tcase_add_test(tcase, a_node_whose_machine_is_unreachable_may_start_elsewhere);
-    tcase_add_test(tcase, of_two_that_start_at_once_one_serves);
-    Suite *suite = suite_create("duplicate_id");
-    suite_add_tcase(suite, tcase);
-    SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_ENV);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

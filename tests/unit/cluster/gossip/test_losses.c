@@ -4,7 +4,7 @@
 #include "cluster/loss_view.h"
 #include "cluster/settle.h"
 #include "cluster/state/internal.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 enum { ABSENT = 3, SIBLING = 6, NODES = 7 };
 #define DAY_MS    ((time_ms)24 * 60 * 60 * 1000)
@@ -76,7 +76,7 @@ static struct toy *given_up_at_offset_5000(time_ms age_ms)
     return toy;
 }
 
-START_TEST(a_loss_and_its_acknowledgement_reach_nodes_that_were_down)
+TEST(a_loss_and_its_acknowledgement_reach_nodes_that_were_down)
 {
     struct toy *toy = toy_settled(NODES, 3, 1);
     toy_crash(toy, 4);
@@ -95,7 +95,6 @@ START_TEST(a_loss_and_its_acknowledgement_reach_nodes_that_were_down)
     expect_shown(toy, 0);
     toy_destroy(toy);
 }
-END_TEST
 
 static const struct {
     char history;
@@ -106,7 +105,7 @@ static const struct {
     { 'b', 10, true, true },   { 'b', 6000, false, false },
 };
 
-START_TEST(a_node_that_may_have_more_saves_once_before_it_syncs)
+TEST_LOOP(a_node_that_may_have_more_saves_once_before_it_syncs, 0, COUNT_OF(copies))
 {
     struct toy *toy = given_up_at_offset_5000(0);
     bool syncs = returns_and_syncs(toy, copies[_i].history, copies[_i].offset, copies[_i].has_keys);
@@ -119,9 +118,8 @@ START_TEST(a_node_that_may_have_more_saves_once_before_it_syncs)
     ck_assert(returns_and_syncs(toy, 'c', 9000, true));
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(it_saves_after_a_day_an_acknowledgement_and_a_failover)
+TEST(it_saves_after_a_day_an_acknowledgement_and_a_failover)
 {
     struct toy *toy = given_up_at_offset_5000(DAY_MS - 1000);
     expect_shown(toy, 1);
@@ -136,9 +134,8 @@ START_TEST(it_saves_after_a_day_an_acknowledgement_and_a_failover)
     ck_assert(cluster_primary_is_checked(toy->nodes[ABSENT].core, 1));
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(many_later_losses_do_not_displace_the_record_that_a_node_needs)
+TEST(many_later_losses_do_not_displace_the_record_that_a_node_needs)
 {
     struct toy *toy = given_up_at_offset_5000(0);
     for (int i = 0; i < LOSS_RECORDS_MAX + 6; i++) record(toy, i % 3, NULL, 0);
@@ -147,9 +144,8 @@ START_TEST(many_later_losses_do_not_displace_the_record_that_a_node_needs)
     expect_shown(toy, LOSS_RECORDS_MAX);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(stored_records_are_read_again)
+TEST(stored_records_are_read_again)
 {
     FILE *file = fopen(TESTS_DATA "/released/losses/nodes.conf", "re");
     ck_assert_ptr_nonnull(file);
@@ -170,17 +166,4 @@ START_TEST(stored_records_are_read_again)
     ck_assert_uint_eq(loss->returned, 2);
     ck_assert(toy->nodes[0].core->lineage.others_keep_files);
     toy_destroy(toy);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("losses");
-    tcase_add_test(tests, a_loss_and_its_acknowledgement_reach_nodes_that_were_down);
-    tcase_add_loop_test(tests, a_node_that_may_have_more_saves_once_before_it_syncs, 0,
-                        COUNT_OF(copies));
-    tcase_add_test(tests, it_saves_after_a_day_an_acknowledgement_and_a_failover);
-    tcase_add_test(tests, many_later_losses_do_not_displace_the_record_that_a_node_needs);
-    tcase_add_test(tests, stored_records_are_read_again);
-    return suite_run("losses", tests);
 }

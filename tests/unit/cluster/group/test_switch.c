@@ -1,8 +1,8 @@
 /* Switching consensus on and off, and what a node makes of its files afterwards. */
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "unit/cluster/toy_group.h"
 
-START_TEST(a_cluster_built_by_hand_switches_on_one_yes_unless_a_node_says_no)
+TEST(a_cluster_built_by_hand_switches_on_one_yes_unless_a_node_says_no)
 {
     struct toy *toy = toy_settled(6, 3, 1);
     toy_expect_mode(toy, MODE_CLASSIC);
@@ -16,9 +16,8 @@ START_TEST(a_cluster_built_by_hand_switches_on_one_yes_unless_a_node_says_no)
     ck_assert_uint_eq(toy_group(toy, 0).voter_count, 5);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(neither_switch_interrupts_a_primary)
+TEST(neither_switch_interrupts_a_primary)
 {
     struct toy *toy = toy_settled(6, 3, 2);
     for (int round = 0; round < 3; round++) {
@@ -32,9 +31,8 @@ START_TEST(neither_switch_interrupts_a_primary)
     }
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_node_may_crash_at_any_moment_of_the_switch)
+TEST_LOOP(a_node_may_crash_at_any_moment_of_the_switch, 0, 48)
 {
     struct toy *toy = toy_settled(4, 3, 3);
     int victim = _i % 4;
@@ -54,7 +52,6 @@ START_TEST(a_node_may_crash_at_any_moment_of_the_switch)
     ck_assert_int_ge(toy_executor(toy, SLOT_COUNT - 1), 0);
     toy_destroy(toy);
 }
-END_TEST
 
 /* A core that starts from the nodes.conf of this node and this metadata file. */
 static bool finds_store(struct toy *toy, int index, struct bytes file)
@@ -86,7 +83,7 @@ static bool finds_store(struct toy *toy, int index, struct bytes file)
     return is_found;
 }
 
-START_TEST(a_node_with_any_damage_to_its_metadata_stays_in_the_group_as_another_voter)
+TEST(a_node_with_any_damage_to_its_metadata_stays_in_the_group_as_another_voter)
 {
     struct toy *toy = toy_in_group(2, 1, 4);
     struct buffer *file = &toy->nodes[0].metadata;
@@ -101,9 +98,8 @@ START_TEST(a_node_with_any_damage_to_its_metadata_stays_in_the_group_as_another_
     }
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_node_that_has_lost_its_metadata_is_admitted_again)
+TEST_LOOP(a_node_that_has_lost_its_metadata_is_admitted_again, 0, 3)
 {
     struct toy *toy = toy_in_group(3, 3, 5);
     toy_crash(toy, _i);
@@ -116,9 +112,8 @@ START_TEST(a_node_that_has_lost_its_metadata_is_admitted_again)
     ck_assert_uint_eq(toy_group(toy, _i).voters_reachable, 3);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_replica_may_be_reset_during_a_classic_election_after_a_group)
+TEST(a_replica_may_be_reset_during_a_classic_election_after_a_group)
 {
     struct toy *toy = toy_in_group(6, 3, 6);
     toy_set_consensus(toy, 0, CONSENSUS_NO);
@@ -134,7 +129,6 @@ START_TEST(a_replica_may_be_reset_during_a_classic_election_after_a_group)
     ck_assert_uint_eq(cluster_peer_count(toy->nodes[3].core), 1);
     toy_destroy(toy);
 }
-END_TEST
 
 /* In its nodes.conf, every replica becomes one without an address. */
 static void lose_addresses(struct buffer *conf)
@@ -150,7 +144,7 @@ static void lose_addresses(struct buffer *conf)
     *conf = edited;
 }
 
-START_TEST(a_primary_without_metadata_does_not_abandon_a_group_whose_voters_it_cannot_hear)
+TEST(a_primary_without_metadata_does_not_abandon_a_group_whose_voters_it_cannot_hear)
 {
     struct toy *toy = toy_in_group(3, 1, 7);
     toy_crash(toy, 0);
@@ -162,20 +156,4 @@ START_TEST(a_primary_without_metadata_does_not_abandon_a_group_whose_voters_it_c
     toy_expect_mode(toy, MODE_CONSENSUS);
     ck_assert_int_gt(toy_executor(toy, 0), 0);
     toy_destroy(toy);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("switch");
-    tcase_add_test(tests, a_cluster_built_by_hand_switches_on_one_yes_unless_a_node_says_no);
-    tcase_add_test(tests, neither_switch_interrupts_a_primary);
-    tcase_add_loop_test(tests, a_node_may_crash_at_any_moment_of_the_switch, 0, 48);
-    tcase_add_test(tests,
-                   a_node_with_any_damage_to_its_metadata_stays_in_the_group_as_another_voter);
-    tcase_add_loop_test(tests, a_node_that_has_lost_its_metadata_is_admitted_again, 0, 3);
-    tcase_add_test(tests, a_replica_may_be_reset_during_a_classic_election_after_a_group);
-    tcase_add_test(tests,
-                   a_primary_without_metadata_does_not_abandon_a_group_whose_voters_it_cannot_hear);
-    return suite_run("switch", tests);
 }

@@ -1,7 +1,7 @@
 /* Tenures in consensus mode: a primary's lease, and the fence before its successor starts. The
  * first nodes are primaries, the others their replicas in turn. toy_watch and toy_await check every
  * millisecond that no slot has two writers. */
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "unit/cluster/toy_group.h"
 
 #define TIMEOUT_MS 2000 /* of the toy's nodes; also the length of a grant */
@@ -12,7 +12,7 @@ static const struct metadata_shard *shard_of(struct toy *toy, int index)
     return metadata_shard_of(toy_group(toy, index).metadata, &id);
 }
 
-START_TEST(a_primary_that_is_cut_off_stops_before_its_successor_starts)
+TEST_LOOP(a_primary_that_is_cut_off_stops_before_its_successor_starts, 0, 2)
 {
     int primaries = _i == 0 ? 1 : 3;
     int replica = primaries;
@@ -29,9 +29,8 @@ START_TEST(a_primary_that_is_cut_off_stops_before_its_successor_starts)
     ck_assert(!toy_status(toy, 0).is_primary);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_forced_successor_waits_for_the_lease_of_a_primary_that_has_not_heard_of_it)
+TEST_LOOP(a_forced_successor_waits_for_the_lease_of_a_primary_that_has_not_heard_of_it, 0, 4)
 {
     struct toy *toy = toy_in_group(6, 3, 2 + (uint64_t)_i);
     toy->nodes[0].is_cut = true;
@@ -47,9 +46,8 @@ START_TEST(a_forced_successor_waits_for_the_lease_of_a_primary_that_has_not_hear
     ck_assert(has_fenced && toy_group(toy, 3).is_started);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(hard_evidence_completes_the_fence_without_waiting_for_the_lease)
+TEST_LOOP(hard_evidence_completes_the_fence_without_waiting_for_the_lease, 0, 3)
 {
     struct toy *toy = toy_in_group(6, 3, 3);
     toy_crash(toy, _i); /* one of them leads */
@@ -57,9 +55,8 @@ START_TEST(hard_evidence_completes_the_fence_without_waiting_for_the_lease)
     ck_assert_int_ge(toy_await(toy, 3 + _i, slot, TIMEOUT_MS / 4), 0);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_restarted_primary_serves_only_under_a_new_tenure)
+TEST(a_restarted_primary_serves_only_under_a_new_tenure)
 {
     struct toy *toy = toy_in_group(3, 3, 4);
     struct tenure before = shard_of(toy, 0)->primary;
@@ -71,9 +68,8 @@ START_TEST(a_restarted_primary_serves_only_under_a_new_tenure)
     ck_assert_uint_eq(shard_of(toy, 0)->primary.incarnation, toy->nodes[0].incarnation);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(without_a_majority_of_voters_no_primary_writes)
+TEST(without_a_majority_of_voters_no_primary_writes)
 {
     struct toy *toy = toy_in_group(3, 1, 5);
     toy->nodes[1].is_cut = toy->nodes[2].is_cut = true;
@@ -87,9 +83,8 @@ START_TEST(without_a_majority_of_voters_no_primary_writes)
     ck_assert_int_ge(toy_executor(toy, 0), 0);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_sole_voter_needs_nobody)
+TEST(a_sole_voter_needs_nobody)
 {
     struct toy *toy = toy_in_group(2, 1, 6);
     ck_assert_uint_eq(toy_group(toy, 0).voter_count, 1);
@@ -100,10 +95,9 @@ START_TEST(a_sole_voter_needs_nobody)
     }
     toy_destroy(toy);
 }
-END_TEST
 
 /* After a restart it would grant to the ended tenure again. */
-START_TEST(a_voter_confirms_no_fence_by_a_value_that_it_has_not_saved)
+TEST_LOOP(a_voter_confirms_no_fence_by_a_value_that_it_has_not_saved, 0, 2)
 {
     bool can_save = _i == 1;
     struct toy *toy = toy_in_group(7, 3, 7);
@@ -118,10 +112,9 @@ START_TEST(a_voter_confirms_no_fence_by_a_value_that_it_has_not_saved)
     ck_assert((toy->nodes[5].fences > 0) == can_save);
     toy_destroy(toy);
 }
-END_TEST
 
 /* The replica may have been promoted without a fence, so the end of the pause is not enough. */
-START_TEST(a_primary_that_has_offered_its_place_writes_again_only_after_a_commit)
+TEST(a_primary_that_has_offered_its_place_writes_again_only_after_a_commit)
 {
     struct toy *toy = toy_in_group(6, 3, 8);
     toy_set_offset(toy, 0, 2000); /* the replica never catches up */
@@ -133,10 +126,9 @@ START_TEST(a_primary_that_has_offered_its_place_writes_again_only_after_a_commit
     ck_assert_uint_gt(shard_of(toy, 0)->revision, revision);
     toy_destroy(toy);
 }
-END_TEST
 
 /* A full sync would discard the data with which a copy of its request may still start it. */
-START_TEST(a_replica_opens_no_stream_while_its_promotion_is_in_doubt)
+TEST(a_replica_opens_no_stream_while_its_promotion_is_in_doubt)
 {
     struct toy *toy = toy_in_group(6, 3, 9);
     const struct cluster *replica = toy->nodes[3].core;
@@ -155,22 +147,4 @@ START_TEST(a_replica_opens_no_stream_while_its_promotion_is_in_doubt)
     ck_assert(toy_executes(toy, 0, 0));
     ck_assert(cluster_primary_is_checked(replica, 7));
     toy_destroy(toy);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("tenure");
-    tcase_add_loop_test(tests, a_primary_that_is_cut_off_stops_before_its_successor_starts, 0, 2);
-    tcase_add_loop_test(
-        tests, a_forced_successor_waits_for_the_lease_of_a_primary_that_has_not_heard_of_it, 0, 4);
-    tcase_add_loop_test(tests, hard_evidence_completes_the_fence_without_waiting_for_the_lease, 0,
-                        3);
-    tcase_add_test(tests, a_restarted_primary_serves_only_under_a_new_tenure);
-    tcase_add_test(tests, without_a_majority_of_voters_no_primary_writes);
-    tcase_add_test(tests, a_sole_voter_needs_nobody);
-    tcase_add_loop_test(tests, a_voter_confirms_no_fence_by_a_value_that_it_has_not_saved, 0, 2);
-    tcase_add_test(tests, a_primary_that_has_offered_its_place_writes_again_only_after_a_commit);
-    tcase_add_test(tests, a_replica_opens_no_stream_while_its_promotion_is_in_doubt);
-    return suite_run("tenure", tests);
 }

@@ -1,7 +1,7 @@
 /* The verdict on a primary, as a table. */
 #include "cluster/liveness/verdict.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 #define SILENCE_MS 2000
 #define TIMEOUT_MS 15000
@@ -52,7 +52,7 @@ static const struct row {
     /* clang-format on */
 };
 
-START_TEST(each_situation_has_its_verdict)
+TEST_LOOP(each_situation_has_its_verdict, 0, COUNT_OF(rows))
 {
     const struct row *row = &rows[_i];
     struct failover_facts facts = { .has_crashed = row->primary == CRASHED,
@@ -74,12 +74,4 @@ START_TEST(each_situation_has_its_verdict)
     if (!facts.has_crashed) return;
     facts.now_ms = TIMEOUT_MS - 1; /* the heartbeat timeout does not apply to a crash */
     ck_assert_int_eq(failover_decide(&facts).obstacle, row->obstacle);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("verdict");
-    tcase_add_loop_test(tests, each_situation_has_its_verdict, 0, COUNT_OF(rows));
-    return suite_run("verdict", tests);
 }

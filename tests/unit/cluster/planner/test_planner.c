@@ -1,5 +1,8 @@
 /* The planner, by tables: from which cluster it comes to which, and what it says then. */
+#include "lib/unit.h"
 #include "model.h"
+
+TEST_FIXTURE(NULL, model_end);
 
 static const struct {
     const char *from;
@@ -51,7 +54,7 @@ static const struct {
     /* clang-format on */
 };
 
-START_TEST(a_cluster_comes_to_its_shape_or_says_what_is_missing)
+TEST_LOOP(a_cluster_comes_to_its_shape_or_says_what_is_missing, 0, COUNT_OF(rows))
 {
     model_parse(rows[_i].from);
     model_want(rows[_i].shards, rows[_i].replicas);
@@ -63,7 +66,6 @@ START_TEST(a_cluster_comes_to_its_shape_or_says_what_is_missing)
     ck_assert_int_eq(model.metadata->shape.wanted.shards, rows[_i].shards);
     plan_destroy(plan);
 }
-END_TEST
 
 static void settle_in(enum shape_state state, const char *reason)
 {
@@ -75,7 +77,7 @@ static void settle_in(enum shape_state state, const char *reason)
 
 #define THREE "5461 a1 a2, 5462 a3 a4, 5461 a5 a6"
 
-START_TEST(a_fourth_shard_takes_a_quarter_and_no_other_slot_moves)
+TEST(a_fourth_shard_takes_a_quarter_and_no_other_slot_moves)
 {
     model_parse(THREE ", 0 a7, 0 a8");
     model_fill(0, SLOT_COUNT, 64 << 10);
@@ -84,9 +86,8 @@ START_TEST(a_fourth_shard_takes_a_quarter_and_no_other_slot_moves)
     ck_assert_uint_eq(model.slots_moved, SLOT_COUNT / 4);
     ck_assert_str_eq(model_text(), "4096 a1 a2, 4096 a3 a4, 4096 a5 a6, 4096 a7 a8");
 }
-END_TEST
 
-START_TEST(nothing_moves_that_would_not_fit_at_a_replica_of_the_target)
+TEST(nothing_moves_that_would_not_fit_at_a_replica_of_the_target)
 {
     model_parse("16384 a1 a2, 0 a3, 0 a4");
     model_fill(0, SLOT_COUNT, 64 << 10);
@@ -98,9 +99,8 @@ START_TEST(nothing_moves_that_would_not_fit_at_a_replica_of_the_target)
     settle_in(SHAPE_OK, "");
     ck_assert_uint_eq(model.slots_moved, SLOT_COUNT / 2);
 }
-END_TEST
 
-START_TEST(a_cache_of_sixteen_full_shards_grows_although_the_last_slots_do_not_fit)
+TEST(a_cache_of_sixteen_full_shards_grows_although_the_last_slots_do_not_fit)
 {
     model_begin();
     for (unsigned i = 1; i <= 17; i++) {
@@ -112,9 +112,8 @@ START_TEST(a_cache_of_sixteen_full_shards_grows_although_the_last_slots_do_not_f
     settle_in(SHAPE_OK, "");
     ck_assert_uint_eq(model.slots_moved, 1024 * 9 / 10);
 }
-END_TEST
 
-START_TEST(a_leaving_shard_gives_its_last_slot_alone)
+TEST(a_leaving_shard_gives_its_last_slot_alone)
 {
     model_parse("8192 a1, 8192 a2");
     model_want(1, 0);
@@ -132,9 +131,8 @@ START_TEST(a_leaving_shard_gives_its_last_slot_alone)
     }
     ck_assert_uint_eq(moves, 2);
 }
-END_TEST
 
-START_TEST(a_shard_is_emptied_only_if_all_of_it_fits)
+TEST(a_shard_is_emptied_only_if_all_of_it_fits)
 {
     model_parse("4096 a1, 4096 a2, 4096 a3, 4096 a4");
     model_fill(0, SLOT_COUNT, 64 << 10);
@@ -146,9 +144,8 @@ START_TEST(a_shard_is_emptied_only_if_all_of_it_fits)
     settle_in(SHAPE_OK, "");
     ck_assert_str_eq(model_text(), "0 a1, 5461 a2, 5461 a3, 5462 a4");
 }
-END_TEST
 
-START_TEST(a_spare_with_too_little_memory_replaces_no_replica)
+TEST(a_spare_with_too_little_memory_replaces_no_replica)
 {
     model_parse("16384 a1 a2!, 0 a3");
     model_fill(0, SLOT_COUNT, 64 << 10);
@@ -156,9 +153,8 @@ START_TEST(a_spare_with_too_little_memory_replaces_no_replica)
     model_want(1, 1);
     settle_in(SHAPE_DEGRADED, "any spare");
 }
-END_TEST
 
-START_TEST(pinned_slots_stay_where_they_are)
+TEST(pinned_slots_stay_where_they_are)
 {
     model_parse("8192 a1, 8192 a2, 0 a3");
     slot_set_fill(&model.metadata->shape.pinned, 1000, 8193, true);
@@ -169,9 +165,8 @@ START_TEST(pinned_slots_stay_where_they_are)
     for (unsigned slot = 1000; slot < 8193; slot++) ck_assert_uint_eq(model.moves[slot], 0);
     ck_assert_uint_gt(slots_of_shard(member_of(3)->shard), 3700);
 }
-END_TEST
 
-START_TEST(a_draining_primary_hands_over_only_to_a_replica_that_can_hold_its_data)
+TEST(a_draining_primary_hands_over_only_to_a_replica_that_can_hold_its_data)
 {
     model_parse("16384 a1* a2 a3");
     model_fill(0, SLOT_COUNT, 8 << 10);
@@ -182,9 +177,8 @@ START_TEST(a_draining_primary_hands_over_only_to_a_replica_that_can_hold_its_dat
     plan_destroy(model_settle());
     ck_assert_str_eq(model_text(), "0 a1, 16384 a3 a2");
 }
-END_TEST
 
-START_TEST(a_drained_node_can_go_when_it_votes_no_more)
+TEST(a_drained_node_can_go_when_it_votes_no_more)
 {
     model_parse("16384 a1* a2, 0 a3");
     model.facts[1].is_voter = true;
@@ -197,9 +191,8 @@ START_TEST(a_drained_node_can_go_when_it_votes_no_more)
         plan_destroy(plan);
     }
 }
-END_TEST
 
-START_TEST(an_operator_who_adds_or_empties_a_shard_changes_the_wanted_number)
+TEST(an_operator_who_adds_or_empties_a_shard_changes_the_wanted_number)
 {
     model_parse("16384 a1, 0 a2");
     model_want(1, 0);
@@ -214,7 +207,6 @@ START_TEST(an_operator_who_adds_or_empties_a_shard_changes_the_wanted_number)
     settle_in(SHAPE_OK, "");
     ck_assert_str_eq(model_text(), "16384 a1, 0 a2");
 }
-END_TEST
 
 static void begin_skewed(void)
 {
@@ -224,7 +216,7 @@ static void begin_skewed(void)
     model_fill(0, 1000, 64000);
 }
 
-START_TEST(balance_is_only_shown_while_it_is_off)
+TEST(balance_is_only_shown_while_it_is_off)
 {
     begin_skewed();
     struct plan *plan = model_settle();
@@ -232,9 +224,8 @@ START_TEST(balance_is_only_shown_while_it_is_off)
     ck_assert(plan->state == SHAPE_OK && plan->step_count == 1 && plan->steps[0].is_hypothetical);
     plan_destroy(plan);
 }
-END_TEST
 
-START_TEST(balance_evens_out_memory_and_moves_no_slot_twice)
+TEST(balance_evens_out_memory_and_moves_no_slot_twice)
 {
     begin_skewed();
     model.metadata->shape.rebalances = true;
@@ -247,9 +238,8 @@ START_TEST(balance_evens_out_memory_and_moves_no_slot_twice)
     settle_in(SHAPE_OK, "");
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) ck_assert_uint_le(model.moves[slot], 1);
 }
-END_TEST
 
-START_TEST(balance_rests_while_a_node_is_down_or_versions_differ_or_little_is_gained)
+TEST_LOOP(balance_rests_while_a_node_is_down_or_versions_differ_or_little_is_gained, 0, 3)
 {
     begin_skewed();
     model.metadata->shape.rebalances = true;
@@ -259,9 +249,8 @@ START_TEST(balance_rests_while_a_node_is_down_or_versions_differ_or_little_is_ga
     plan_destroy(model_settle());
     ck_assert_uint_eq(model.steps, 0);
 }
-END_TEST
 
-START_TEST(a_slot_that_is_too_large_or_too_busy_is_named_and_not_moved)
+TEST(a_slot_that_is_too_large_or_too_busy_is_named_and_not_moved)
 {
     model_parse(THREE);
     model_want(3, 1);
@@ -276,9 +265,8 @@ START_TEST(a_slot_that_is_too_large_or_too_busy_is_named_and_not_moved)
     ck_assert_uint_eq(model.moves[5000] + model.moves[6000], 0);
     plan_destroy(plan);
 }
-END_TEST
 
-START_TEST(balance_makes_no_move_that_gains_next_to_nothing)
+TEST(balance_makes_no_move_that_gains_next_to_nothing)
 {
     model_parse(THREE);
     model_want(3, 1);
@@ -287,30 +275,4 @@ START_TEST(balance_makes_no_move_that_gains_next_to_nothing)
     model_fill(100, 105, 64);
     settle_in(SHAPE_OK, "");
     ck_assert_uint_eq(model.steps, 0);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("planner");
-    tcase_add_checked_fixture(tests, NULL, model_end);
-    tcase_add_loop_test(tests, a_cluster_comes_to_its_shape_or_says_what_is_missing, 0,
-                        COUNT_OF(rows));
-    tcase_add_test(tests, a_fourth_shard_takes_a_quarter_and_no_other_slot_moves);
-    tcase_add_test(tests, nothing_moves_that_would_not_fit_at_a_replica_of_the_target);
-    tcase_add_test(tests, a_cache_of_sixteen_full_shards_grows_although_the_last_slots_do_not_fit);
-    tcase_add_test(tests, a_leaving_shard_gives_its_last_slot_alone);
-    tcase_add_test(tests, a_shard_is_emptied_only_if_all_of_it_fits);
-    tcase_add_test(tests, a_spare_with_too_little_memory_replaces_no_replica);
-    tcase_add_test(tests, pinned_slots_stay_where_they_are);
-    tcase_add_test(tests, a_draining_primary_hands_over_only_to_a_replica_that_can_hold_its_data);
-    tcase_add_test(tests, a_drained_node_can_go_when_it_votes_no_more);
-    tcase_add_test(tests, an_operator_who_adds_or_empties_a_shard_changes_the_wanted_number);
-    tcase_add_test(tests, balance_is_only_shown_while_it_is_off);
-    tcase_add_test(tests, balance_evens_out_memory_and_moves_no_slot_twice);
-    tcase_add_loop_test(
-        tests, balance_rests_while_a_node_is_down_or_versions_differ_or_little_is_gained, 0, 3);
-    tcase_add_test(tests, a_slot_that_is_too_large_or_too_busy_is_named_and_not_moved);
-    tcase_add_test(tests, balance_makes_no_move_that_gains_next_to_nothing);
-    return suite_run("planner", tests);
 }

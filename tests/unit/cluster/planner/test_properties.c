@@ -1,9 +1,12 @@
 /* The planner, by properties: in random histories every step is safe, and each history ends in the
  * shape, evenly, and at rest. EIR_HISTORIES sets their number. */
 #include "base/prng.h"
+#include "lib/unit.h"
 #include "model.h"
 
 #include <time.h>
+
+TEST_FIXTURE(NULL, model_end);
 
 static struct prng prng;
 static unsigned node_count;
@@ -122,13 +125,12 @@ static void run_history(uint64_t seed)
     check_end(!has_had_pins, is_named);
 }
 
-START_TEST(every_history_ends_in_the_shape)
+TEST(every_history_ends_in_the_shape)
 {
     const char *histories = getenv("EIR_HISTORIES");
     for (uint64_t seed = histories != NULL ? strtoull(histories, NULL, 10) : 150; seed > 0; seed--)
         run_history(seed);
 }
-END_TEST
 
 static double cpu_ms(void)
 {
@@ -163,7 +165,7 @@ static void settle_timed(const char *what)
     (void)fflush(stdout);
 }
 
-START_TEST(a_thousand_nodes_grow_and_shrink)
+TEST(a_thousand_nodes_grow_and_shrink)
 {
     model_begin();
     node_count = 1000;
@@ -179,14 +181,4 @@ START_TEST(a_thousand_nodes_grow_and_shrink)
     model_want(480, 1);
     settle_timed("to 480 shards");
     check_end(true, true);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("properties");
-    tcase_add_checked_fixture(tests, NULL, model_end);
-    tcase_add_test(tests, every_history_ends_in_the_shape);
-    tcase_add_test(tests, a_thousand_nodes_grow_and_shrink);
-    return suite_run("properties", tests);
 }

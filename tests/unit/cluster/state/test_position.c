@@ -2,7 +2,7 @@
  * 3 and 6 are the replicas of node 0. */
 #include "unit/cluster/toy_story.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 enum { FIRST = 3, SECOND = 6, OF_ANOTHER_SHARD = 4 };
 
@@ -46,7 +46,7 @@ static void end_primary(struct toy *toy, enum ending ending)
     toy_restart(toy, 0);
 }
 
-START_TEST(a_replica_from_another_shard_is_no_successor)
+TEST_LOOP(a_replica_from_another_shard_is_no_successor, 0, 6)
 {
     struct toy *toy = toy_settled(6, 3, (uint64_t)_i);
     move_to_first_shard(toy, OF_ANOTHER_SHARD);
@@ -55,9 +55,8 @@ START_TEST(a_replica_from_another_shard_is_no_successor)
     ck_assert_int_ge(toy_await(toy, FIRST, 0, 1000), 0);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_replica_from_another_shard_takes_over_only_by_force)
+TEST(a_replica_from_another_shard_takes_over_only_by_force)
 {
     struct toy *toy = toy_settled(6, 3, 1);
     move_to_first_shard(toy, OF_ANOTHER_SHARD);
@@ -73,9 +72,8 @@ START_TEST(a_replica_from_another_shard_takes_over_only_by_force)
     ck_assert_int_ge(toy_await(toy, OF_ANOTHER_SHARD, 0, 1000), 0);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_forced_failover_without_a_quorum_is_refused)
+TEST(a_forced_failover_without_a_quorum_is_refused)
 {
     struct toy *toy = toy_settled(6, 3, 1);
     toy_crash(toy, 0);
@@ -90,10 +88,9 @@ START_TEST(a_forced_failover_without_a_quorum_is_refused)
     ck_assert(toy_trace_has(toy, FIRST, "Cannot start an election to replace primary"));
     toy_destroy(toy);
 }
-END_TEST
 
 /* The later history began with an election, or with a restart of the primary. */
-START_TEST(a_higher_offset_of_an_older_history_loses)
+TEST_LOOP(a_higher_offset_of_an_older_history_loses, 0, 6)
 {
     struct toy *toy = toy_settled(9, 3, (uint64_t)_i);
     struct data_epoch older = { .config_epoch = 1 };
@@ -107,9 +104,8 @@ START_TEST(a_higher_offset_of_an_older_history_loses)
     ck_assert_int_ge(toy_await(toy, SECOND, 0, 1000), 0);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(of_two_replicas_in_a_full_sync_the_later_position_wins)
+TEST_LOOP(of_two_replicas_in_a_full_sync_the_later_position_wins, 0, 6)
 {
     struct toy *toy = toy_settled(9, 3, (uint64_t)_i);
     hold(toy, FIRST, (struct data_epoch){ .config_epoch = 1 }, 'a', 900000);
@@ -120,9 +116,8 @@ START_TEST(of_two_replicas_in_a_full_sync_the_later_position_wins)
     ck_assert_int_ge(toy_await(toy, SECOND, 0, 1000), 0);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_restarted_primary_keeps_its_data_against_an_older_history)
+TEST(a_restarted_primary_keeps_its_data_against_an_older_history)
 {
     struct toy *toy = toy_settled(6, 3, 1);
     hold(toy, 0, (struct data_epoch){ .config_epoch = 2 }, 'b', 1000);
@@ -135,9 +130,8 @@ START_TEST(a_restarted_primary_keeps_its_data_against_an_older_history)
     ck_assert_uint_gt(epoch.restart_ms, 0);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_restored_backup_is_not_given_up_for_an_empty_replica)
+TEST(a_restored_backup_is_not_given_up_for_an_empty_replica)
 {
     struct toy *toy = toy_settled(6, 3, 1);
     toy->nodes[FIRST].facts.has_keys = false;
@@ -148,9 +142,8 @@ START_TEST(a_restored_backup_is_not_given_up_for_an_empty_replica)
     ck_assert_int_ge(toy_await(toy, 0, 0, 1000), 0);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_restart_from_a_snapshot_that_writes_have_passed_waits_for_the_replica)
+TEST(a_restart_from_a_snapshot_that_writes_have_passed_waits_for_the_replica)
 {
     struct toy *toy = toy_settled(6, 3, 1);
     memset(toy->nodes[0].facts.replication_id, 'a', 40);
@@ -170,9 +163,8 @@ START_TEST(a_restart_from_a_snapshot_that_writes_have_passed_waits_for_the_repli
     ck_assert_int_ge(toy_await(toy, FIRST, 0, 3000), 0);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_diverged_replica_ranks_last_and_waits_for_the_node_timeout)
+TEST_LOOP(a_diverged_replica_ranks_last_and_waits_for_the_node_timeout, 0, 4)
 {
     struct toy *toy = toy_settled(9, 3, (uint64_t)_i);
     toy->nodes[FIRST].facts.has_diverged = true;
@@ -189,9 +181,8 @@ START_TEST(a_diverged_replica_ranks_last_and_waits_for_the_node_timeout)
     }
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_connection_counts_only_once_the_primary_has_answered_behind_it)
+TEST(a_connection_counts_only_once_the_primary_has_answered_behind_it)
 {
     struct toy *toy = toy_settled(6, 3, 1);
     struct toy_node *replica = &toy->nodes[FIRST];
@@ -212,9 +203,8 @@ START_TEST(a_connection_counts_only_once_the_primary_has_answered_behind_it)
     ck_assert(!cluster_primary_is_checked(replica->core, 2));
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(the_only_replica_with_data_does_not_move_to_an_orphan)
+TEST_LOOP(the_only_replica_with_data_does_not_move_to_an_orphan, 0, 6)
 {
     struct toy *toy = toy_settled(6, 3, (uint64_t)_i);
     move_to_first_shard(toy, OF_ANOTHER_SHARD);
@@ -224,7 +214,6 @@ START_TEST(the_only_replica_with_data_does_not_move_to_an_orphan)
     ck_assert(node_id_equal(&complete.primary_id, &primary));
     toy_destroy(toy);
 }
-END_TEST
 
 enum { IMPORTER = 6, ITS_REPLICA = 7 };
 
@@ -255,7 +244,7 @@ static struct toy *importing_first_slot(uint64_t seed)
     return toy;
 }
 
-START_TEST(a_primary_that_imports_its_first_slot_is_replaced)
+TEST_LOOP(a_primary_that_imports_its_first_slot_is_replaced, 0, 6)
 {
     struct toy *toy = importing_first_slot((uint64_t)_i);
     struct toy_node *importer = &toy->nodes[IMPORTER];
@@ -278,9 +267,8 @@ START_TEST(a_primary_that_imports_its_first_slot_is_replaced)
     ck_assert(node_id_equal(&former.primary_id, &successor));
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_replica_that_has_not_heard_of_the_first_slot_is_elected_with_it)
+TEST_LOOP(a_replica_that_has_not_heard_of_the_first_slot_is_elected_with_it, 0, 3)
 {
     struct toy *toy = importing_first_slot((uint64_t)_i);
     toy->nodes[ITS_REPLICA].facts.imports_slots = true; /* as in CLUSTER MIGRATESLOTS */
@@ -295,9 +283,8 @@ START_TEST(a_replica_that_has_not_heard_of_the_first_slot_is_elected_with_it)
     ck_assert_int_ge(toy_await(toy, ITS_REPLICA, 0, 30000), 0);
     toy_destroy(toy);
 }
-END_TEST
 
-START_TEST(a_claim_that_went_unheard_does_not_beat_the_successor)
+TEST_LOOP(a_claim_that_went_unheard_does_not_beat_the_successor, 0, 6)
 {
     struct toy *toy = importing_first_slot((uint64_t)_i);
     toy->nodes[IMPORTER].is_cut = true;
@@ -311,26 +298,4 @@ START_TEST(a_claim_that_went_unheard_does_not_beat_the_successor)
     ck_assert(node_id_equal(&former.primary_id, &successor));
     ck_assert(toy_executes(toy, 0, 0));
     toy_destroy(toy);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("position");
-    tcase_add_loop_test(tests, a_replica_from_another_shard_is_no_successor, 0, 6);
-    tcase_add_test(tests, a_replica_from_another_shard_takes_over_only_by_force);
-    tcase_add_test(tests, a_forced_failover_without_a_quorum_is_refused);
-    tcase_add_loop_test(tests, a_higher_offset_of_an_older_history_loses, 0, 6);
-    tcase_add_loop_test(tests, of_two_replicas_in_a_full_sync_the_later_position_wins, 0, 6);
-    tcase_add_test(tests, a_restarted_primary_keeps_its_data_against_an_older_history);
-    tcase_add_test(tests, a_restored_backup_is_not_given_up_for_an_empty_replica);
-    tcase_add_test(tests, a_restart_from_a_snapshot_that_writes_have_passed_waits_for_the_replica);
-    tcase_add_loop_test(tests, a_diverged_replica_ranks_last_and_waits_for_the_node_timeout, 0, 4);
-    tcase_add_test(tests, a_connection_counts_only_once_the_primary_has_answered_behind_it);
-    tcase_add_loop_test(tests, the_only_replica_with_data_does_not_move_to_an_orphan, 0, 6);
-    tcase_add_loop_test(tests, a_primary_that_imports_its_first_slot_is_replaced, 0, 6);
-    tcase_add_loop_test(tests, a_replica_that_has_not_heard_of_the_first_slot_is_elected_with_it, 0,
-                        3);
-    tcase_add_loop_test(tests, a_claim_that_went_unheard_does_not_beat_the_successor, 0, 6);
-    return suite_run("position", tests);
 }

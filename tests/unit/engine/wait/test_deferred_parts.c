@@ -1,5 +1,6 @@
 /* Deferred parts: replies that are supplied later, alone or at any place of a transaction. */
 #include "engine/wait/deferred.h"
+#include "lib/unit.h"
 #include "unit/engine/runner.h"
 
 static struct world *world;
@@ -42,6 +43,8 @@ static void tear_down(void)
     world_destroy(world);
 }
 
+TEST_FIXTURE(set_up, tear_down);
+
 static const char *say(const char *lines)
 {
     world_feed(world, world->me, bytes_text(lines));
@@ -55,16 +58,15 @@ static const char *answer(uint64_t ticket, const char *line)
     return world_heard(world, world->me);
 }
 
-START_TEST(later_commands_of_a_pipeline_wait_for_the_answer)
+TEST(later_commands_of_a_pipeline_wait_for_the_answer)
 {
     ck_assert_str_eq(say("ECHO a\r\nLATER 7\r\nECHO b\r\n"), "$1\r\na\r\n");
     const char *listed = world_ask_as(world, world_session(world), "CLIENT LIST ID 1");
     ck_assert_ptr_nonnull(strstr(listed, " eir-wait=deferred_reply "));
     ck_assert_str_eq(answer(7, "+done"), "+done\r\n$1\r\nb\r\n");
 }
-END_TEST
 
-START_TEST(a_transaction_has_each_answer_in_its_place_whatever_their_order)
+TEST(a_transaction_has_each_answer_in_its_place_whatever_their_order)
 {
     say("MULTI\r\nLATER 1\r\nECHO a\r\nLATER 2\r\nLATER 3\r\nECHO b\r\n");
     ck_assert_str_eq(say("PING\r\nEXEC\r\nECHO c\r\n"), "+QUEUED\r\n");
@@ -74,9 +76,8 @@ START_TEST(a_transaction_has_each_answer_in_its_place_whatever_their_order)
                                           "$1\r\nb\r\n+PONG\r\n$1\r\nc\r\n");
     ck_assert_uint_eq(world->me->held_bytes, 0);
 }
-END_TEST
 
-START_TEST(a_push_does_not_land_inside_the_withheld_reply)
+TEST(a_push_does_not_land_inside_the_withheld_reply)
 {
     say("HELLO 3\r\nSUBSCRIBE news\r\nMULTI\r\nLATER 1\r\nPING\r\n");
     ck_assert_str_eq(say("EXEC\r\n"), "");
@@ -84,31 +85,27 @@ START_TEST(a_push_does_not_land_inside_the_withheld_reply)
     ck_assert_str_eq(answer(1, "+OK"), ">3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$1\r\nx\r\n"
                                        "*2\r\n+OK\r\n+PONG\r\n");
 }
-END_TEST
 
-START_TEST(a_transaction_whose_parts_are_answered_while_it_runs_does_not_wait)
+TEST(a_transaction_whose_parts_are_answered_while_it_runs_does_not_wait)
 {
     say("MULTI\r\nLATER 1\r\nSETTLE 1\r\n");
     ck_assert_str_eq(say("EXEC\r\nPING\r\n"), "*2\r\n+settled\r\n+OK\r\n+PONG\r\n");
 }
-END_TEST
 
-START_TEST(the_last_command_cannot_wait_behind_a_part)
+TEST(the_last_command_cannot_wait_behind_a_part)
 {
     say("MULTI\r\nLATER 1\r\nLAST\r\n");
     ck_assert_str_eq(say("EXEC\r\n"), "");
     ck_assert_str_eq(answer(1, "+OK"), "*2\r\n+OK\r\n+at once\r\n");
 }
-END_TEST
 
-START_TEST(a_muted_client_waits_and_hears_nothing)
+TEST(a_muted_client_waits_and_hears_nothing)
 {
     ck_assert_str_eq(say("CLIENT REPLY SKIP\r\nLATER 1\r\nPING\r\n"), "");
     ck_assert_str_eq(answer(1, "-ERR unheard"), "+PONG\r\n");
 }
-END_TEST
 
-START_TEST(a_client_may_be_killed_or_go_while_it_waits)
+TEST(a_client_may_be_killed_or_go_while_it_waits)
 {
     ck_assert_str_eq(say("LATER 1\r\nECHO a\r\n"), "");
     struct session *other = world_session(world);
@@ -121,19 +118,4 @@ START_TEST(a_client_may_be_killed_or_go_while_it_waits)
     engine_answer_part(world->engine, gone, 2, "+OK");
     session_destroy(world->engine, gone);
     ck_assert_uint_eq(memory_used(), before);
-}
-END_TEST
-
-int main(void)
-{
-    const TTest *const tests[] = {
-        later_commands_of_a_pipeline_wait_for_the_answer,
-        a_transaction_has_each_answer_in_its_place_whatever_their_order,
-        a_push_does_not_land_inside_the_withheld_reply,
-        a_transaction_whose_parts_are_answered_while_it_runs_does_not_wait,
-        the_last_command_cannot_wait_behind_a_part,
-        a_muted_client_waits_and_hears_nothing,
-        a_client_may_be_killed_or_go_while_it_waits,
-    };
-    return run_tests("deferred parts", tests, COUNT_OF(tests), set_up, tear_down);
 }

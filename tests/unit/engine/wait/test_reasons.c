@@ -1,5 +1,6 @@
 /* Wait reasons: the table, setting and lifting, the statistics, and the fields of CLIENT LIST. */
 #include "engine/wait/migration_locks.h"
+#include "lib/unit.h"
 #include "unit/engine/runner.h"
 
 static struct world *world;
@@ -46,6 +47,8 @@ static void tear_down(void)
     world_destroy(world);
 }
 
+TEST_FIXTURE(set_up, tear_down);
+
 static void pass(time_ms duration_ms)
 {
     world->clock.now_ms += duration_ms;
@@ -79,7 +82,7 @@ static void check_totals(enum wait_reason reason, struct wait_totals expected)
     ck_assert_int_eq(totals.waited_ms, expected.waited_ms);
 }
 
-START_TEST(every_reason_has_a_complete_row_with_a_unique_name)
+TEST(every_reason_has_a_complete_row_with_a_unique_name)
 {
     for (enum wait_reason reason = WAIT_NONE + 1; reason < WAIT_REASON_COUNT; reason++) {
         const struct wait_row *row = wait_row(reason);
@@ -92,10 +95,9 @@ START_TEST(every_reason_has_a_complete_row_with_a_unique_name)
             ck_assert_str_ne(row->name, wait_row(other)->name);
     }
 }
-END_TEST
 
 /* This covers a new row without a change to the test. */
-START_TEST(setting_a_reason_stops_writes_and_lifting_it_wakes_them)
+TEST(setting_a_reason_stops_writes_and_lifting_it_wakes_them)
 {
     unsigned tried = 0;
     for (enum wait_reason reason = WAIT_NONE + 1; reason < WAIT_REASON_COUNT; reason++) {
@@ -118,9 +120,8 @@ START_TEST(setting_a_reason_stops_writes_and_lifting_it_wakes_them)
     }
     ck_assert_uint_ge(tried, 4);
 }
-END_TEST
 
-START_TEST(a_request_waits_for_one_reason_after_the_other_in_the_order_of_the_table)
+TEST(a_request_waits_for_one_reason_after_the_other_in_the_order_of_the_table)
 {
     wait_set(engine, WAIT_CLIENT_PAUSE, TIME_NEVER);
     wait_set(engine, WAIT_FAILOVER, TIME_NEVER);
@@ -138,9 +139,8 @@ START_TEST(a_request_waits_for_one_reason_after_the_other_in_the_order_of_the_ta
     ck_assert_str_eq(shown(), "");
     HEARS("+OK");
 }
-END_TEST
 
-START_TEST(errors_and_redirects_come_before_a_pause_and_after_a_migration_lock)
+TEST(errors_and_redirects_come_before_a_pause_and_after_a_migration_lock)
 {
     permit->verdicts[SLOT_A] = SLOT_ELSEWHERE;
     engine_set_misconf(engine, MISCONF_SNAPSHOT, "MISCONF snapshot", false);
@@ -150,9 +150,8 @@ START_TEST(errors_and_redirects_come_before_a_pause_and_after_a_migration_lock)
     migration_lock_key(engine, BYTES("a"), true);
     WAITS("write a", "key_migration");
 }
-END_TEST
 
-START_TEST(each_row_says_what_happens_at_its_deadline)
+TEST(each_row_says_what_happens_at_its_deadline)
 {
     wait_set(engine, WAIT_CLIENT_PAUSE, world->clock.now_ms + 10);
     WAITS("write a", "client_pause");
@@ -175,9 +174,8 @@ START_TEST(each_row_says_what_happens_at_its_deadline)
     pass(10);
     HEARS("-CLUSTERDOWN The cluster is down");
 }
-END_TEST
 
-START_TEST(an_earlier_deadline_applies_to_those_who_already_wait)
+TEST(an_earlier_deadline_applies_to_those_who_already_wait)
 {
     wait_set(engine, WAIT_FAILOVER, TIME_NEVER);
     WAITS("write a", "failover");
@@ -187,9 +185,8 @@ START_TEST(an_earlier_deadline_applies_to_those_who_already_wait)
     pass(1);
     HEARS("+OK");
 }
-END_TEST
 
-START_TEST(reads_resume_when_client_pause_all_ends_during_a_failover)
+TEST(reads_resume_when_client_pause_all_ends_during_a_failover)
 {
     wait_set(engine, WAIT_FAILOVER, TIME_NEVER);
     ASK("CLIENT PAUSE 10 ALL", "+OK");
@@ -198,9 +195,8 @@ START_TEST(reads_resume_when_client_pause_all_ends_during_a_failover)
     HEARS("+OK");
     WAITS("write a", "failover");
 }
-END_TEST
 
-START_TEST(locks_stop_only_their_keys_and_slots_and_name_their_reason)
+TEST(locks_stop_only_their_keys_and_slots_and_name_their_reason)
 {
     migration_lock_slot(engine, SLOT_A, SLOT_THROTTLED);
     ASK("write b", "+OK");
@@ -224,9 +220,8 @@ START_TEST(locks_stop_only_their_keys_and_slots_and_name_their_reason)
     pass(0);
     HEARS("+OK");
 }
-END_TEST
 
-START_TEST(reads_wait_for_an_undecided_slot_for_the_ask_barrier_and_for_a_failover)
+TEST(reads_wait_for_an_undecided_slot_for_the_ask_barrier_and_for_a_failover)
 {
     permit->verdicts[SLOT_A] = SLOT_WAIT;
     wait_set(engine, WAIT_SLOT_UNDECIDED, TIME_NEVER);
@@ -243,18 +238,16 @@ START_TEST(reads_wait_for_an_undecided_slot_for_the_ask_barrier_and_for_a_failov
     wait_set(engine, WAIT_FAILOVER, TIME_NEVER);
     WAITS("read b", "failover");
 }
-END_TEST
 
-START_TEST(a_command_for_the_end_of_the_turn_is_counted)
+TEST(a_command_for_the_end_of_the_turn_is_counted)
 {
     WAITS("last", "end_of_turn");
     ck_assert(engine_run_last(engine));
     HEARS("+OK");
     check_totals(WAIT_END_OF_TURN, (struct wait_totals){ 0, 1, 0 });
 }
-END_TEST
 
-START_TEST(a_request_counts_once_however_often_it_is_checked)
+TEST(a_request_counts_once_however_often_it_is_checked)
 {
     permit->needs_lease = true;
     wait_set(engine, WAIT_LEASE, world->clock.now_ms + 1000);
@@ -278,9 +271,8 @@ START_TEST(a_request_counts_once_however_often_it_is_checked)
     WAITS("write a", "lease");
     check_totals(WAIT_LEASE, (struct wait_totals){ 1, 3, 999 });
 }
-END_TEST
 
-START_TEST(time_is_counted_for_each_client_until_it_is_woken_or_gone)
+TEST(time_is_counted_for_each_client_until_it_is_woken_or_gone)
 {
     struct session *other = world_session(world);
     wait_set(engine, WAIT_AOF_BACKLOG, TIME_NEVER);
@@ -299,9 +291,8 @@ START_TEST(time_is_counted_for_each_client_until_it_is_woken_or_gone)
     wait_lift(engine, WAIT_AOF_BACKLOG);
     check_totals(WAIT_AOF_BACKLOG, (struct wait_totals){ 0, 0, 30 });
 }
-END_TEST
 
-START_TEST(misconf_reports_its_first_source_and_ends_with_its_last)
+TEST(misconf_reports_its_first_source_and_ends_with_its_last)
 {
     engine_set_misconf(engine, MISCONF_SNAPSHOT, "MISCONF snapshot", false);
     ASK("delete a", "-MISCONF snapshot");
@@ -317,9 +308,8 @@ START_TEST(misconf_reports_its_first_source_and_ends_with_its_last)
     engine_set_misconf(engine, MISCONF_SNAPSHOT, NULL, false);
     ASK("write a", "+OK");
 }
-END_TEST
 
-START_TEST(a_refusal_reaches_requests_that_wait)
+TEST(a_refusal_reaches_requests_that_wait)
 {
     wait_set(engine, WAIT_AOF_BACKLOG, TIME_NEVER);
     WAITS("write a", "aof_backlog");
@@ -332,35 +322,11 @@ START_TEST(a_refusal_reaches_requests_that_wait)
     pass(0);
     HEARS("-LOADING Valkey is loading the dataset in memory");
 }
-END_TEST
 
 /* Both requests are in one turn, so the mask of the fast path is already computed. */
-START_TEST(a_reason_that_is_set_within_a_turn_stops_the_next_request)
+TEST(a_reason_that_is_set_within_a_turn_stops_the_next_request)
 {
     world_feed(world, world->me, BYTES("write a\r\nCLIENT PAUSE 10 WRITE\r\nwrite a\r\n"));
     HEARS("+OK\r\n+OK");
     SHOWS("client_pause", 0);
-}
-END_TEST
-
-int main(void)
-{
-    const TTest *const tests[] = {
-        every_reason_has_a_complete_row_with_a_unique_name,
-        setting_a_reason_stops_writes_and_lifting_it_wakes_them,
-        a_request_waits_for_one_reason_after_the_other_in_the_order_of_the_table,
-        errors_and_redirects_come_before_a_pause_and_after_a_migration_lock,
-        each_row_says_what_happens_at_its_deadline,
-        an_earlier_deadline_applies_to_those_who_already_wait,
-        reads_resume_when_client_pause_all_ends_during_a_failover,
-        locks_stop_only_their_keys_and_slots_and_name_their_reason,
-        reads_wait_for_an_undecided_slot_for_the_ask_barrier_and_for_a_failover,
-        a_command_for_the_end_of_the_turn_is_counted,
-        a_request_counts_once_however_often_it_is_checked,
-        time_is_counted_for_each_client_until_it_is_woken_or_gone,
-        misconf_reports_its_first_source_and_ends_with_its_last,
-        a_refusal_reaches_requests_that_wait,
-        a_reason_that_is_set_within_a_turn_stops_the_next_request,
-    };
-    return run_tests("wait reasons", tests, COUNT_OF(tests), set_up, tear_down);
 }

@@ -7,6 +7,7 @@
  * The argument "all" runs every combination, which takes half a minute. Without it, the kinds of
  * fault alternate over the operations, and the cuts after a fault are a sample. */
 #include "lib/log_shell.h"
+#include "lib/unit.h"
 #include "node/aof/aof.h"
 #include <stdio.h>
 
@@ -203,8 +204,11 @@ static unsigned tell_story(enum policy policy, enum fault fault, unsigned fault_
     return operations;
 }
 
-START_TEST(what_was_acknowledged_is_there_after_any_fault_and_any_cut)
+TEST_LOOP(what_was_acknowledged_is_there_after_any_fault_and_any_cut, 0, POLICIES)
 {
+    if (unit_argument(0) != NULL && strcmp(unit_argument(0), "all") == 0)
+        one_cut_in = one_fault_in = 1;
+    log_set_sink(keep_warning, NULL);
     cuts_made = 0;
     unsigned operations = tell_story(_i, FAILS_ONCE, 0);
     ck_assert_uint_gt(operations, 50);
@@ -213,16 +217,4 @@ START_TEST(what_was_acknowledged_is_there_after_any_fault_and_any_cut)
             (void)tell_story(_i, fault, at);
     printf("policy %d: %u faults at each of %u operations, %lu power cuts\n", _i,
            FAULTS / one_fault_in, operations, cuts_made);
-}
-END_TEST
-
-int main(int count, char **words)
-{
-    if (count > 1 && strcmp(words[1], "all") == 0) one_cut_in = one_fault_in = 1;
-    log_set_sink(keep_warning, NULL);
-    TCase *tests = tcase_create("faults");
-    tcase_set_timeout(tests, 600);
-    tcase_add_loop_test(tests, what_was_acknowledged_is_there_after_any_fault_and_any_cut, 0,
-                        POLICIES);
-    return suite_run("admin/aof_faults", tests);
 }

@@ -1,10 +1,10 @@
 /* Group commit: a sync waits for more writes only where that helps. */
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "node/aof/group_commit.h"
 
 #define MS UINT64_C(1000000)
 
-START_TEST(a_sync_waits_for_the_answered_clients_or_for_its_timeout)
+TEST(a_sync_waits_for_the_answered_clients_or_for_its_timeout)
 {
     struct group_commit gather = { 0 };
     group_commit_sync_begins(&gather, 0, 20);
@@ -17,9 +17,8 @@ START_TEST(a_sync_waits_for_the_answered_clients_or_for_its_timeout)
     group_commit_sync_ended(&gather, 3 * MS, 60);
     ck_assert(!group_commit_waits(&gather, 3 * MS, 60));
 }
-END_TEST
 
-START_TEST(neither_a_lone_writer_nor_a_quick_disk_waits)
+TEST(neither_a_lone_writer_nor_a_quick_disk_waits)
 {
     struct group_commit gather = { 0 };
     group_commit_sync_begins(&gather, 0, 1);
@@ -28,13 +27,4 @@ START_TEST(neither_a_lone_writer_nor_a_quick_disk_waits)
     group_commit_sync_begins(&gather, MS, 20);
     group_commit_sync_ended(&gather, MS + MS / 10, 50);
     ck_assert(!group_commit_waits(&gather, MS + MS / 10, 50));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("gather");
-    tcase_add_test(tests, a_sync_waits_for_the_answered_clients_or_for_its_timeout);
-    tcase_add_test(tests, neither_a_lone_writer_nor_a_quick_disk_waits);
-    return suite_run("node/aof_gather", tests);
 }

@@ -1,6 +1,7 @@
 /* Replies and writes that wait for the AOF, and their errors when the disk fails, in virtual
  * time. */
 #include "lib/log_shell.h"
+#include "lib/unit.h"
 #include <stdio.h>
 
 enum { WRITER, READER, OTHER, OPERATOR };
@@ -31,6 +32,8 @@ static void tear_down(void)
     shell_kill(&shell);
     memory_disk_destroy(disk);
 }
+
+TEST_FIXTURE(set_up, tear_down);
 
 static void stall(bool is_stalled)
 {
@@ -68,7 +71,7 @@ static const char *set_large(unsigned key)
     return shell_ask(&shell, WRITER, line);
 }
 
-START_TEST(under_always_only_replies_that_reveal_an_uncommitted_write_wait)
+TEST_LOOP(under_always_only_replies_that_reveal_an_uncommitted_write_wait, 0, 5)
 {
     static const char *const looks[][2] = {
         { "GET a\r\n", "$1\r\n1\r\n" },
@@ -87,9 +90,8 @@ START_TEST(under_always_only_replies_that_reveal_an_uncommitted_write_wait)
     HEARS(WRITER, "+OK\r\n+PONG\r\n");
     HEARS(READER, looks[_i][1]);
 }
-END_TEST
 
-START_TEST(a_pipeline_and_a_woken_client_are_answered_sync_by_sync)
+TEST(a_pipeline_and_a_woken_client_are_answered_sync_by_sync)
 {
     shell_start(&shell, disk, "appendfsync always");
     ASK(READER, "BLPOP list 0", "");
@@ -103,9 +105,8 @@ START_TEST(a_pipeline_and_a_woken_client_are_answered_sync_by_sync)
     HEARS(WRITER, ":1\r\n+OK\r\n");
     HEARS(READER, "*2\r\n$4\r\nlist\r\n$1\r\nx\r\n");
 }
-END_TEST
 
-START_TEST(a_flush_makes_every_key_uncommitted)
+TEST(a_flush_makes_every_key_uncommitted)
 {
     shell_start(&shell, disk, "appendfsync always");
     ASK(WRITER, "SET a 1", "+OK\r\n");
@@ -115,9 +116,8 @@ START_TEST(a_flush_makes_every_key_uncommitted)
     stall(false);
     HEARS(READER, "$-1\r\n");
 }
-END_TEST
 
-START_TEST(deferred_replies_fail_after_ten_seconds_each_in_its_place)
+TEST(deferred_replies_fail_after_ten_seconds_each_in_its_place)
 {
     shell_start(&shell, disk, "appendfsync always");
     stall(true);
@@ -133,9 +133,8 @@ START_TEST(deferred_replies_fail_after_ten_seconds_each_in_its_place)
     stall(false);
     ASK(WRITER, "INCR a", ":2\r\n");
 }
-END_TEST
 
-START_TEST(under_everysec_writers_wait_from_two_seconds_on_and_readers_never)
+TEST(under_everysec_writers_wait_from_two_seconds_on_and_readers_never)
 {
     shell_start(&shell, disk, "");
     stall_syncs(true);
@@ -152,9 +151,8 @@ START_TEST(under_everysec_writers_wait_from_two_seconds_on_and_readers_never)
     HEARS(WRITER, ":3\r\n");
     HEARS(OTHER, ":1\r\n");
 }
-END_TEST
 
-START_TEST(client_list_tells_a_reply_that_waits_for_the_disk_from_a_write_that_does)
+TEST(client_list_tells_a_reply_that_waits_for_the_disk_from_a_write_that_does)
 {
     shell_start(&shell, disk, "appendfsync always");
     stall(true);
@@ -175,9 +173,8 @@ START_TEST(client_list_tells_a_reply_that_waits_for_the_disk_from_a_write_that_d
     ck_assert_ptr_nonnull(strstr(shell_ask(&shell, OPERATOR, "INFO clients\r\n"),
                                  "\r\neir_wait_aof_backlog:clients=1,requests=1,ms="));
 }
-END_TEST
 
-START_TEST(a_writer_is_answered_when_the_kernel_has_the_record_and_a_reader_at_once)
+TEST_LOOP(a_writer_is_answered_when_the_kernel_has_the_record_and_a_reader_at_once, 0, 8)
 {
     static const char *const writes[][2] = {
         { "SET a 1\r\n", "+OK\r\n" },
@@ -199,9 +196,8 @@ START_TEST(a_writer_is_answered_when_the_kernel_has_the_record_and_a_reader_at_o
     kill_and_start();
     ASK(READER, "GET a", "$1\r\n1\r\n");
 }
-END_TEST
 
-START_TEST(replies_to_writes_that_the_kernel_does_not_take_end_after_ten_seconds)
+TEST(replies_to_writes_that_the_kernel_does_not_take_end_after_ten_seconds)
 {
     shell_start(&shell, disk, "");
     stall(true);
@@ -211,9 +207,8 @@ START_TEST(replies_to_writes_that_the_kernel_does_not_take_end_after_ten_seconds
     shell_pass(&shell, 200);
     HEARS(WRITER, UNCOMMITTED UNCOMMITTED "$1\r\n2\r\n" UNCOMMITTED);
 }
-END_TEST
 
-START_TEST(a_background_sync_that_hangs_is_a_failure_though_appends_succeed)
+TEST(a_background_sync_that_hangs_is_a_failure_though_appends_succeed)
 {
     shell_start(&shell, disk, "");
     stall_syncs(true);
@@ -225,9 +220,8 @@ START_TEST(a_background_sync_that_hangs_is_a_failure_though_appends_succeed)
     stall_syncs(false);
     ASK(WRITER, "INCR a", ":3\r\n");
 }
-END_TEST
 
-START_TEST(what_was_written_during_a_sync_that_fails_goes_to_the_new_file_too)
+TEST_LOOP(what_was_written_during_a_sync_that_fails_goes_to_the_new_file_too, 0, 2)
 {
     shell_start(&shell, disk, "");
     stall_syncs(true);
@@ -241,9 +235,8 @@ START_TEST(what_was_written_during_a_sync_that_fails_goes_to_the_new_file_too)
     kill_and_start();
     ASK(READER, "GET a", "$1\r\n3\r\n");
 }
-END_TEST
 
-START_TEST(a_write_under_always_waits_for_the_sync_whatever_the_policy_becomes)
+TEST(a_write_under_always_waits_for_the_sync_whatever_the_policy_becomes)
 {
     shell_start(&shell, disk, "appendfsync always");
     stall(true);
@@ -257,9 +250,8 @@ START_TEST(a_write_under_always_waits_for_the_sync_whatever_the_policy_becomes)
     stall_syncs(false);
     HEARS(OTHER, ":2\r\n");
 }
-END_TEST
 
-START_TEST(writers_wait_when_the_queue_is_at_its_limit)
+TEST_LOOP(writers_wait_when_the_queue_is_at_its_limit, 0, 2)
 {
     shell_start(&shell, disk, _i ? "aof-queue-limit 64kb\nappendfsync no" : "aof-queue-limit 64kb");
     for (unsigned key = 0; key < 30; key++) ck_assert_str_eq(set_large(key), "+OK\r\n");
@@ -272,9 +264,8 @@ START_TEST(writers_wait_when_the_queue_is_at_its_limit)
     HEARS(WRITER, "+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n");
     HEARS(OTHER, ":1\r\n");
 }
-END_TEST
 
-START_TEST(after_a_failed_sync_the_records_are_safe_only_in_a_new_file)
+TEST(after_a_failed_sync_the_records_are_safe_only_in_a_new_file)
 {
     shell_start(&shell, disk, "appendfsync always");
     ASK(WRITER, "SET first 1", "+OK\r\n");
@@ -290,9 +281,8 @@ START_TEST(after_a_failed_sync_the_records_are_safe_only_in_a_new_file)
     ck_assert(holds(INCREMENT(2), "second") && !memory_disk_exists(disk, INCREMENT(3)));
     SHOWS("aof_last_write_status:ok");
 }
-END_TEST
 
-START_TEST(a_full_disk_takes_deletions_and_then_a_rewrite_frees_it)
+TEST(a_full_disk_takes_deletions_and_then_a_rewrite_frees_it)
 {
     memory_disk_set_capacity(disk, 2 * MIB);
     shell_start(&shell, disk, "appendfsync always");
@@ -307,7 +297,6 @@ START_TEST(a_full_disk_takes_deletions_and_then_a_rewrite_frees_it)
     SHOWS("aof_rewrites:1");
     ASK(WRITER, "SET a 1", "+OK\r\n");
 }
-END_TEST
 
 static void fail_bases(enum memory_disk_operation kind)
 {
@@ -317,7 +306,7 @@ static void fail_bases(enum memory_disk_operation kind)
         memory_disk_fail(disk, kind, 1, ERR_IO);
 }
 
-START_TEST(rewrites_that_fail_leave_nothing_and_back_off)
+TEST(rewrites_that_fail_leave_nothing_and_back_off)
 {
     shell_start(&shell, disk, "auto-aof-rewrite-min-size 1kb");
     memory_disk_watch(disk, fail_bases);
@@ -333,9 +322,8 @@ START_TEST(rewrites_that_fail_leave_nothing_and_back_off)
     SHOWS("aof_last_bgrewrite_status:ok");
     ck_assert(!memory_disk_exists(disk, INCREMENT(1)));
 }
-END_TEST
 
-START_TEST(waitaof_waits_for_the_sync)
+TEST_LOOP(waitaof_waits_for_the_sync, 0, 2)
 {
     shell_start(&shell, disk, "");
     ASK(WRITER, "SET a 1\r\nWAITAOF 1 0 0", "+OK\r\n*2\r\n:1\r\n:0\r\n");
@@ -349,9 +337,8 @@ START_TEST(waitaof_waits_for_the_sync)
     stall_syncs(false);
     HEARS(WRITER, "*2\r\n:1\r\n:0\r\n");
 }
-END_TEST
 
-START_TEST(shutdown_does_not_give_up_what_only_the_memory_has)
+TEST(shutdown_does_not_give_up_what_only_the_memory_has)
 {
     shell_start(&shell, disk, "");
     memory_disk_fail_always(disk, MEMORY_DISK_APPEND, ERR_IO);
@@ -363,9 +350,8 @@ START_TEST(shutdown_does_not_give_up_what_only_the_memory_has)
     shell_pass(&shell, 1100);
     ck_assert(shell.has_exited);
 }
-END_TEST
 
-START_TEST(disabling_the_aof_recovers_from_a_dead_disk)
+TEST_LOOP(disabling_the_aof_recovers_from_a_dead_disk, 0, 2)
 {
     shell_start(&shell, disk, "appendfsync always");
     memory_disk_fail_always(disk, MEMORY_DISK_SYNC, ERR_IO);
@@ -374,33 +360,4 @@ START_TEST(disabling_the_aof_recovers_from_a_dead_disk)
     shell_pass(&shell, 11000);
     ASK(OPERATOR, "CONFIG SET appendonly no", "+OK\r\n");
     ASK(OTHER, "INCR a", ":2\r\n");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("waiting");
-    tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_add_loop_test(tests, under_always_only_replies_that_reveal_an_uncommitted_write_wait, 0,
-                        5);
-    tcase_add_test(tests, a_pipeline_and_a_woken_client_are_answered_sync_by_sync);
-    tcase_add_test(tests, a_flush_makes_every_key_uncommitted);
-    tcase_add_test(tests, deferred_replies_fail_after_ten_seconds_each_in_its_place);
-    tcase_add_test(tests, under_everysec_writers_wait_from_two_seconds_on_and_readers_never);
-    tcase_add_test(tests, client_list_tells_a_reply_that_waits_for_the_disk_from_a_write_that_does);
-    tcase_add_loop_test(
-        tests, a_writer_is_answered_when_the_kernel_has_the_record_and_a_reader_at_once, 0, 8);
-    tcase_add_test(tests, replies_to_writes_that_the_kernel_does_not_take_end_after_ten_seconds);
-    tcase_add_test(tests, a_background_sync_that_hangs_is_a_failure_though_appends_succeed);
-    tcase_add_loop_test(tests, what_was_written_during_a_sync_that_fails_goes_to_the_new_file_too,
-                        0, 2);
-    tcase_add_test(tests, a_write_under_always_waits_for_the_sync_whatever_the_policy_becomes);
-    tcase_add_loop_test(tests, writers_wait_when_the_queue_is_at_its_limit, 0, 2);
-    tcase_add_test(tests, after_a_failed_sync_the_records_are_safe_only_in_a_new_file);
-    tcase_add_test(tests, a_full_disk_takes_deletions_and_then_a_rewrite_frees_it);
-    tcase_add_test(tests, rewrites_that_fail_leave_nothing_and_back_off);
-    tcase_add_loop_test(tests, waitaof_waits_for_the_sync, 0, 2);
-    tcase_add_test(tests, shutdown_does_not_give_up_what_only_the_memory_has);
-    tcase_add_loop_test(tests, disabling_the_aof_recovers_from_a_dead_disk, 0, 2);
-    return suite_run("admin/aof_waiting", tests);
 }

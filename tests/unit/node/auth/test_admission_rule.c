@@ -1,7 +1,7 @@
 /* admission_decide, over every combination of its facts. */
 #include "node/auth/admission_rule.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 #define COMBINATIONS (3 * 3 * 1024)
 
@@ -30,7 +30,7 @@ static bool admits(unsigned number)
     return admission_decide(&facts) < ADMIT_END;
 }
 
-START_TEST(a_stranger_that_calls_must_prove_whatever_it_claims_to_be)
+TEST(a_stranger_that_calls_must_prove_whatever_it_claims_to_be)
 {
     for (unsigned number = 0; number < COMBINATIONS; number++) {
         struct admission_facts facts = facts_of(number);
@@ -40,9 +40,8 @@ START_TEST(a_stranger_that_calls_must_prove_whatever_it_claims_to_be)
         ck_assert(is_as_valkey || !admits(number));
     }
 }
-END_TEST
 
-START_TEST(nobody_calls_under_the_id_of_a_member_that_has_a_key)
+TEST(nobody_calls_under_the_id_of_a_member_that_has_a_key)
 {
     for (unsigned number = 0; number < COMBINATIONS; number++) {
         struct admission_facts facts = facts_of(number);
@@ -51,9 +50,8 @@ START_TEST(nobody_calls_under_the_id_of_a_member_that_has_a_key)
             ck_assert(!admits(number));
     }
 }
-END_TEST
 
-START_TEST(protected_mode_admits_no_stranger_that_calls_from_another_host)
+TEST(protected_mode_admits_no_stranger_that_calls_from_another_host)
 {
     for (unsigned number = 0; number < COMBINATIONS; number++) {
         struct admission_facts facts = facts_of(number);
@@ -62,34 +60,20 @@ START_TEST(protected_mode_admits_no_stranger_that_calls_from_another_host)
             ck_assert(admits(number) == facts.is_from_member_host);
     }
 }
-END_TEST
 
-START_TEST(a_proof_of_this_release_is_always_enough)
+TEST(a_proof_of_this_release_is_always_enough)
 {
     for (unsigned number = 0; number < COMBINATIONS; number++) {
         struct admission_facts facts = facts_of(number);
         if (facts.is_proved && facts.prover == PROVER_CURRENT) ck_assert(admits(number));
     }
 }
-END_TEST
 
-START_TEST(a_member_that_has_joined_without_a_proof_keeps_its_links)
+TEST(a_member_that_has_joined_without_a_proof_keeps_its_links)
 {
     for (unsigned number = 0; number < COMBINATIONS; number++) {
         struct admission_facts facts = facts_of(number);
         if (facts.has_key || facts.is_proving || facts.peer.runs_this_eir) continue;
         if (facts.peer.is_known && facts.peer.was_found) ck_assert(admits(number));
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("admission_rule");
-    tcase_add_test(tests, a_stranger_that_calls_must_prove_whatever_it_claims_to_be);
-    tcase_add_test(tests, nobody_calls_under_the_id_of_a_member_that_has_a_key);
-    tcase_add_test(tests, protected_mode_admits_no_stranger_that_calls_from_another_host);
-    tcase_add_test(tests, a_proof_of_this_release_is_always_enough);
-    tcase_add_test(tests, a_member_that_has_joined_without_a_proof_keeps_its_links);
-    return suite_run("admission_rule", tests);
 }

@@ -1,4 +1,5 @@
 /* On a primary that is alone, in virtual time: the hold of a backup, and reading its snapshot. */
+#include "lib/unit.h"
 #include "node/backup/cut.h"
 
 #include "lib/log_shell.h"
@@ -42,6 +43,8 @@ static void tear_down(void)
     memory_disk_destroy(disk);
 }
 
+TEST_FIXTURE(set_up, tear_down);
+
 static size_t open_snapshots(void)
 {
     return snapshot_iterators_count(shell.node->keyspace);
@@ -61,7 +64,7 @@ static bool has(const struct buffer *bytes, const char *part)
     return false;
 }
 
-START_TEST(writes_wait_for_the_release_and_are_not_in_the_snapshot)
+TEST(writes_wait_for_the_release_and_are_not_in_the_snapshot)
 {
     expect(TOOL, HOLD, "slots\r\n*2\r\n:0\r\n:16383\r\n$4\r\nkeys\r\n*1\r\n:1\r\n");
     expect(WRITER, "SET a afterwards\r\n", "");
@@ -77,9 +80,8 @@ START_TEST(writes_wait_for_the_release_and_are_not_in_the_snapshot)
     ck_assert(has(heard, "VALKEY080") && has(heard, "before") && !has(heard, "afterwards"));
     ck_assert(has(heard, "*2\r\n:1\r\n$0\r\n\r\n-ERR"));
 }
-END_TEST
 
-START_TEST(a_hold_ends_by_itself_and_then_does_not_count)
+TEST(a_hold_ends_by_itself_and_then_does_not_count)
 {
     shell_say(&shell, TOOL, HOLD);
     shell_say(&shell, WRITER, "SET a afterwards\r\n");
@@ -91,17 +93,15 @@ START_TEST(a_hold_ends_by_itself_and_then_does_not_count)
     expect(TOOL, RELEASE, "-TRYAGAIN");
     expect(TOOL, READ, "-ERR");
 }
-END_TEST
 
-START_TEST(a_release_that_wakes_a_stopped_process_does_not_count)
+TEST(a_release_that_wakes_a_stopped_process_does_not_count)
 {
     expect(TOOL, HOLD, "slots");
     shell.now_ms += BACKUP_HOLD_MS;
     expect(TOOL, RELEASE, "-TRYAGAIN");
 }
-END_TEST
 
-START_TEST(a_hold_belongs_to_its_connection)
+TEST(a_hold_belongs_to_its_connection)
 {
     expect(TOOL, HOLD, "slots");
     expect(OTHER, HOLD, "-TRYAGAIN");
@@ -112,9 +112,8 @@ START_TEST(a_hold_belongs_to_its_connection)
     ck_assert_str_eq(shell_heard(&shell, WRITER), "+OK\r\n");
     ck_assert_uint_eq(open_snapshots(), 0);
 }
-END_TEST
 
-START_TEST(keys_do_not_expire_and_blocked_clients_are_not_served_during_a_hold)
+TEST(keys_do_not_expire_and_blocked_clients_are_not_served_during_a_hold)
 {
     expect(OTHER, "BLPOP list 0\r\n", "");
     expect(WRITER, "SET b soon PX 20\r\n", "+OK");
@@ -127,9 +126,8 @@ START_TEST(keys_do_not_expire_and_blocked_clients_are_not_served_during_a_hold)
     expect(TOOL, RELEASE, "+OK");
     ck_assert_ptr_nonnull(strstr(shell_heard(&shell, OTHER), "element"));
 }
-END_TEST
 
-START_TEST(a_change_that_is_no_write_voids_the_hold)
+TEST_LOOP(a_change_that_is_no_write_voids_the_hold, 0, 2)
 {
     static const char *const changes[] = { "CLUSTER DELSLOTS 7\r\n", "CLUSTER BUMPEPOCH\r\n" };
     expect(TOOL, HOLD, "slots");
@@ -137,9 +135,8 @@ START_TEST(a_change_that_is_no_write_voids_the_hold)
     expect(TOOL, RELEASE, "-TRYAGAIN");
     ck_assert_uint_eq(open_snapshots(), 0);
 }
-END_TEST
 
-START_TEST(a_snapshot_that_is_not_read_is_dropped)
+TEST(a_snapshot_that_is_not_read_is_dropped)
 {
     expect(WRITER, "CONFIG SET rdbcompression no\r\nDEBUG POPULATE 5000 key 2000\r\n",
            "+OK\r\n+OK");
@@ -152,9 +149,8 @@ START_TEST(a_snapshot_that_is_not_read_is_dropped)
     ck_assert_uint_eq(open_snapshots(), 0);
     expect(TOOL, READ, "-ERR");
 }
-END_TEST
 
-START_TEST(scripts_transactions_and_ordinary_users_cannot_hold)
+TEST(scripts_transactions_and_ordinary_users_cannot_hold)
 {
     expect(TOOL, "EVAL \"return redis.call('cluster', 'backup-hold')\" 0\r\n", "not allowed");
     expect(TOOL, "MULTI\r\n" HOLD "DISCARD\r\n", "not allowed");
@@ -162,30 +158,12 @@ START_TEST(scripts_transactions_and_ordinary_users_cannot_hold)
     expect(TOOL, HOLD, "-NOPERM");
     expect(TOOL, "CLUSTER BACKUP-DONE\r\n", "-NOPERM");
 }
-END_TEST
 
-START_TEST(the_time_of_the_last_backup_survives_a_restart)
+TEST(the_time_of_the_last_backup_survives_a_restart)
 {
     expect(TOOL, "INFO persistence\r\n", "eir_last_backup_time:0\r\n");
     expect(TOOL, "CLUSTER BACKUP-DONE\r\n", "+OK");
     shell_kill(&shell);
     start();
     expect(TOOL, "INFO persistence\r\n", "eir_last_backup_time:1700000103\r\n");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("cut");
-    tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_add_test(tests, writes_wait_for_the_release_and_are_not_in_the_snapshot);
-    tcase_add_test(tests, a_hold_ends_by_itself_and_then_does_not_count);
-    tcase_add_test(tests, a_release_that_wakes_a_stopped_process_does_not_count);
-    tcase_add_test(tests, a_hold_belongs_to_its_connection);
-    tcase_add_test(tests, keys_do_not_expire_and_blocked_clients_are_not_served_during_a_hold);
-    tcase_add_loop_test(tests, a_change_that_is_no_write_voids_the_hold, 0, 2);
-    tcase_add_test(tests, a_snapshot_that_is_not_read_is_dropped);
-    tcase_add_test(tests, scripts_transactions_and_ordinary_users_cannot_hold);
-    tcase_add_test(tests, the_time_of_the_last_backup_survives_a_restart);
-    return suite_run("node/backup/cut", tests);
 }

@@ -1,7 +1,7 @@
 /* The heartbeat responder alone: malformed input, and a core that votes while the responder thread
  * grants leases. */
 #include "cluster/codec/wire.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "node/bus/heartbeat_links.h"
 #include <pthread.h>
 #include <stdatomic.h>
@@ -14,7 +14,7 @@ static void write_question(struct buffer *into)
     message_destroy(question);
 }
 
-START_TEST(a_heartbeat_in_two_pieces_is_answered_with_its_own_time)
+TEST_LOOP(a_heartbeat_in_two_pieces_is_answered_with_its_own_time, 1, WIRE_QUESTION_SIZE)
 {
     struct lease_grant *grant = lease_grant_create();
     struct buffer whole = { 0 }, input = { 0 }, output = { 0 };
@@ -41,9 +41,8 @@ START_TEST(a_heartbeat_in_two_pieces_is_answered_with_its_own_time)
     buffer_fini(&output);
     lease_grant_destroy(grant);
 }
-END_TEST
 
-START_TEST(a_heartbeat_with_any_byte_changed_is_answered_or_ends_the_link)
+TEST(a_heartbeat_with_any_byte_changed_is_answered_or_ends_the_link)
 {
     struct lease_grant *grant = lease_grant_create();
     lease_grant_instruct(grant, 2000, 1000);
@@ -61,7 +60,6 @@ START_TEST(a_heartbeat_with_any_byte_changed_is_answered_or_ends_the_link)
     }
     lease_grant_destroy(grant);
 }
-END_TEST
 
 struct race {
     struct lease_grant *grant;
@@ -83,7 +81,7 @@ static void *keep_answering(void *context)
     return NULL;
 }
 
-START_TEST(no_lease_grant_is_sent_that_the_core_has_not_seen)
+TEST(no_lease_grant_is_sent_that_the_core_has_not_seen)
 {
     struct race race = { .grant = lease_grant_create() };
     pthread_t thread;
@@ -98,15 +96,4 @@ START_TEST(no_lease_grant_is_sent_that_the_core_has_not_seen)
     pthread_join(thread, NULL);
     ck_assert_uint_eq(unseen, 0);
     lease_grant_destroy(race.grant);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("heartbeat_links");
-    tcase_add_loop_test(tests, a_heartbeat_in_two_pieces_is_answered_with_its_own_time, 1,
-                        WIRE_QUESTION_SIZE);
-    tcase_add_test(tests, a_heartbeat_with_any_byte_changed_is_answered_or_ends_the_link);
-    tcase_add_test(tests, no_lease_grant_is_sent_that_the_core_has_not_seen);
-    return suite_run("heartbeat_links", tests);
 }

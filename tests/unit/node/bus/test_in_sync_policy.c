@@ -1,7 +1,7 @@
 /* The policy for the in-sync set: a primary P with the replicas B and C, and S = 2 s. */
 #include "node/bus/in_sync_policy.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 enum { B, C };
 
@@ -54,7 +54,7 @@ static void answer_barrier(unsigned replica, time_ms after_ms)
     facts.replicas[replica].offset = facts.offset;
 }
 
-START_TEST(the_first_set_is_requested_only_with_enough_copies)
+TEST(the_first_set_is_requested_only_with_enough_copies)
 {
     begin(3, "", "BC");
     ck_assert(decides("", "BC"));
@@ -71,9 +71,8 @@ START_TEST(the_first_set_is_requested_only_with_enough_copies)
     begin(1, "", "");
     ck_assert(decides("P", ""));
 }
-END_TEST
 
-START_TEST(barriers_wait_for_a_replica_before_it_is_added)
+TEST(barriers_wait_for_a_replica_before_it_is_added)
 {
     begin(2, "PB", "BC");
     ck_assert(decides("PB", ""));
@@ -86,9 +85,8 @@ START_TEST(barriers_wait_for_a_replica_before_it_is_added)
     answer_barrier(C, 1);
     ck_assert(decides("PBC", "C"));
 }
-END_TEST
 
-START_TEST(a_joining_replica_that_stalls_or_may_not_be_added_delays_nobody)
+TEST(a_joining_replica_that_stalls_or_may_not_be_added_delays_nobody)
 {
     begin(2, "PB", "BC");
     ck_assert(decides("PB", ""));
@@ -101,9 +99,8 @@ START_TEST(a_joining_replica_that_stalls_or_may_not_be_added_delays_nobody)
     ck_assert(decides("PB", ""));
     ck_assert_uint_eq(policy.count, 0);
 }
-END_TEST
 
-START_TEST(a_slow_or_absent_member_leaves_only_if_enough_remain)
+TEST(a_slow_or_absent_member_leaves_only_if_enough_remain)
 {
     begin(2, "PBC", "BC");
     facts.replicas[C].delay_ms = 499;
@@ -122,9 +119,8 @@ START_TEST(a_slow_or_absent_member_leaves_only_if_enough_remain)
     ck_assert(decides("PBC", ""));
     ck_assert_uint_eq(in_sync_count_present(&facts), 1);
 }
-END_TEST
 
-START_TEST(a_restarted_member_is_absent_until_it_replaces_its_earlier_process)
+TEST(a_restarted_member_is_absent_until_it_replaces_its_earlier_process)
 {
     begin(2, "PB", "b");
     ck_assert_uint_eq(in_sync_count_present(&facts), 1);
@@ -137,9 +133,8 @@ START_TEST(a_restarted_member_is_absent_until_it_replaces_its_earlier_process)
     answer_barrier(B, 1);
     ck_assert(decides("PbC", "b"));
 }
-END_TEST
 
-START_TEST(the_set_never_outgrows_its_limit)
+TEST(the_set_never_outgrows_its_limit)
 {
     begin(2, "PA", "ABCDEFGHIJKLMNOQRSTU");
     for (int round = 0; round < 3; round++) {
@@ -147,17 +142,4 @@ START_TEST(the_set_never_outgrows_its_limit)
         in_sync_decide(&policy, &facts, &decision);
     }
     ck_assert_uint_eq(decision.wanted.count, IN_SYNC_MAX);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("in_sync_policy");
-    tcase_add_test(tests, the_first_set_is_requested_only_with_enough_copies);
-    tcase_add_test(tests, barriers_wait_for_a_replica_before_it_is_added);
-    tcase_add_test(tests, a_joining_replica_that_stalls_or_may_not_be_added_delays_nobody);
-    tcase_add_test(tests, a_slow_or_absent_member_leaves_only_if_enough_remain);
-    tcase_add_test(tests, a_restarted_member_is_absent_until_it_replaces_its_earlier_process);
-    tcase_add_test(tests, the_set_never_outgrows_its_limit);
-    return suite_run("in_sync_policy", tests);
 }

@@ -1,5 +1,6 @@
 /* The metadata file: what is on the disk when a save is answered, and what a start finds. */
 #include "lib/log_shell.h"
+#include "lib/unit.h"
 #include "node/bus/metadata_file.h"
 
 #define NAME "nodes.conf.meta"
@@ -31,6 +32,8 @@ static void tear_down(void)
     buffer_fini(&outcomes);
 }
 
+TEST_FIXTURE(set_up, tear_down);
+
 static void on_saved(struct node *node, bool has_failed)
 {
     ck_assert_ptr_eq(node, shell.node);
@@ -53,7 +56,7 @@ static void save(const char *text)
     shell_turn(&shell, NULL);
 }
 
-START_TEST(saves_are_answered_in_order_and_only_when_they_are_durable)
+TEST(saves_are_answered_in_order_and_only_when_they_are_durable)
 {
     save("a");
     save("b");
@@ -62,9 +65,8 @@ START_TEST(saves_are_answered_in_order_and_only_when_they_are_durable)
     shell_pass(&shell, 1);
     ck_assert(bytes_equal(buffer_bytes(&outcomes), BYTES("ab")));
 }
-END_TEST
 
-START_TEST(failures_keep_the_old_file_and_are_logged_once)
+TEST(failures_keep_the_old_file_and_are_logged_once)
 {
     save("a");
     shell_pass(&shell, 1);
@@ -82,9 +84,8 @@ START_TEST(failures_keep_the_old_file_and_are_logged_once)
     shell_pass(&shell, 1);
     ck_assert(bytes_equal(buffer_bytes(&outcomes), BYTES("a!!d")));
 }
-END_TEST
 
-START_TEST(a_start_reads_the_file_and_removes_an_interrupted_save)
+TEST(a_start_reads_the_file_and_removes_an_interrupted_save)
 {
     memory_disk_put(disk, NAME, BYTES("whole"));
     memory_disk_put(disk, NAME ".tmp", BYTES("half"));
@@ -92,9 +93,8 @@ START_TEST(a_start_reads_the_file_and_removes_an_interrupted_save)
     ck_assert(bytes_equal(buffer_bytes(&outcomes), BYTES("whole")));
     ck_assert(!memory_disk_exists(disk, NAME ".tmp"));
 }
-END_TEST
 
-START_TEST(a_file_that_cannot_be_read_is_an_error_but_a_missing_one_is_not)
+TEST(a_file_that_cannot_be_read_is_an_error_but_a_missing_one_is_not)
 {
     ck_assert_int_eq(metadata_file_read(shell.node, &outcomes, why), ERR_NONE);
     memory_disk_put(disk, NAME, BYTES("whole"));
@@ -102,16 +102,4 @@ START_TEST(a_file_that_cannot_be_read_is_an_error_but_a_missing_one_is_not)
     ck_assert_int_eq(metadata_file_read(shell.node, &outcomes, why), ERR_IO);
     ck_assert_uint_eq(outcomes.size, 0);
     ck_assert_ptr_nonnull(strstr(why, NAME));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("metadata file");
-    tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_add_test(tests, saves_are_answered_in_order_and_only_when_they_are_durable);
-    tcase_add_test(tests, failures_keep_the_old_file_and_are_logged_once);
-    tcase_add_test(tests, a_start_reads_the_file_and_removes_an_interrupted_save);
-    tcase_add_test(tests, a_file_that_cannot_be_read_is_an_error_but_a_missing_one_is_not);
-    return suite_run("metadata file", tests);
 }

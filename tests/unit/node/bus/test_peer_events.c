@@ -1,5 +1,5 @@
 /* Merging the events of many nodes for the status page. */
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "node/bus/peer_events.h"
 #include "node/core/events_codec.h"
 
@@ -23,7 +23,7 @@ static uint64_t tell(struct peer_events *merged, char node, struct event_record 
     return known_id;
 }
 
-START_TEST(a_flood_of_notices_displaces_neither_a_failover_nor_a_warning)
+TEST(a_flood_of_notices_displaces_neither_a_failover_nor_a_warning)
 {
     struct peer_events merged = { .count = 0 };
     struct event_record failover = record_at(1, "failover", LOG_LEVEL_NOTICE);
@@ -39,9 +39,8 @@ START_TEST(a_flood_of_notices_displaces_neither_a_failover_nor_a_warning)
         ck_assert_uint_eq(merged.items[i].record->id, 1001 - (merged.count - i));
     peer_events_fini(&merged);
 }
-END_TEST
 
-START_TEST(an_event_that_is_told_again_replaces_itself_and_a_cut_one_is_ignored)
+TEST(an_event_that_is_told_again_replaces_itself_and_a_cut_one_is_ignored)
 {
     struct peer_events merged = { .count = 0 };
     struct event_record record = record_at(7, "failover", LOG_LEVEL_NOTICE);
@@ -55,13 +54,4 @@ START_TEST(an_event_that_is_told_again_replaces_itself_and_a_cut_one_is_ignored)
     tell(&merged, 'b', record, 0);
     ck_assert_uint_eq(merged.count, 2);
     peer_events_fini(&merged);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("peer_events");
-    tcase_add_test(tests, a_flood_of_notices_displaces_neither_a_failover_nor_a_warning);
-    tcase_add_test(tests, an_event_that_is_told_again_replaces_itself_and_a_cut_one_is_ignored);
-    return suite_run("node/bus/peer_events", tests);
 }

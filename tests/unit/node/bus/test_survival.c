@@ -1,6 +1,6 @@
 /* Survival: the number and the sentence, for the shapes and placements that operators have. */
 #include "base/bytes.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "node/bus/survival.h"
 #include <string.h>
 
@@ -80,16 +80,15 @@ static const struct {
     { "-va. -vb. -vc.", 0, "cannot fail over yet: this node knows no primary with slots" },
 };
 
-START_TEST(consensus_mode_counts_voters_and_copies)
+TEST_LOOP(consensus_mode_counts_voters_and_copies, 0, COUNT_OF(in_consensus))
 {
     ck_assert_str_eq(judge(in_consensus[_i].nodes, false), in_consensus[_i].clause);
     ck_assert_uint_eq(survival.losses, in_consensus[_i].losses);
 }
-END_TEST
 
 #define PRICE "at the price that all writes stop while most voters, replicas included, are down"
 
-START_TEST(classic_mode_says_what_it_lacks_and_what_consensus_costs)
+TEST(classic_mode_says_what_it_lacks_and_what_consensus_costs)
 {
     ck_assert_str_eq(judge("0va. 0.b. 0.c.", true),
                      "does not survive the loss of a primary: in classic mode a failover needs "
@@ -101,13 +100,4 @@ START_TEST(classic_mode_says_what_it_lacks_and_what_consensus_costs)
                      "partial partition can give a shard two writers, which cluster-consensus yes "
                      "changes, " PRICE);
     ck_assert_uint_eq(survival.losses, 1);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("survival");
-    tcase_add_loop_test(tests, consensus_mode_counts_voters_and_copies, 0, COUNT_OF(in_consensus));
-    tcase_add_test(tests, classic_mode_says_what_it_lacks_and_what_consensus_costs);
-    return suite_run("survival", tests);
 }

@@ -1,6 +1,7 @@
 /* Clients that close while their requests wait, on a whole node in virtual time. Each case runs for
  * a client that has closed only its sending side, and for one whose connection is gone. */
 #include "lib/log_shell.h"
+#include "lib/unit.h"
 
 enum { ADMIN, LEAVER, OTHER };
 
@@ -20,6 +21,8 @@ static void tear_down(void)
     memory_disk_destroy(disk);
 }
 
+TEST_FIXTURE(set_up, tear_down);
+
 static void leave(bool is_gone)
 {
     struct node_input input = { .type = is_gone ? NODE_CLOSED : NODE_ENDED,
@@ -38,7 +41,7 @@ static bool has_left(void)
     return link == NULL || link->is_closing;
 }
 
-START_TEST(requests_run_after_a_pause_but_not_half_a_request_or_transaction)
+TEST_LOOP(requests_run_after_a_pause_but_not_half_a_request_or_transaction, 0, 2)
 {
     expect_answer(ADMIN, "CLIENT PAUSE 1000 WRITE\r\n", "+OK\r\n");
     expect_answer(LEAVER, "INCR n\r\nEVAL \"redis.call('incr','n')\" 0\r\nMULTI\r\nINCR n\r\nEXE",
@@ -50,18 +53,16 @@ START_TEST(requests_run_after_a_pause_but_not_half_a_request_or_transaction)
     ck_assert(has_left());
     expect_answer(ADMIN, "GET n\r\n", "$1\r\n2\r\n");
 }
-END_TEST
 
-START_TEST(a_blocked_command_pops_nothing_and_ends_the_pipeline)
+TEST_LOOP(a_blocked_command_pops_nothing_and_ends_the_pipeline, 0, 2)
 {
     expect_answer(LEAVER, "BLPOP list 0\r\nINCR n\r\n", "");
     leave(_i);
     ck_assert(has_left());
     expect_answer(ADMIN, "RPUSH list a\r\nLLEN list\r\nEXISTS n\r\n", ":1\r\n:1\r\n:0\r\n");
 }
-END_TEST
 
-START_TEST(a_command_that_blocks_after_the_pause_pops_nothing)
+TEST_LOOP(a_command_that_blocks_after_the_pause_pops_nothing, 0, 2)
 {
     expect_answer(ADMIN, "CLIENT PAUSE 1000 WRITE\r\n", "+OK\r\n");
     expect_answer(LEAVER, "INCR n\r\nBLPOP list 0\r\n", "");
@@ -71,9 +72,8 @@ START_TEST(a_command_that_blocks_after_the_pause_pops_nothing)
     ck_assert(has_left());
     expect_answer(ADMIN, "LLEN list\r\nEXISTS n\r\n", ":1\r\n:1\r\n");
 }
-END_TEST
 
-START_TEST(a_paused_blocking_command_pops_nothing)
+TEST_LOOP(a_paused_blocking_command_pops_nothing, 0, 2)
 {
     expect_answer(ADMIN, "RPUSH list a\r\nCLIENT PAUSE 1000 WRITE\r\n", ":1\r\n+OK\r\n");
     expect_answer(LEAVER, "BLPOP list 0\r\n", "");
@@ -82,9 +82,8 @@ START_TEST(a_paused_blocking_command_pops_nothing)
     ck_assert(has_left());
     expect_answer(ADMIN, "LLEN list\r\n", ":1\r\n");
 }
-END_TEST
 
-START_TEST(requests_run_behind_one_that_waits_for_the_node)
+TEST_LOOP(requests_run_behind_one_that_waits_for_the_node, 0, 2)
 {
     memory_disk_set_stalled(disk, true);
     expect_answer(LEAVER, "CONFIG SET appendonly yes\r\nINCR n\r\n", "");
@@ -94,9 +93,8 @@ START_TEST(requests_run_behind_one_that_waits_for_the_node)
     ck_assert(has_left());
     expect_answer(ADMIN, "GET n\r\n", "$1\r\n1\r\n");
 }
-END_TEST
 
-START_TEST(a_closed_client_does_not_keep_a_new_one_out)
+TEST_LOOP(a_closed_client_does_not_keep_a_new_one_out, 0, 2)
 {
     expect_answer(ADMIN, "CONFIG SET maxclients 4\r\nCLIENT PAUSE 1000 WRITE\r\n",
                   "+OK\r\n+OK\r\n");
@@ -106,21 +104,4 @@ START_TEST(a_closed_client_does_not_keep_a_new_one_out)
     shell.clients[OTHER] = node_accept(shell.node, CONNECTION_CLIENT, &names, shell_clock(&shell));
     expect_answer(OTHER, "PING\r\n", "+PONG\r\n");
     ck_assert(has_left());
-}
-END_TEST
-
-int main(void)
-{
-    const TTest *const tests[] = {
-        requests_run_after_a_pause_but_not_half_a_request_or_transaction,
-        a_blocked_command_pops_nothing_and_ends_the_pipeline,
-        a_command_that_blocks_after_the_pause_pops_nothing,
-        a_paused_blocking_command_pops_nothing,
-        requests_run_behind_one_that_waits_for_the_node,
-        a_closed_client_does_not_keep_a_new_one_out,
-    };
-    TCase *tcase = tcase_create("parting");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    for (size_t i = 0; i < COUNT_OF(tests); i++) tcase_add_loop_test(tcase, tests[i], 0, 2);
-    return suite_run("admin/parting", tcase);
 }

@@ -10,7 +10,7 @@
 #include "base/slabs.h"
 #include "lib/jobs.h"
 #include "lib/memory_disk.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -175,6 +175,8 @@ static void tear_down(void)
     for (int kind = 0; kind < MEMORY_WAIT_COUNT; kind++) ck_assert_uint_eq(memory_waiting(kind), 0);
 }
 
+TEST_FIXTURE(set_up, tear_down);
+
 /* A list whose LRANGE answers LIST_BYTES. */
 static void fill_list(connection_number client)
 {
@@ -192,7 +194,7 @@ static connection_number hoard(int lists)
     return client;
 }
 
-START_TEST(unread_replies_evict_no_key_and_refuse_no_write)
+TEST_LOOP(unread_replies_evict_no_key_and_refuse_no_write, 0, 2)
 {
     start(_i == 0 ? "maxmemory 20mb\nmaxmemory-policy allkeys-lru\n" : "maxmemory 20mb\n");
     connection_number client = connect_client();
@@ -208,9 +210,8 @@ START_TEST(unread_replies_evict_no_key_and_refuse_no_write)
     ck_assert_int_gt(figure(client, "memory", "mem_clients_normal"), 40 * LIST_BYTES);
     ck_assert_ptr_nonnull(strstr(ask(client, "MEMORY DOCTOR\r\n"), "Large client buffers"));
 }
-END_TEST
 
-START_TEST(half_a_request_and_a_transaction_evict_nothing_either)
+TEST(half_a_request_and_a_transaction_evict_nothing_either)
 {
     start("maxmemory 20mb\nmaxmemory-policy allkeys-lru\n");
     connection_number client = connect_client();
@@ -235,9 +236,8 @@ START_TEST(half_a_request_and_a_transaction_evict_nothing_either)
     ck_assert_str_eq(ask(queuer, "DISCARD\r\n"), "+OK\r\n");
     ck_assert_int_lt(figure(client, "memory", "mem_not_counted_for_evict"), 35 * MIB);
 }
-END_TEST
 
-START_TEST(over_the_bound_stalled_clients_are_closed_largest_first)
+TEST(over_the_bound_stalled_clients_are_closed_largest_first)
 {
     start("maxmemory 20mb\n"); /* 64 MiB may wait, as under any small maxmemory */
     connection_number client = connect_client();
@@ -265,9 +265,8 @@ START_TEST(over_the_bound_stalled_clients_are_closed_largest_first)
     ck_assert_int_eq(figure(client, "stats", "eir_stalled_clients_closed"), 1);
     ck_assert(memory_waiting(MEMORY_REPLIES) < 64 * MIB);
 }
-END_TEST
 
-START_TEST(without_maxmemory_no_client_is_closed)
+TEST(without_maxmemory_no_client_is_closed)
 {
     start("");
     fill_list(connect_client());
@@ -275,7 +274,6 @@ START_TEST(without_maxmemory_no_client_is_closed)
     wait_ms(20000);
     ck_assert(is_there(large));
 }
-END_TEST
 
 /* A replica that asked for a full sync and got it; from then on it hangs. */
 static connection_number follow(void)
@@ -291,7 +289,7 @@ static connection_number follow(void)
     return replica;
 }
 
-START_TEST(a_hanging_replica_evicts_nothing_and_is_cut_at_its_limit_at_once)
+TEST(a_hanging_replica_evicts_nothing_and_is_cut_at_its_limit_at_once)
 {
     start("maxmemory 20mb\nmaxmemory-policy allkeys-lru\nrepl-diskless-sync-delay 0\n"
           "client-output-buffer-limit replica 50mb 0 0\n");
@@ -323,7 +321,6 @@ START_TEST(a_hanging_replica_evicts_nothing_and_is_cut_at_its_limit_at_once)
     ck_assert(!is_there(replicas[1]));
     ck_assert_int_lt(figure(client, "memory", "mem_not_counted_for_evict"), 3 * MIB);
 }
-END_TEST
 
 /* Lists of about a megabyte each. */
 static void fill_lists(connection_number client, int count)
@@ -336,7 +333,7 @@ static void fill_lists(connection_number client, int count)
     }
 }
 
-START_TEST(what_is_being_freed_evicts_nothing_and_refuses_no_write)
+TEST(what_is_being_freed_evicts_nothing_and_refuses_no_write)
 {
     start("maxmemory 100mb\nmaxmemory-policy allkeys-random\n");
     connection_number client = connect_client();
@@ -361,7 +358,6 @@ START_TEST(what_is_being_freed_evicts_nothing_and_refuses_no_write)
     ck_assert_int_eq(figure(client, "memory", "lazyfree_pending_objects"), 0);
     ck_assert_uint_eq(memory_waiting(MEMORY_GARBAGE), 0);
 }
-END_TEST
 
 static char warning[1024];
 
@@ -382,7 +378,7 @@ static const char *warned(const char *options, size_t memory_total, bool is_cont
     return warning;
 }
 
-START_TEST(the_start_warns_when_maxmemory_does_not_fit)
+TEST(the_start_warns_when_maxmemory_does_not_fit)
 {
     ck_assert_str_eq(warned("", 4 * GIB, false), "");
     ck_assert_ptr_nonnull(strstr(warned("", 4 * GIB, true), "maxmemory is not set"));
@@ -393,19 +389,4 @@ START_TEST(the_start_warns_when_maxmemory_does_not_fit)
     /* 64 MiB may wait however little there is. */
     ck_assert_ptr_nonnull(strstr(warned("", 256 * MIB, true), "'maxmemory 160mb'"));
     ck_assert_ptr_nonnull(strstr(warned("", 64 * MIB, true), "'maxmemory 32mb'"));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tcase = tcase_create("waiting");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_loop_test(tcase, unread_replies_evict_no_key_and_refuse_no_write, 0, 2);
-    tcase_add_test(tcase, half_a_request_and_a_transaction_evict_nothing_either);
-    tcase_add_test(tcase, over_the_bound_stalled_clients_are_closed_largest_first);
-    tcase_add_test(tcase, without_maxmemory_no_client_is_closed);
-    tcase_add_test(tcase, a_hanging_replica_evicts_nothing_and_is_cut_at_its_limit_at_once);
-    tcase_add_test(tcase, what_is_being_freed_evicts_nothing_and_refuses_no_write);
-    tcase_add_test(tcase, the_start_warns_when_maxmemory_does_not_fit);
-    return suite_run("admin/waiting", tcase);
 }

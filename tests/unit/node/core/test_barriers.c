@@ -1,9 +1,9 @@
 /* The queue of pending barriers. */
 #include "node/core/barriers.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 
-START_TEST(a_barrier_passes_with_all_before_it)
+TEST(a_barrier_passes_with_all_before_it)
 {
     struct barriers barriers = { 0 };
     for (uint64_t number = 1; number <= 3; number++)
@@ -14,9 +14,8 @@ START_TEST(a_barrier_passes_with_all_before_it)
     ck_assert_uint_eq(barriers_take_until(&barriers, 300), 3);
     barriers_fini(&barriers);
 }
-END_TEST
 
-START_TEST(a_delay_counts_from_the_end_of_the_turn)
+TEST(a_delay_counts_from_the_end_of_the_turn)
 {
     struct barriers barriers = { 0 };
     barriers_add(&barriers, 1, 100);
@@ -30,9 +29,8 @@ START_TEST(a_delay_counts_from_the_end_of_the_turn)
     ck_assert_int_eq(barriers_delay_ms(&barriers, 200, 5300), 0);
     barriers_fini(&barriers);
 }
-END_TEST
 
-START_TEST(in_a_full_queue_no_barrier_passes_early)
+TEST(in_a_full_queue_no_barrier_passes_early)
 {
     struct barriers barriers = { 0 };
     for (uint64_t number = 1; number <= BARRIERS_MAX + 10; number++)
@@ -43,14 +41,4 @@ START_TEST(in_a_full_queue_no_barrier_passes_early)
     ck_assert_uint_eq(barriers_take_until(&barriers, 4999), BARRIERS_MAX + 10);
     ck_assert_uint_eq(barriers_take_until(&barriers, 5000), 5000);
     barriers_fini(&barriers);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("barriers");
-    tcase_add_test(tests, a_barrier_passes_with_all_before_it);
-    tcase_add_test(tests, a_delay_counts_from_the_end_of_the_turn);
-    tcase_add_test(tests, in_a_full_queue_no_barrier_passes_early);
-    return suite_run("barriers", tests);
 }

@@ -2,7 +2,7 @@
  * next lease, or is never sent. The lease ends between the start and the end of a turn. */
 #include "base/memory.h"
 #include "lib/memory_disk.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "node/core/commit.h"
 #include "node/core/state.h"
 #include "node/migrate/quiesce.h"
@@ -55,6 +55,8 @@ static void tear_down(void)
     memory_disk_destroy(memory_disk);
 }
 
+TEST_FIXTURE(set_up, tear_down);
+
 /* Acts as the shell: the turn takes `took_ms`, and then its effects are sent. */
 static void turn(connection_number from, const char *words, time_ms took_ms)
 {
@@ -96,14 +98,13 @@ static void renew(void)
     engine_permit(node->engine)->writes_until_ms = now_ms + 100;
 }
 
-START_TEST(within_the_lease_a_reply_goes_at_once)
+TEST(within_the_lease_a_reply_goes_at_once)
 {
     turn(writer, "SET a 1\r\n", 50);
     ck_assert_str_eq(heard(writer), "+OK\r\n");
 }
-END_TEST
 
-START_TEST(a_reply_that_outlasts_the_lease_waits_for_the_next_one)
+TEST(a_reply_that_outlasts_the_lease_waits_for_the_next_one)
 {
     turn(writer, "INCR a\r\n", 200);
     ck_assert_ptr_null(heard(writer));
@@ -118,9 +119,8 @@ START_TEST(a_reply_that_outlasts_the_lease_waits_for_the_next_one)
     turn(writer, "INCR a\r\n", 1);
     ck_assert_str_eq(heard(writer), ":2\r\n");
 }
-END_TEST
 
-START_TEST(a_lease_that_ends_again_before_the_reply_is_sent_keeps_it)
+TEST(a_lease_that_ends_again_before_the_reply_is_sent_keeps_it)
 {
     turn(writer, "SET a 1\r\n", 200);
     renew();
@@ -130,9 +130,8 @@ START_TEST(a_lease_that_ends_again_before_the_reply_is_sent_keeps_it)
     turn(0, "", 1);
     ck_assert_str_eq(heard(writer), "+OK\r\n");
 }
-END_TEST
 
-START_TEST(a_confirmed_migration_is_not_answered_after_the_lease_has_ended)
+TEST(a_confirmed_migration_is_not_answered_after_the_lease_has_ended)
 {
     struct session *session = node_link_find(node, writer)->session;
     turn(0, "", 200);
@@ -144,9 +143,8 @@ START_TEST(a_confirmed_migration_is_not_answered_after_the_lease_has_ended)
     turn(0, "", 1);
     ck_assert_str_eq(heard(writer), "+OK\r\n");
 }
-END_TEST
 
-START_TEST(a_transaction_that_writes_nothing_is_answered_without_a_lease)
+TEST(a_transaction_that_writes_nothing_is_answered_without_a_lease)
 {
     turn(0, "", 200);
     turn(writer, "MULTI\r\nPING\r\nEXEC\r\n", 1);
@@ -157,9 +155,8 @@ START_TEST(a_transaction_that_writes_nothing_is_answered_without_a_lease)
     turn(writer, "EXEC\r\n", 200);
     ck_assert_ptr_null(heard(writer));
 }
-END_TEST
 
-START_TEST(when_the_slots_have_another_owner_the_connection_closes_unanswered)
+TEST(when_the_slots_have_another_owner_the_connection_closes_unanswered)
 {
     turn(writer, "SET a 1\r\n", 200);
     commit_on_slots_lost(node);
@@ -171,9 +168,8 @@ START_TEST(when_the_slots_have_another_owner_the_connection_closes_unanswered)
     ck_assert_str_eq(heard(reader), "+PONG\r\n");
     ck_assert(!has_effect(NODE_CLOSE, reader));
 }
-END_TEST
 
-START_TEST(a_client_that_quits_or_leaves_meanwhile_is_no_trouble)
+TEST(a_client_that_quits_or_leaves_meanwhile_is_no_trouble)
 {
     turn(writer, "SET a 1\r\nQUIT\r\n", 200);
     ck_assert(!has_effect(NODE_CLOSE_FLUSHED, writer));
@@ -187,9 +183,8 @@ START_TEST(a_client_that_quits_or_leaves_meanwhile_is_no_trouble)
     ck_assert(has_effect(NODE_CLOSE_FLUSHED, writer));
     ck_assert_uint_eq(node_output(node, writer)->size, strlen("+OK\r\n+OK\r\n"));
 }
-END_TEST
 
-START_TEST(a_planned_failover_waits_for_a_deferred_reply)
+TEST(a_planned_failover_waits_for_a_deferred_reply)
 {
     turn(writer, "SET a 1\r\n", 200);
     ck_assert(quiesce_has_unfinished_writes(node));
@@ -197,20 +192,4 @@ START_TEST(a_planned_failover_waits_for_a_deferred_reply)
     turn(0, "", 1);
     ck_assert_str_eq(heard(writer), "+OK\r\n");
     ck_assert(!quiesce_has_unfinished_writes(node));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("commit");
-    tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_add_test(tests, within_the_lease_a_reply_goes_at_once);
-    tcase_add_test(tests, a_reply_that_outlasts_the_lease_waits_for_the_next_one);
-    tcase_add_test(tests, a_lease_that_ends_again_before_the_reply_is_sent_keeps_it);
-    tcase_add_test(tests, a_confirmed_migration_is_not_answered_after_the_lease_has_ended);
-    tcase_add_test(tests, a_transaction_that_writes_nothing_is_answered_without_a_lease);
-    tcase_add_test(tests, when_the_slots_have_another_owner_the_connection_closes_unanswered);
-    tcase_add_test(tests, a_client_that_quits_or_leaves_meanwhile_is_no_trouble);
-    tcase_add_test(tests, a_planned_failover_waits_for_a_deferred_reply);
-    return suite_run("commit", tests);
 }

@@ -1,6 +1,7 @@
 /* The marks of core/commit.c and the commands that wait for them, on a whole node in virtual time.
  * Two client connections act as replicas, so the test decides what is acknowledged and when. */
 #include "lib/log_shell.h"
+#include "lib/unit.h"
 #include "node/core/commit.h"
 #include "repl/backlog.h"
 #include "repl/primary.h"
@@ -57,13 +58,15 @@ static void tear_down(void)
     memory_disk_destroy(disk);
 }
 
+TEST_FIXTURE(set_up, tear_down);
+
 static bool is_reached(int64_t offset, int64_t replicas, bool replica_sync, bool local_sync)
 {
     struct commit_goal goal = { offset, replicas, replica_sync, local_sync };
     return commit_is_reached(shell.node, &goal);
 }
 
-START_TEST(the_three_marks_advance_independently)
+TEST(the_three_marks_advance_independently)
 {
     shell.are_syncs_stalled = true;
     int64_t offset = write_key(FIRST);
@@ -84,9 +87,8 @@ START_TEST(the_three_marks_advance_independently)
     ck_assert(is_reached(offset, 1, true, true));
     ck_assert_int_eq(commit_synced_offset(shell.node), offset);
 }
-END_TEST
 
-START_TEST(a_replica_that_disconnects_no_longer_counts)
+TEST(a_replica_that_disconnects_no_longer_counts)
 {
     int64_t offset = write_key(FIRST);
     acknowledge(REPLICA_A, offset, offset);
@@ -96,9 +98,8 @@ START_TEST(a_replica_that_disconnects_no_longer_counts)
     shell_pass(&shell, 1);
     ck_assert(!is_reached(offset, 1, false, false));
 }
-END_TEST
 
-START_TEST(only_an_online_replica_has_an_offset)
+TEST(only_an_online_replica_has_an_offset)
 {
     struct follower_view view = { .state = FOLLOWER_ONLINE, .offset = 100 };
     ck_assert(commit_replica_has(&view, 100));
@@ -106,9 +107,8 @@ START_TEST(only_an_online_replica_has_an_offset)
     view.state = FOLLOWER_SENDING;
     ck_assert(!commit_replica_has(&view, 100));
 }
-END_TEST
 
-START_TEST(wait_asks_for_acks_and_each_client_is_released_at_its_own_goal)
+TEST(wait_asks_for_acks_and_each_client_is_released_at_its_own_goal)
 {
     int64_t first = write_key(FIRST);
     int64_t second = write_key(SECOND);
@@ -124,9 +124,8 @@ START_TEST(wait_asks_for_acks_and_each_client_is_released_at_its_own_goal)
     acknowledge(REPLICA_B, second, 0);
     HEARS(SECOND, ":1\r\n");
 }
-END_TEST
 
-START_TEST(clients_that_one_ack_releases_continue_in_the_order_of_their_arrival)
+TEST(clients_that_one_ack_releases_continue_in_the_order_of_their_arrival)
 {
     (void)write_key(FIRST);
     int64_t offset = write_key(SECOND);
@@ -137,9 +136,8 @@ START_TEST(clients_that_one_ack_releases_continue_in_the_order_of_their_arrival)
     HEARS(SECOND, ":1\r\n:1\r\n");
     HEARS(FIRST, ":1\r\n:2\r\n");
 }
-END_TEST
 
-START_TEST(a_timeout_and_a_transaction_get_the_counts_so_far)
+TEST(a_timeout_and_a_transaction_get_the_counts_so_far)
 {
     int64_t offset = write_key(FIRST);
     acknowledge(REPLICA_A, offset, 0);
@@ -150,9 +148,8 @@ START_TEST(a_timeout_and_a_transaction_get_the_counts_so_far)
     shell_pass(&shell, 100);
     HEARS(FIRST, "*2\r\n:1\r\n:0\r\n");
 }
-END_TEST
 
-START_TEST(waitaof_needs_both_the_local_sync_and_those_of_the_replicas)
+TEST_LOOP(waitaof_needs_both_the_local_sync_and_those_of_the_replicas, 0, 2)
 {
     bool is_disk_first = _i == 0;
     shell.are_syncs_stalled = !is_disk_first;
@@ -165,9 +162,8 @@ START_TEST(waitaof_needs_both_the_local_sync_and_those_of_the_replicas)
     shell_pass(&shell, 5);
     HEARS(FIRST, "*2\r\n:1\r\n:1\r\n");
 }
-END_TEST
 
-START_TEST(waitaof_fails_when_the_aof_is_switched_off)
+TEST(waitaof_fails_when_the_aof_is_switched_off)
 {
     shell.are_syncs_stalled = true;
     (void)write_key(FIRST);
@@ -177,9 +173,8 @@ START_TEST(waitaof_fails_when_the_aof_is_switched_off)
     HEARS(FIRST, "-" WAITAOF_WITHOUT_AOF_TEXT "\r\n");
     ck_assert_int_eq(commit_synced_offset(shell.node), -1);
 }
-END_TEST
 
-START_TEST(an_import_waits_for_a_sync_unless_the_policy_makes_none)
+TEST(an_import_waits_for_a_sync_unless_the_policy_makes_none)
 {
     shell.are_syncs_stalled = true;
     int64_t offset = write_key(FIRST);
@@ -198,9 +193,8 @@ START_TEST(an_import_waits_for_a_sync_unless_the_policy_makes_none)
     ck_assert(!is_reached(offset, 0, true, true));
     ck_assert(commit_is_synced_by_policy(shell.node, offset));
 }
-END_TEST
 
-START_TEST(replacing_the_data_voids_the_synced_offset_and_fails_deferred_replies)
+TEST(replacing_the_data_voids_the_synced_offset_and_fails_deferred_replies)
 {
     ASK(FIRST, "CONFIG SET appendfsync always", "+OK\r\n");
     int64_t offset = write_key(FIRST);
@@ -214,7 +208,6 @@ START_TEST(replacing_the_data_voids_the_synced_offset_and_fails_deferred_replies
     ck_assert(bytes_starts_with(bytes_text(shell_heard(&shell, FIRST)), BYTES("-IOERR ")));
     ck_assert_uint_eq(commit_deferred_count(shell.node), 0);
 }
-END_TEST
 
 /* What CLUSTER SETSLOT and MIGRATE do after their write. */
 static void confirm(int who, time_ms timeout_ms)
@@ -224,7 +217,7 @@ static void confirm(int who, time_ms timeout_ms)
     commit_confirm(shell.node, session, timeout_ms, false);
 }
 
-START_TEST(a_full_sync_ends_the_wait_for_writes_from_before_it)
+TEST(a_full_sync_ends_the_wait_for_writes_from_before_it)
 {
     int64_t offset = write_key(FIRST);
     ASK(FIRST, "WAIT 1 0", "");
@@ -234,9 +227,8 @@ START_TEST(a_full_sync_ends_the_wait_for_writes_from_before_it)
     ASK(FIRST, "WAITAOF 1 1 0", "*2\r\n:0\r\n:0\r\n");
     ASK(SECOND, "WAIT 1 0", ":2\r\n"); /* it has written nothing */
 }
-END_TEST
 
-START_TEST(a_confirmation_waits_for_every_online_replica_or_for_its_timeout)
+TEST(a_confirmation_waits_for_every_online_replica_or_for_its_timeout)
 {
     int64_t offset = write_key(FIRST);
     confirm(FIRST, 0);
@@ -251,9 +243,8 @@ START_TEST(a_confirmation_waits_for_every_online_replica_or_for_its_timeout)
     acknowledge(REPLICA_B, offset, 0);
     HEARS(FIRST, "+OK\r\n");
 }
-END_TEST
 
-START_TEST(flushall_during_a_save_is_answered_when_the_file_is_replaced)
+TEST(flushall_during_a_save_is_answered_when_the_file_is_replaced)
 {
     ASK(FIRST, "CONFIG SET appendonly no save \"3600 1\"", "+OK\r\n");
     (void)write_key(FIRST);
@@ -265,25 +256,4 @@ START_TEST(flushall_during_a_save_is_answered_when_the_file_is_replaced)
     shell_pass(&shell, 5);
     HEARS(FIRST, "+OK\r\n");
     ck_assert(memory_disk_exists(disk, "dump.rdb"));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("commit_marks");
-    tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_add_test(tests, the_three_marks_advance_independently);
-    tcase_add_test(tests, a_replica_that_disconnects_no_longer_counts);
-    tcase_add_test(tests, only_an_online_replica_has_an_offset);
-    tcase_add_test(tests, wait_asks_for_acks_and_each_client_is_released_at_its_own_goal);
-    tcase_add_test(tests, clients_that_one_ack_releases_continue_in_the_order_of_their_arrival);
-    tcase_add_test(tests, a_timeout_and_a_transaction_get_the_counts_so_far);
-    tcase_add_loop_test(tests, waitaof_needs_both_the_local_sync_and_those_of_the_replicas, 0, 2);
-    tcase_add_test(tests, waitaof_fails_when_the_aof_is_switched_off);
-    tcase_add_test(tests, an_import_waits_for_a_sync_unless_the_policy_makes_none);
-    tcase_add_test(tests, replacing_the_data_voids_the_synced_offset_and_fails_deferred_replies);
-    tcase_add_test(tests, a_full_sync_ends_the_wait_for_writes_from_before_it);
-    tcase_add_test(tests, a_confirmation_waits_for_every_online_replica_or_for_its_timeout);
-    tcase_add_test(tests, flushall_during_a_save_is_answered_when_the_file_is_replaced);
-    return suite_run("commit_marks", tests);
 }

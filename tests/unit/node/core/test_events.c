@@ -2,7 +2,7 @@
 #include "node/core/events.h"
 
 #include "base/buffer.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "node/core/state.h"
 
 static void collect(void *context, enum log_level level, const char *message)
@@ -10,7 +10,7 @@ static void collect(void *context, enum log_level level, const char *message)
     buffer_printf(context, "%d %s\n", (int)level, message);
 }
 
-START_TEST(the_log_level_decides_what_is_logged_but_not_what_is_kept)
+TEST(the_log_level_decides_what_is_logged_but_not_what_is_kept)
 {
     struct node node = { .events = events_create(), .clock.wall_ms = 1234 };
     struct buffer log = { 0 };
@@ -32,9 +32,8 @@ START_TEST(the_log_level_decides_what_is_logged_but_not_what_is_kept)
     buffer_fini(&log);
     events_destroy(node.events);
 }
-END_TEST
 
-START_TEST(a_flood_of_one_kind_displaces_only_its_own_oldest)
+TEST(a_flood_of_one_kind_displaces_only_its_own_oldest)
 {
     struct node node = { .events = events_create() };
     log_set_level(LOG_LEVEL_NOTHING);
@@ -47,13 +46,4 @@ START_TEST(a_flood_of_one_kind_displaces_only_its_own_oldest)
     for (size_t i = 1; i < EVENTS_KEPT; i++)
         ck_assert_uint_eq(events_at(node.events, i)->id, i + 12);
     events_destroy(node.events);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("events");
-    tcase_add_test(tests, the_log_level_decides_what_is_logged_but_not_what_is_kept);
-    tcase_add_test(tests, a_flood_of_one_kind_displaces_only_its_own_oldest);
-    return suite_run("node/core/events", tests);
 }

@@ -1,4 +1,5 @@
 /* The file of events: what a start finds after kills, floods, damage and faults of the disk. */
+#include "lib/unit.h"
 #include "node/core/events_file.h"
 
 #include "lib/log_shell.h"
@@ -33,6 +34,8 @@ static void tear_down(void)
     shell_kill(&shell);
     memory_disk_destroy(disk);
 }
+
+TEST_FIXTURE(set_up, tear_down);
 
 static size_t count_of(const char *kind)
 {
@@ -80,7 +83,7 @@ static void own_all_slots(void)
     shell_pass(&shell, 30000); /* the first write changes nodes.conf */
 }
 
-START_TEST(a_timeline_ends_with_the_first_write_of_a_client_and_outlives_the_process)
+TEST(a_timeline_ends_with_the_first_write_of_a_client_and_outlives_the_process)
 {
     own_all_slots();
     ck_assert_str_eq(shell_ask(&shell, 0, "SET expires 1 PX 20\r\n"), "+OK\r\n");
@@ -99,9 +102,8 @@ START_TEST(a_timeline_ends_with_the_first_write_of_a_client_and_outlives_the_pro
     ck_assert_mem_eq(&last_of("failover")->timeline, &expected, sizeof(expected));
     ck_assert_uint_eq(count_of("first-write"), 1);
 }
-END_TEST
 
-START_TEST(a_flood_neither_grows_the_file_nor_displaces_a_failover)
+TEST(a_flood_neither_grows_the_file_nor_displaces_a_failover)
 {
     emit_failover();
     size_t largest = 0;
@@ -117,9 +119,8 @@ START_TEST(a_flood_neither_grows_the_file_nor_displaces_a_failover)
     ck_assert_uint_eq(last_of("paused")->id, last_id);
     ck_assert_uint_gt(last_of("started")->id, last_id);
 }
-END_TEST
 
-START_TEST(damage_anywhere_costs_only_the_events_from_there_on)
+TEST(damage_anywhere_costs_only_the_events_from_there_on)
 {
     emit_pauses(2);
     struct buffer whole = { 0 };
@@ -148,9 +149,8 @@ START_TEST(damage_anywhere_costs_only_the_events_from_there_on)
     ck_assert_uint_eq(count_of("events-lost"), 1);
     ck_assert_uint_eq(count_of("started"), 3);
 }
-END_TEST
 
-START_TEST(a_failing_disk_is_reported_once_and_gets_all_events_later)
+TEST_LOOP(a_failing_disk_is_reported_once_and_gets_all_events_later, 0, 2)
 {
     static const enum memory_disk_operation operations[] = { MEMORY_DISK_APPEND, MEMORY_DISK_OPEN };
     own_all_slots();
@@ -169,9 +169,8 @@ START_TEST(a_failing_disk_is_reported_once_and_gets_all_events_later)
     ck_assert_uint_eq(count_of("events-unsaved"), 1);
     ck_assert_uint_eq(count_of("file-saved-again"), 1);
 }
-END_TEST
 
-START_TEST(a_stalled_disk_holds_one_job_and_no_client)
+TEST(a_stalled_disk_holds_one_job_and_no_client)
 {
     own_all_slots();
     memory_disk_set_stalled(disk, true);
@@ -187,9 +186,8 @@ START_TEST(a_stalled_disk_holds_one_job_and_no_client)
     restart();
     ck_assert_uint_eq(count_of("paused"), 50);
 }
-END_TEST
 
-START_TEST(a_file_that_was_deleted_is_written_again)
+TEST(a_file_that_was_deleted_is_written_again)
 {
     emit_pauses(1);
     ck_assert(!disk_remove(memory_disk_disk(disk), NAME));
@@ -198,9 +196,8 @@ START_TEST(a_file_that_was_deleted_is_written_again)
     ck_assert_uint_eq(count_of("paused"), 2);
     ck_assert_uint_eq(count_of("events-lost"), 0);
 }
-END_TEST
 
-START_TEST(a_limit_that_stays_reached_is_one_event_in_ten_minutes)
+TEST(a_limit_that_stays_reached_is_one_event_in_ten_minutes)
 {
     own_all_slots();
     ck_assert_str_eq(shell_ask(&shell, 0, "CONFIG SET maxmemory 1\r\n"), "+OK\r\n");
@@ -212,9 +209,8 @@ START_TEST(a_limit_that_stays_reached_is_one_event_in_ten_minutes)
     shell_pass(&shell, 600000);
     ck_assert_ptr_nonnull(strstr(last_of("maxmemory-refuses")->message, "refused 4 commands"));
 }
-END_TEST
 
-START_TEST(writes_that_wait_for_the_aof_are_an_event)
+TEST(writes_that_wait_for_the_aof_are_an_event)
 {
     own_all_slots();
     memory_disk_set_stalled(disk, true);
@@ -227,22 +223,4 @@ START_TEST(writes_that_wait_for_the_aof_are_an_event)
         shell_pass(&shell, 100);
     }
     ck_assert_uint_eq(count_of("aof-stalls-writes"), 1);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("events_file");
-    tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_set_timeout(tests, 60);
-    tcase_add_test(tests,
-                   a_timeline_ends_with_the_first_write_of_a_client_and_outlives_the_process);
-    tcase_add_test(tests, a_flood_neither_grows_the_file_nor_displaces_a_failover);
-    tcase_add_test(tests, damage_anywhere_costs_only_the_events_from_there_on);
-    tcase_add_loop_test(tests, a_failing_disk_is_reported_once_and_gets_all_events_later, 0, 2);
-    tcase_add_test(tests, a_stalled_disk_holds_one_job_and_no_client);
-    tcase_add_test(tests, a_file_that_was_deleted_is_written_again);
-    tcase_add_test(tests, a_limit_that_stays_reached_is_one_event_in_ten_minutes);
-    tcase_add_test(tests, writes_that_wait_for_the_aof_are_an_event);
-    return suite_run("node/core/events_file", tests);
 }

@@ -1,7 +1,7 @@
 /* The table of services: which functions of the rows are called, in which order, and their state.
  */
 #include "base/memory.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "node/core/defrag.h"
 #include "node/core/state.h"
 #include <signal.h>
@@ -121,7 +121,9 @@ static void tear_down(void)
     memory_free(node);
 }
 
-START_TEST(a_phase_runs_its_steps_in_the_order_of_the_list)
+TEST_FIXTURE(set_up, tear_down);
+
+TEST(a_phase_runs_its_steps_in_the_order_of_the_list)
 {
     USE_ROWS(&second, &empty, &first);
     services_run_phase(node, PHASE_TIMERS);
@@ -131,9 +133,8 @@ START_TEST(a_phase_runs_its_steps_in_the_order_of_the_list)
     services_run_phase(node, PHASE_REPLIES);
     ck_assert_str_eq(calls, "bab");
 }
-END_TEST
 
-START_TEST(a_row_needs_nothing_but_a_name)
+TEST(a_row_needs_nothing_but_a_name)
 {
     USE_ROWS(&empty);
     char why[256];
@@ -148,9 +149,8 @@ START_TEST(a_row_needs_nothing_but_a_name)
     ck_assert(!services_await_snapshot_file(node));
     services_destroy(node);
 }
-END_TEST
 
-START_TEST(opening_ends_at_the_first_error_and_all_are_destroyed)
+TEST(opening_ends_at_the_first_error_and_all_are_destroyed)
 {
     USE_ROWS(&second, &first);
     char why[256];
@@ -160,9 +160,8 @@ START_TEST(opening_ends_at_the_first_error_and_all_are_destroyed)
     services_destroy(node);
     ck_assert_str_eq(calls, "baba");
 }
-END_TEST
 
-START_TEST(the_earliest_deadline_counts_and_any_busy_service)
+TEST(the_earliest_deadline_counts_and_any_busy_service)
 {
     USE_ROWS(&first, &second);
     ck_assert_int_eq(services_deadline(node), 5);
@@ -172,9 +171,8 @@ START_TEST(the_earliest_deadline_counts_and_any_busy_service)
     ck_assert_int_eq(services_deadline(node), 9);
     ck_assert(!services_are_busy(node));
 }
-END_TEST
 
-START_TEST(each_service_has_its_own_zeroed_state_until_the_end)
+TEST(each_service_has_its_own_zeroed_state_until_the_end)
 {
     size_t used_before = memory_used();
     USE_ROWS(&empty, &first, &second);
@@ -186,9 +184,8 @@ START_TEST(each_service_has_its_own_zeroed_state_until_the_end)
     ck_assert_uint_eq(memory_used(), used_before);
     USE_ROWS(&empty);
 }
-END_TEST
 
-START_TEST(a_service_hears_of_each_released_link_of_its_kind)
+TEST(a_service_hears_of_each_released_link_of_its_kind)
 {
     USE_ROWS(&first);
     node_links_init(node);
@@ -198,41 +195,20 @@ START_TEST(a_service_hears_of_each_released_link_of_its_kind)
     node_links_fini(node);
     ck_assert_str_eq(calls, "xx");
 }
-END_TEST
 
-START_TEST(the_state_of_an_unlisted_service_is_a_broken_invariant)
+TEST_SIGNAL(the_state_of_an_unlisted_service_is_a_broken_invariant, SIGABRT)
 {
     USE_ROWS(&second);
     (void)service_state(node, &first);
 }
-END_TEST
 
-START_TEST(a_service_is_listed_once)
+TEST_SIGNAL(a_service_is_listed_once, SIGABRT)
 {
     USE_ROWS(&empty, &empty);
 }
-END_TEST
 
-START_TEST(a_kind_of_connection_has_one_service)
+TEST_SIGNAL(a_kind_of_connection_has_one_service, SIGABRT)
 {
     static const struct service rival = { .name = "rival", .connections = &targets };
     USE_ROWS(&first, &rival);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tcase = tcase_create("service");
-    tcase_add_checked_fixture(tcase, set_up, tear_down);
-    tcase_add_test(tcase, a_phase_runs_its_steps_in_the_order_of_the_list);
-    tcase_add_test(tcase, a_row_needs_nothing_but_a_name);
-    tcase_add_test(tcase, opening_ends_at_the_first_error_and_all_are_destroyed);
-    tcase_add_test(tcase, the_earliest_deadline_counts_and_any_busy_service);
-    tcase_add_test(tcase, each_service_has_its_own_zeroed_state_until_the_end);
-    tcase_add_test(tcase, a_service_hears_of_each_released_link_of_its_kind);
-    tcase_add_test_raise_signal(tcase, the_state_of_an_unlisted_service_is_a_broken_invariant,
-                                SIGABRT);
-    tcase_add_test_raise_signal(tcase, a_service_is_listed_once, SIGABRT);
-    tcase_add_test_raise_signal(tcase, a_kind_of_connection_has_one_service, SIGABRT);
-    return suite_run("node/service", tcase);
 }

@@ -1,7 +1,7 @@
 /* The write throttle of a slot export against a simulated link, at one millisecond per turn. */
 #include "node/migrate/throttle.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 #define SNAPSHOT_BYTES (20 * MIB)
 
@@ -30,44 +30,30 @@ static struct outcome run(uint64_t written_a_ms, uint64_t taken_a_ms)
     return outcome;
 }
 
-START_TEST(writers_within_their_share_never_wait)
+TEST(writers_within_their_share_never_wait)
 {
     struct outcome outcome = run(40 * KIB, 100 * KIB);
     ck_assert_int_gt(outcome.ended_ms, 0);
     ck_assert_int_eq(outcome.longest_wait_ms, 0);
 }
-END_TEST
 
-START_TEST(writers_faster_than_the_target_wait_for_milliseconds)
+TEST(writers_faster_than_the_target_wait_for_milliseconds)
 {
     struct outcome outcome = run(200 * KIB, 100 * KIB);
     ck_assert_int_gt(outcome.ended_ms, 0);
     ck_assert_int_le(outcome.longest_wait_ms, 4);
 }
-END_TEST
 
-START_TEST(a_job_ends_over_a_link_a_hundred_times_slower_than_its_writers)
+TEST(a_job_ends_over_a_link_a_hundred_times_slower_than_its_writers)
 {
     struct outcome outcome = run(200 * KIB, 2 * KIB);
     ck_assert_int_gt(outcome.ended_ms, 0);
     ck_assert_int_le(outcome.ended_ms, 4 * SNAPSHOT_BYTES / (2 * KIB));
 }
-END_TEST
 
-START_TEST(a_target_that_has_stopped_slows_nobody_for_long)
+TEST(a_target_that_has_stopped_slows_nobody_for_long)
 {
     struct outcome outcome = run(200 * KIB, 0);
     ck_assert_int_le(outcome.last_wait_ms, 1000);
     ck_assert_int_le(outcome.longest_wait_ms, 4);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("slot_pace");
-    tcase_add_test(tests, writers_within_their_share_never_wait);
-    tcase_add_test(tests, writers_faster_than_the_target_wait_for_milliseconds);
-    tcase_add_test(tests, a_job_ends_over_a_link_a_hundred_times_slower_than_its_writers);
-    tcase_add_test(tests, a_target_that_has_stopped_slows_nobody_for_long);
-    return suite_run("slot_pace", tests);
 }

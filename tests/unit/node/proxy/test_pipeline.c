@@ -1,5 +1,5 @@
 /* The bounds and pauses of a pipeline. The deep simulator checks its order. */
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "node/proxy/pipeline.h"
 
 static struct pipeline pipeline;
@@ -14,6 +14,8 @@ static void tear_down(void)
 {
     pipeline_fini(&pipeline);
 }
+
+TEST_FIXTURE(set_up, tear_down);
 
 static struct part *add(size_t size, uint32_t flags)
 {
@@ -34,7 +36,7 @@ static void answer(struct part *part)
     proxy_request_destroy(pipeline_take_answered(&pipeline));
 }
 
-START_TEST(it_is_full_at_its_count_or_its_size)
+TEST(it_is_full_at_its_count_or_its_size)
 {
     answer(add(2 * PIPELINE_SIZE_MAX, 0));
     struct part *alone = add(1, FORWARD_ALONE);
@@ -46,9 +48,8 @@ START_TEST(it_is_full_at_its_count_or_its_size)
     while (pipeline_has_room(&pipeline, 0)) add(1, 0);
     ck_assert_uint_eq(pipeline.part_count, PIPELINE_PARTS_MAX);
 }
-END_TEST
 
-START_TEST(pauses_double_up_to_a_bound_and_a_new_map_ends_them)
+TEST(pauses_double_up_to_a_bound_and_a_new_map_ends_them)
 {
     static const time_ms pauses[] = { 0, 1, 2, 4, 8, 16, 32, 64, 64 };
     struct part *part = add(1, 0);
@@ -63,9 +64,8 @@ START_TEST(pauses_double_up_to_a_bound_and_a_new_map_ends_them)
     ck_assert_int_eq(pipeline.stalled_ms, 1000);
     ck_assert(pipeline_may_send(&pipeline, 1, now_ms - 1));
 }
-END_TEST
 
-START_TEST(replies_before_a_write_in_doubt_are_still_passed_on)
+TEST(replies_before_a_write_in_doubt_are_still_passed_on)
 {
     struct part *first = add(1, FORWARD_PARALLEL), *second = add(1, FORWARD_PARALLEL);
     pipeline_on_sent(&pipeline, first, &member);
@@ -74,15 +74,4 @@ START_TEST(replies_before_a_write_in_doubt_are_still_passed_on)
     ck_assert(!pipeline_is_stuck(&pipeline) && !pipeline_has_room(&pipeline, 0));
     answer(first);
     ck_assert(pipeline_is_stuck(&pipeline) && !pipeline_may_send(&pipeline, 1, 0));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("pipeline");
-    tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_add_test(tests, it_is_full_at_its_count_or_its_size);
-    tcase_add_test(tests, pauses_double_up_to_a_bound_and_a_new_map_ends_them);
-    tcase_add_test(tests, replies_before_a_write_in_doubt_are_still_passed_on);
-    return suite_run("node/proxy/pipeline", tests);
 }

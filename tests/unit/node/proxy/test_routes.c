@@ -3,7 +3,7 @@
 #include "base/log.h"
 #include "engine/internal.h"
 #include "lib/memory_disk.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "node/core/state.h"
 #include "node/proxy/merge.h"
 #include "node/proxy/split.h"
@@ -36,6 +36,8 @@ static void tear_down(void)
     memory_disk_destroy(disk);
 }
 
+TEST_FIXTURE(set_up, tear_down);
+
 static const struct command_entry *entry_of(const char *name)
 {
     return command_table_find_full(&node->engine->table, bytes_text(name));
@@ -63,7 +65,7 @@ static void check_route(const struct command_entry *entry)
                   "%s has other keys than its route says", entry->name);
 }
 
-START_TEST(every_command_has_a_fitting_route)
+TEST(every_command_has_a_fitting_route)
 {
     const struct command_table *table = &node->engine->table;
     ck_assert_uint_gt(table->count, 200);
@@ -73,10 +75,9 @@ START_TEST(every_command_has_a_fitting_route)
         for (uint32_t sub = 0; sub < entry->sub_count; sub++) check_route(&entry->subs[sub]);
     }
 }
-END_TEST
 
 /* A misspelled row would leave its command to the general rule. */
-START_TEST(every_row_names_a_command)
+TEST(every_row_names_a_command)
 {
     const char *name;
     for (size_t i = 0; (name = route_row_name(i)) != NULL; i++) {
@@ -85,7 +86,6 @@ START_TEST(every_row_names_a_command)
         ck_assert_msg(entry_of(name) != NULL, "there is no command %s", name);
     }
 }
-END_TEST
 
 /* ---- splitting and merging ---- */
 
@@ -130,24 +130,22 @@ static void expect_merged(struct proxy_request *request, const char *first, cons
 }
 
 /* Key b has a lower slot than key a. */
-START_TEST(values_come_back_in_the_order_of_their_keys)
+TEST(values_come_back_in_the_order_of_their_keys)
 {
     struct proxy_request *request = split((const char *[]){ "mget a b {a}2 a" }, 1);
     ck_assert(bytes_equal(request->parts[0].text, BYTES("*2\r\n$4\r\nmget\r\n$1\r\nb\r\n")));
     expect_merged(request, "*1\r\n+B\r\n", "*3\r\n+A\r\n$-1\r\n+A\r\n",
                   "*4\r\n+A\r\n+B\r\n$-1\r\n+A\r\n");
 }
-END_TEST
 
-START_TEST(a_transaction_is_merged_command_by_command)
+TEST(a_transaction_is_merged_command_by_command)
 {
     const char *lines[] = { "mset a 1 b 2", "expire a 9", "del b a", "mget a b" };
     expect_merged(split(lines, 4), "*3\r\n+OK\r\n:1\r\n-ERR b\r\n",
                   "*4\r\n+OK\r\n:7\r\n:1\r\n*1\r\n+A\r\n", "*4\r\n+OK\r\n:7\r\n:2\r\n-ERR b\r\n");
 }
-END_TEST
 
-START_TEST(masterdown_says_when_other_parts_have_run)
+TEST(masterdown_says_when_other_parts_have_run)
 {
     for (int failed = 1; failed <= 2; failed++) {
         struct proxy_request *request = split((const char *[]){ "del a b" }, 1);
@@ -156,17 +154,4 @@ START_TEST(masterdown_says_when_other_parts_have_run)
                       failed == 1 ? "-MASTERDOWN (its parts for other slots may have run)\r\n"
                                   : "-MASTERDOWN\r\n");
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("routes");
-    tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_add_test(tests, every_command_has_a_fitting_route);
-    tcase_add_test(tests, every_row_names_a_command);
-    tcase_add_test(tests, values_come_back_in_the_order_of_their_keys);
-    tcase_add_test(tests, a_transaction_is_merged_command_by_command);
-    tcase_add_test(tests, masterdown_says_when_other_parts_have_run);
-    return suite_run("node/proxy/routes", tests);
 }

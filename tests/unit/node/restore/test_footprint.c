@@ -1,7 +1,7 @@
 /* Whether the keys of a backup fit into maxmemory. */
 #include "node/restore/footprint.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 #define LIMIT 6400
 #define BASE  400
@@ -28,19 +28,10 @@ static const struct {
     { { 90000, 0, 10 }, 0, EVICTS_ANY_KEY, true },
 };
 
-START_TEST(what_cannot_be_evicted_must_fit_but_for_the_last_write)
+TEST_LOOP(what_cannot_be_evicted_must_fit_but_for_the_last_write, 0, COUNT_OF(rows))
 {
     struct footprint_room room = { LIMIT, BASE, rows[_i].used_bytes, rows[_i].eviction };
     ck_assert_int_eq(footprint_fits(&rows[_i].footprint, &room), rows[_i].fits);
     room.limit_bytes = 0;
     ck_assert(footprint_fits(&rows[_i].footprint, &room));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("footprint");
-    tcase_add_loop_test(tests, what_cannot_be_evicted_must_fit_but_for_the_last_write, 0,
-                        (int)COUNT_OF(rows));
-    return suite_run("node/restore/footprint", tests);
 }

@@ -2,7 +2,7 @@
 #include "node/sentinel/client.h"
 
 #include "base/memory.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 #define NODE_COUNT 3
 #define ASK        "SENTINEL GET-MASTER-ADDR-BY-NAME n\r\n"
@@ -96,7 +96,9 @@ static void tear_down(void)
     buffer_fini(&text);
 }
 
-START_TEST(a_failover_is_told_once_with_the_former_primary_last)
+TEST_FIXTURE(set_up, tear_down);
+
+TEST(a_failover_is_told_once_with_the_former_primary_last)
 {
     ck_assert_str_eq(events_of(A, NULL, 3), "");
     nodes[A].is_down = true;
@@ -115,18 +117,16 @@ START_TEST(a_failover_is_told_once_with_the_former_primary_last)
     ck_assert_str_eq(events_of(B, NULL, 3), "+reboot slave a:1 a 1 @ n b 1\n"
                                             "-sdown slave a:1 a 1 @ n b 1\n");
 }
-END_TEST
 
-START_TEST(a_switch_brings_a_replica_event_even_if_no_replica_is_left)
+TEST(a_switch_brings_a_replica_event_even_if_no_replica_is_left)
 {
     update(B, NULL, 3);
     ck_assert_str_eq(events_of(C, NULL, 1), "+new-epoch 0\n"
                                             "+switch-master n b 1 c 1\n"
                                             "+slave slave b:1 b 1 @ n c 1\n");
 }
-END_TEST
 
-START_TEST(a_question_waits_only_at_the_beginning_of_a_doubt)
+TEST(a_question_waits_only_at_the_beginning_of_a_doubt)
 {
     update(A, "down", 3);
     ck_assert_int_eq(send_text("PING\r\n" ASK "PING\r\n"), CLIENT_WAITS);
@@ -145,9 +145,8 @@ START_TEST(a_question_waits_only_at_the_beginning_of_a_doubt)
     send_text("SENTINEL REPLICAS n\r\n");
     ck_assert_ptr_null(strstr(take_output(), "\r\nb\r\n"));
 }
-END_TEST
 
-START_TEST(the_port_listens_unless_another_node_may_know_better)
+TEST(the_port_listens_unless_another_node_may_know_better)
 {
     static const struct {
         time_ms after_ms;
@@ -167,9 +166,8 @@ START_TEST(the_port_listens_unless_another_node_may_know_better)
         ck_assert_msg(sentinel.monitor.is_listening == steps[i].is_listening, "step %zu", i);
     }
 }
-END_TEST
 
-START_TEST(a_node_that_is_out_of_touch_lists_no_members)
+TEST(a_node_that_is_out_of_touch_lists_no_members)
 {
     update(A, "cut off", 1 + A);
     sentinel.now_ms += SENTINEL_DOUBT_WAIT_MS;
@@ -177,9 +175,8 @@ START_TEST(a_node_that_is_out_of_touch_lists_no_members)
     send_text("SENTINEL REPLICAS n\r\nSENTINEL SENTINELS n\r\n");
     ck_assert_str_eq(take_output(), "-IDONTKNOW" CUT_OFF "-IDONTKNOW" CUT_OFF);
 }
-END_TEST
 
-START_TEST(the_end_of_a_doubt_is_a_switch_only_for_who_subscribed_during_it)
+TEST_LOOP(the_end_of_a_doubt_is_a_switch_only_for_who_subscribed_during_it, 0, 2)
 {
     if (_i == 0) send_text("SUBSCRIBE +switch-master\r\n");
     update(A, "cut off", 3);
@@ -191,9 +188,8 @@ START_TEST(the_end_of_a_doubt_is_a_switch_only_for_who_subscribed_during_it)
                                             : "*3\r\n$7\r\nmessage\r\n$14\r\n+switch-master\r\n"
                                               "$9\r\nn a 1 a 1\r\n");
 }
-END_TEST
 
-START_TEST(a_replica_without_data_is_down_and_a_hidden_one_is_absent)
+TEST(a_replica_without_data_is_down_and_a_hidden_one_is_absent)
 {
     nodes[B].lacks_data = nodes[C].is_hidden = true;
     ck_assert_str_eq(events_of(A, NULL, 3), "+sdown slave b:1 b 1 @ n a 1\n");
@@ -202,16 +198,14 @@ START_TEST(a_replica_without_data_is_down_and_a_hidden_one_is_absent)
     ck_assert_mem_eq(reply, "*1\r\n", 4);
     ck_assert_ptr_nonnull(strstr(reply, "\r\ns_down,slave\r\n"));
 }
-END_TEST
 
-START_TEST(a_node_that_does_not_know_its_address_gives_the_one_that_was_reached)
+TEST(a_node_that_does_not_know_its_address_gives_the_one_that_was_reached)
 {
     nodes[C].hosts[0][0] = 0;
     ck_assert_str_eq(events_of(A, NULL, 3), "+slave slave [::1]:1 ::1 1 @ n a 1\n");
 }
-END_TEST
 
-START_TEST(a_subscriber_that_does_not_read_is_dropped)
+TEST(a_subscriber_that_does_not_read_is_dropped)
 {
     send_text("PSUBSCRIBE *\r\n");
     int primary = A;
@@ -223,9 +217,8 @@ START_TEST(a_subscriber_that_does_not_read_is_dropped)
     ck_assert_uint_le(output.size, SENTINEL_OUTPUT_MAX + KIB);
     ck_assert_uint_eq(sentinel.counters.dropped, 1);
 }
-END_TEST
 
-START_TEST(a_failover_goes_to_the_most_advanced_replica_and_not_during_a_doubt)
+TEST(a_failover_goes_to_the_most_advanced_replica_and_not_during_a_doubt)
 {
     sentinel.password = BYTES("s");
     nodes[B].can_take_over = nodes[C].can_take_over = true;
@@ -236,23 +229,4 @@ START_TEST(a_failover_goes_to_the_most_advanced_replica_and_not_during_a_doubt)
     update(A, NULL, 3);
     ck_assert_int_eq(send_text("SENTINEL FAILOVER n\r\n"), CLIENT_WANTS_FAILOVER);
     ck_assert(node_id_equal(&client.successor, &nodes[B].id));
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("client");
-    tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_add_test(tests, a_failover_is_told_once_with_the_former_primary_last);
-    tcase_add_test(tests, a_switch_brings_a_replica_event_even_if_no_replica_is_left);
-    tcase_add_test(tests, a_question_waits_only_at_the_beginning_of_a_doubt);
-    tcase_add_test(tests, the_port_listens_unless_another_node_may_know_better);
-    tcase_add_test(tests, a_node_that_is_out_of_touch_lists_no_members);
-    tcase_add_loop_test(tests, the_end_of_a_doubt_is_a_switch_only_for_who_subscribed_during_it, 0,
-                        2);
-    tcase_add_test(tests, a_replica_without_data_is_down_and_a_hidden_one_is_absent);
-    tcase_add_test(tests, a_node_that_does_not_know_its_address_gives_the_one_that_was_reached);
-    tcase_add_test(tests, a_subscriber_that_does_not_read_is_dropped);
-    tcase_add_test(tests, a_failover_goes_to_the_most_advanced_replica_and_not_during_a_doubt);
-    return suite_run("sentinel", tests);
 }

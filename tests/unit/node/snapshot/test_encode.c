@@ -1,9 +1,10 @@
 /* Snapshot encoding under random writes, as RDB and as commands: loaded again, a snapshot gives the
  * data of its point in time.
  *
- *     unit_node_snapshot_encode [SEEDS [FIRST]] */
+ *     unit_node node/snapshot/test_encode.c [SEEDS [FIRST]] */
 #include "admin/value_digest.h"
 #include "commands/commands.h"
+#include "lib/unit.h"
 #include "persist/snapshot_steps.h"
 #include "types/hash.h"
 #include "unit/engine/runner.h"
@@ -13,6 +14,14 @@
 #define SNAPSHOTS_A_SEED 8
 
 static uint64_t seed_count = USUAL_SEEDS, seed_first = 1;
+
+static void read_arguments(void)
+{
+    if (unit_argument(0) != NULL) seed_count = strtoull(unit_argument(0), NULL, 10);
+    if (unit_argument(1) != NULL) seed_first = strtoull(unit_argument(1), NULL, 10);
+}
+
+TEST_FIXTURE(read_arguments, NULL);
 static struct buffer written;
 static size_t set_aside;
 
@@ -101,7 +110,7 @@ static bool chunks_under_writes(struct writes *writes, const struct snapshot_opt
     return is_read;
 }
 
-START_TEST(a_snapshot_made_under_writes_loads_as_the_data_of_its_moment)
+TEST(a_snapshot_made_under_writes_loads_as_the_data_of_its_moment)
 {
     struct writes writes = { 0 };
     size_t compared = 0;
@@ -130,7 +139,6 @@ START_TEST(a_snapshot_made_under_writes_loads_as_the_data_of_its_moment)
     ck_assert_uint_gt(set_aside, 0);
     ck_assert_uint_eq(memory_waiting(MEMORY_SNAPSHOTS), 0);
 }
-END_TEST
 
 /* ---- A collection of two megabytes ---- */
 
@@ -173,7 +181,7 @@ static unsigned turns_waited(const char *lines)
     return turns;
 }
 
-START_TEST(only_a_client_that_edits_a_large_collection_waits)
+TEST(only_a_client_that_edits_a_large_collection_waits)
 {
     ck_assert_uint_gt(turns_waited("SADD large new\r\n"), 5);
     ck_assert_uint_gt(turns_waited("MULTI\r\nSPOP large\r\nEXEC\r\n"), 5);
@@ -181,16 +189,4 @@ START_TEST(only_a_client_that_edits_a_large_collection_waits)
     ck_assert_uint_eq(turns_waited("SCARD large\r\nEXPIRE large 100\r\nDEL large\r\n"), 0);
     ck_assert_uint_eq(turns_waited("SET large 1 XX\r\n"), 0);
     ck_assert_uint_eq(turns_waited("MOVE large 1\r\nFLUSHALL SYNC\r\n"), 0);
-}
-END_TEST
-
-int main(int argc, char **argv)
-{
-    if (argc > 1) seed_count = strtoull(argv[1], NULL, 10);
-    if (argc > 2) seed_first = strtoull(argv[2], NULL, 10);
-    const TTest *tests[] = {
-        a_snapshot_made_under_writes_loads_as_the_data_of_its_moment,
-        only_a_client_that_edits_a_large_collection_waits,
-    };
-    return run_tests("snapshot_encode", tests, COUNT_OF(tests), NULL, NULL);
 }

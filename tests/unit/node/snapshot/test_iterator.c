@@ -1,10 +1,11 @@
 /* Snapshot iterators under random writes: each returns the values of its point in time.
  *
- *     unit_node_snapshot_iterator [SEEDS [FIRST]]
+ *     unit_node node/snapshot/test_iterator.c [SEEDS [FIRST]]
  *
  * Values are compared as DUMP prints them, so that a consumer's last-seen time counts as well. */
 #include "base/number_map.h"
 #include "commands/commands.h"
+#include "lib/unit.h"
 #include "unit/engine/runner.h"
 #include "unit/node/snapshot/random_writes.h"
 #include <stdlib.h>
@@ -14,6 +15,14 @@
 #define ITERATORS_MAX 3
 
 static uint64_t seed_count = USUAL_SEEDS, seed_first = 1;
+
+static void read_arguments(void)
+{
+    if (unit_argument(0) != NULL) seed_count = strtoull(unit_argument(0), NULL, 10);
+    if (unit_argument(1) != NULL) seed_first = strtoull(unit_argument(1), NULL, 10);
+}
+
+TEST_FIXTURE(read_arguments, NULL);
 
 /* ---- What an iterator must return ---- */
 
@@ -172,7 +181,7 @@ static void check_all_writers_are_proved(const struct writes *writes)
     world_destroy(world);
 }
 
-START_TEST(an_iterator_returns_what_was_there_whatever_is_written_meanwhile)
+TEST(an_iterator_returns_what_was_there_whatever_is_written_meanwhile)
 {
     struct writes writes = { 0 };
     size_t pieces = 0;
@@ -184,7 +193,6 @@ START_TEST(an_iterator_returns_what_was_there_whatever_is_written_meanwhile)
     }
     ck_assert_uint_gt(pieces, 0);
 }
-END_TEST
 
 /* Something for every command to change. */
 static void furnish(struct writes *writes)
@@ -208,7 +216,7 @@ static void furnish(struct writes *writes)
     for (size_t i = 0; i < COUNT_OF(forms); i++) writes_run(writes, forms[i]);
 }
 
-START_TEST(no_command_bypasses_a_fresh_iterator)
+TEST(no_command_bypasses_a_fresh_iterator)
 {
     struct writes writes = { 0 };
     writes_begin(&writes, 1);
@@ -228,10 +236,9 @@ START_TEST(no_command_bypasses_a_fresh_iterator)
     world_destroy(writes.world);
     check_all_writers_are_proved(&writes);
 }
-END_TEST
 
 /* Further than histories go: by ten levels and more, with a few keys unread throughout. */
-START_TEST(a_table_may_shrink_to_nothing_and_grow_again_under_an_iterator)
+TEST(a_table_may_shrink_to_nothing_and_grow_again_under_an_iterator)
 {
     for (unsigned again = 0; again <= 60000; again += 60000) {
         struct writes writes = { 0 };
@@ -254,16 +261,14 @@ START_TEST(a_table_may_shrink_to_nothing_and_grow_again_under_an_iterator)
         world_destroy(writes.world);
     }
 }
-END_TEST
 
-START_TEST(an_iterator_that_misses_changes_is_detected)
+TEST(an_iterator_that_misses_changes_is_detected)
 {
     struct writes writes = { 0 };
     ck_assert_uint_gt(history(&writes, 1, true).mistakes, 0);
 }
-END_TEST
 
-START_TEST(snapshot_iterators_leave_nothing_behind)
+TEST(snapshot_iterators_leave_nothing_behind)
 {
     struct writes writes = { 0 };
     history(&writes, 2, false); /* what is allocated once a process */
@@ -271,19 +276,4 @@ START_TEST(snapshot_iterators_leave_nothing_behind)
     history(&writes, 2, false);
     ck_assert_uint_eq(memory_used(), before);
     ck_assert_uint_eq(memory_waiting(MEMORY_GARBAGE), 0);
-}
-END_TEST
-
-int main(int argc, char **argv)
-{
-    if (argc > 1) seed_count = strtoull(argv[1], NULL, 10);
-    if (argc > 2) seed_first = strtoull(argv[2], NULL, 10);
-    const TTest *tests[] = {
-        an_iterator_returns_what_was_there_whatever_is_written_meanwhile,
-        no_command_bypasses_a_fresh_iterator,
-        a_table_may_shrink_to_nothing_and_grow_again_under_an_iterator,
-        an_iterator_that_misses_changes_is_detected,
-        snapshot_iterators_leave_nothing_behind,
-    };
-    return run_tests("snapshot_iterator", tests, COUNT_OF(tests), NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* The time budget of snapshot jobs, in an event loop that is simulated in virtual time. */
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "node/snapshot/job_budget.h"
 
 #define US       UINT64_C(1000)
@@ -43,7 +43,7 @@ static uint64_t percent(uint64_t of_a_second_ns)
     return (of_a_second_ns + 5 * MS) / (10 * MS);
 }
 
-START_TEST(alone_it_takes_all_and_owes_nothing_when_clients_want_all)
+TEST(alone_it_takes_all_and_owes_nothing_when_clients_want_all)
 {
     struct job_budget pace;
     job_budget_init(&pace, 5 * MS);
@@ -54,9 +54,8 @@ START_TEST(alone_it_takes_all_and_owes_nothing_when_clients_want_all)
     ck_assert_uint_eq(percent(crowded.worked_ns), shares.due_percent);
     ck_assert_uint_eq(crowded.longest_ns, SLICE_NS);
 }
-END_TEST
 
-START_TEST(where_clients_leave_gaps_it_works_in_those_and_rests_too)
+TEST(where_clients_leave_gaps_it_works_in_those_and_rests_too)
 {
     for (uint64_t gap_ns = 20 * US; gap_ns < 2 * MS; gap_ns *= 3) {
         struct job_budget pace;
@@ -66,21 +65,10 @@ START_TEST(where_clients_leave_gaps_it_works_in_those_and_rests_too)
         ck_assert_uint_lt(played.before_replies_ns, played.worked_ns / 100);
     }
 }
-END_TEST
 
-START_TEST(a_long_command_is_not_followed_by_a_long_pause)
+TEST(a_long_command_is_not_followed_by_a_long_pause)
 {
     struct job_budget pace;
     job_budget_init(&pace, 0);
     ck_assert_uint_le(play(&pace, 300 * MS, 0).longest_ns, MS + SLICE_NS);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("pace");
-    tcase_add_test(tests, alone_it_takes_all_and_owes_nothing_when_clients_want_all);
-    tcase_add_test(tests, where_clients_leave_gaps_it_works_in_those_and_rests_too);
-    tcase_add_test(tests, a_long_command_is_not_followed_by_a_long_pause);
-    return suite_run("node/job_budget", tests);
 }

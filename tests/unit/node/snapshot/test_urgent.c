@@ -1,6 +1,7 @@
 /* The priority of snapshot jobs: they yield to clients, unless something waits for the snapshot. A
  * whole node runs on a clock that only requests and encoded keys advance. */
 #include "lib/log_shell.h"
+#include "lib/unit.h"
 #include "node/snapshot/snapshots.h"
 #include <stdio.h>
 
@@ -43,7 +44,7 @@ static uint64_t ticks(void)
     return serving_ns + encoding_ns();
 }
 
-START_TEST(a_job_takes_the_share_of_a_busy_loop_that_its_purpose_allows)
+TEST_LOOP(a_job_takes_the_share_of_a_busy_loop_that_its_purpose_allows, 0, COUNT_OF(cases))
 {
     struct memory_disk *disk = memory_disk_create();
     char options[200];
@@ -69,13 +70,4 @@ START_TEST(a_job_takes_the_share_of_a_busy_loop_that_its_purpose_allows)
     ck_assert_double_eq_tol(100.0 * (double)encoding_ns() / (double)ticks(), cases[_i].percent, 1);
     shell_kill(&shell);
     memory_disk_destroy(disk);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("urgent");
-    tcase_add_loop_test(tests, a_job_takes_the_share_of_a_busy_loop_that_its_purpose_allows, 0,
-                        COUNT_OF(cases));
-    return suite_run("admin/urgent_snapshots", tests);
 }

@@ -1,7 +1,7 @@
 /* Which is newer, an AOF or the snapshot next to it. */
 #include "persist/aof/age.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 enum { WRITTEN_S = 1000 };
 
@@ -20,27 +20,24 @@ static enum aof_age compare(struct snapshot_lineage snapshot, int64_t created_s)
     return aof_age_compare(&aof, created_s, &snapshot);
 }
 
-START_TEST(in_one_stream_the_offset_decides)
+TEST(in_one_stream_the_offset_decides)
 {
     ck_assert_int_eq(compare(lineage_of('a', 501, 2), WRITTEN_S), AOF_SNAPSHOT_DESCENDS);
     ck_assert_int_eq(compare(lineage_of('a', 500, 2), WRITTEN_S), AOF_IS_NEWER);
     ck_assert_int_eq(compare(lineage_of('a', 499, 2), WRITTEN_S), AOF_IS_NEWER);
 }
-END_TEST
 
-START_TEST(a_snapshot_from_after_a_promotion_continues_an_aof_that_had_fallen_behind)
+TEST(a_snapshot_from_after_a_promotion_continues_an_aof_that_had_fallen_behind)
 {
     ck_assert_int_eq(compare(lineage_of('b', 600, 4), WRITTEN_S + 2), AOF_SNAPSHOT_DESCENDS);
 }
-END_TEST
 
-START_TEST(a_snapshot_from_before_a_failover_is_older_also_within_one_second)
+TEST(a_snapshot_from_before_a_failover_is_older_also_within_one_second)
 {
     ck_assert_int_eq(compare(lineage_of('b', 400, 1), WRITTEN_S), AOF_IS_NEWER);
 }
-END_TEST
 
-START_TEST(a_snapshot_from_before_two_failovers_without_a_cluster_is_older_too)
+TEST(a_snapshot_from_before_two_failovers_without_a_cluster_is_older_too)
 {
     struct aof_summary aof = { .lineage = lineage_of('a', 500, 0), .written_s = WRITTEN_S };
     aof_summary_set_id(&aof, lineage_of('b', 0, 0).id);
@@ -49,9 +46,8 @@ START_TEST(a_snapshot_from_before_two_failovers_without_a_cluster_is_older_too)
     ck_assert_int_eq(aof_age_compare(&aof, WRITTEN_S, &before), AOF_IS_NEWER);
     ck_assert_int_eq(aof_age_compare(&aof, WRITTEN_S, &beside), AOF_AGE_UNKNOWN);
 }
-END_TEST
 
-START_TEST(a_later_snapshot_of_another_history_is_not_taken_for_a_descendant)
+TEST(a_later_snapshot_of_another_history_is_not_taken_for_a_descendant)
 {
     ck_assert_int_eq(compare(lineage_of('b', 600, 2), WRITTEN_S + 2), AOF_AGE_UNKNOWN);
 
@@ -63,7 +59,6 @@ START_TEST(a_later_snapshot_of_another_history_is_not_taken_for_a_descendant)
     foreign.epoch.shard_id[0] = 't';
     ck_assert_int_eq(compare(foreign, WRITTEN_S + 2), AOF_AGE_UNKNOWN);
 }
-END_TEST
 
 static struct data_epoch epoch_of(char shard, uint64_t config_epoch, uint64_t restart_ms)
 {
@@ -78,7 +73,7 @@ static enum aof_age in_shard(struct data_epoch aof, struct data_epoch snapshot, 
     return aof_age_in_shard(&aof, &snapshot, epoch_of('s', 0, 0).shard_id, is_replica);
 }
 
-START_TEST(of_two_shards_the_file_of_the_own_one_is_loaded)
+TEST_LOOP(of_two_shards_the_file_of_the_own_one_is_loaded, 0, 2)
 {
     struct data_epoch own = epoch_of('s', 2, 0), foreign = epoch_of('t', 9, 0);
     ck_assert_int_eq(in_shard(foreign, own, _i), AOF_SNAPSHOT_FITS_SHARD);
@@ -88,9 +83,8 @@ START_TEST(of_two_shards_the_file_of_the_own_one_is_loaded)
                      _i ? AOF_SNAPSHOT_FITS_SHARD : AOF_AGE_UNKNOWN);
     ck_assert_int_eq(in_shard(own, epoch_of(0, 0, 0), _i), AOF_AGE_UNKNOWN);
 }
-END_TEST
 
-START_TEST(of_two_histories_of_its_shard_only_a_replica_takes_the_later)
+TEST(of_two_histories_of_its_shard_only_a_replica_takes_the_later)
 {
     struct data_epoch first = epoch_of('s', 2, 0), restarted = epoch_of('s', 2, 5);
     ck_assert_int_eq(in_shard(first, restarted, true), AOF_SNAPSHOT_FITS_SHARD);
@@ -98,19 +92,4 @@ START_TEST(of_two_histories_of_its_shard_only_a_replica_takes_the_later)
     ck_assert_int_eq(in_shard(restarted, epoch_of('s', 3, 1), true), AOF_SNAPSHOT_FITS_SHARD);
     ck_assert_int_eq(in_shard(first, first, true), AOF_AGE_UNKNOWN);
     ck_assert_int_eq(in_shard(first, restarted, false), AOF_AGE_UNKNOWN);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("age");
-    tcase_add_test(tests, in_one_stream_the_offset_decides);
-    tcase_add_test(tests,
-                   a_snapshot_from_after_a_promotion_continues_an_aof_that_had_fallen_behind);
-    tcase_add_test(tests, a_snapshot_from_before_a_failover_is_older_also_within_one_second);
-    tcase_add_test(tests, a_snapshot_from_before_two_failovers_without_a_cluster_is_older_too);
-    tcase_add_test(tests, a_later_snapshot_of_another_history_is_not_taken_for_a_descendant);
-    tcase_add_loop_test(tests, of_two_shards_the_file_of_the_own_one_is_loaded, 0, 2);
-    tcase_add_test(tests, of_two_histories_of_its_shard_only_a_replica_takes_the_later);
-    return suite_run("age", tests);
 }

@@ -2,7 +2,7 @@
  * step. */
 #include "base/crc32c.h"
 #include "lib/memory_disk.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "persist/aof/directory.h"
 #include "persist/aof/reader.h"
 
@@ -38,6 +38,8 @@ static void tear_down(void)
     memory_disk_destroy(disk);
 }
 
+TEST_FIXTURE(set_up, tear_down);
+
 struct reading {
     enum aof_step step;
     struct aof_damage damage;
@@ -58,14 +60,13 @@ static struct reading read_text(size_t size)
     return reading;
 }
 
-START_TEST(the_checksum_is_crc32c_on_any_processor)
+TEST(the_checksum_is_crc32c_on_any_processor)
 {
     ck_assert_uint_eq(crc32c(0, BYTES("123456789")), 0xe3069283);
     ck_assert_uint_eq(crc32c(7, buffer_bytes(&text)), crc32c_portable(7, buffer_bytes(&text)));
 }
-END_TEST
 
-START_TEST(a_file_that_ends_anywhere_gives_whole_transactions_and_their_offset)
+TEST(a_file_that_ends_anywhere_gives_whole_transactions_and_their_offset)
 {
     for (size_t size = 0; size <= text.size; size++) {
         struct reading reading = read_text(size);
@@ -77,9 +78,8 @@ START_TEST(a_file_that_ends_anywhere_gives_whole_transactions_and_their_offset)
                           commands / 3 * BATCH.size + commands % 3 * strlen(INCR));
     }
 }
-END_TEST
 
-START_TEST(any_flipped_bit_of_what_was_synced_is_refused)
+TEST(any_flipped_bit_of_what_was_synced_is_refused)
 {
     for (size_t bit = 0; bit < 8 * last_batch_at; bit++) {
         ((uint8_t *)text.data)[bit / 8] ^= 1 << bit % 8;
@@ -90,9 +90,8 @@ START_TEST(any_flipped_bit_of_what_was_synced_is_refused)
         ((uint8_t *)text.data)[bit / 8] ^= 1 << bit % 8;
     }
 }
-END_TEST
 
-START_TEST(any_hole_in_the_last_write_takes_that_write_and_no_more)
+TEST(any_hole_in_the_last_write_takes_that_write_and_no_more)
 {
     for (size_t from = 0; from < BATCH.size; from++) {
         for (size_t size = 1; from + size <= BATCH.size; size++) {
@@ -104,9 +103,8 @@ START_TEST(any_hole_in_the_last_write_takes_that_write_and_no_more)
         }
     }
 }
-END_TEST
 
-START_TEST(a_hole_inside_a_value_is_seen_in_a_write_that_no_sync_followed)
+TEST(a_hole_inside_a_value_is_seen_in_a_write_that_no_sync_followed)
 {
     char line[AOF_ANNOTATION_MAX];
     size_t start = text.size;
@@ -124,9 +122,8 @@ START_TEST(a_hole_inside_a_value_is_seen_in_a_write_that_no_sync_followed)
         ck_assert_uint_eq(reading.damage.valid_size, start);
     }
 }
-END_TEST
 
-START_TEST(on_a_full_disk_what_is_cut_is_named_and_not_kept)
+TEST(on_a_full_disk_what_is_cut_is_named_and_not_kept)
 {
     struct aof_cut cut;
     memory_disk_put(disk, "log", BYTES("ab123456789"));
@@ -136,7 +133,6 @@ START_TEST(on_a_full_disk_what_is_cut_is_named_and_not_kept)
     ck_assert(bytes_equal(memory_disk_content(disk, "log"), BYTES("ab")));
     ck_assert(!memory_disk_exists(disk, "log.cut-2"));
 }
-END_TEST
 
 static enum err upgrade(void)
 {
@@ -154,7 +150,8 @@ static enum err upgrade(void)
     return err;
 }
 
-START_TEST(an_upgrade_that_fails_anywhere_is_finished_after_a_power_cut)
+TEST_LOOP(an_upgrade_that_fails_anywhere_is_finished_after_a_power_cut, 0,
+          MEMORY_DISK_OPERATION_COUNT)
 {
     struct prng prng;
     prng_init(&prng, 1);
@@ -168,21 +165,4 @@ START_TEST(an_upgrade_that_fails_anywhere_is_finished_after_a_power_cut)
         ck_assert(!upgrade());
         ck_assert(bytes_equal(memory_disk_content(disk, "dir/log"), BATCH));
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("aof_reader");
-    tcase_set_timeout(tests, 120);
-    tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_add_test(tests, the_checksum_is_crc32c_on_any_processor);
-    tcase_add_test(tests, a_file_that_ends_anywhere_gives_whole_transactions_and_their_offset);
-    tcase_add_test(tests, any_flipped_bit_of_what_was_synced_is_refused);
-    tcase_add_test(tests, any_hole_in_the_last_write_takes_that_write_and_no_more);
-    tcase_add_test(tests, a_hole_inside_a_value_is_seen_in_a_write_that_no_sync_followed);
-    tcase_add_test(tests, on_a_full_disk_what_is_cut_is_named_and_not_kept);
-    tcase_add_loop_test(tests, an_upgrade_that_fails_anywhere_is_finished_after_a_power_cut, 0,
-                        MEMORY_DISK_OPERATION_COUNT);
-    return suite_run("aof_reader", tests);
 }

@@ -1,7 +1,7 @@
 /* Tests when connections move between threads, and how many. */
 #include "server/io/balance.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 static const struct {
     const char *story;
@@ -27,7 +27,7 @@ static const struct {
     /* clang-format on */
 };
 
-START_TEST(one_period_decides_a_move)
+TEST_LOOP(one_period_decides_a_move, 0, COUNT_OF(steps))
 {
     struct io_balance balance = { .used_count = steps[_i].used_count };
     struct io_move move =
@@ -36,7 +36,6 @@ START_TEST(one_period_decides_a_move)
                   steps[_i].story, move.count, move.from, move.to);
     ck_assert_msg(balance.used_count == steps[_i].used_after, "%s", steps[_i].story);
 }
-END_TEST
 
 static unsigned used_after(struct io_balance *balance, unsigned percent, time_ms ms)
 {
@@ -48,7 +47,7 @@ static unsigned used_after(struct io_balance *balance, unsigned percent, time_ms
     return balance->used_count;
 }
 
-START_TEST(threads_are_given_up_after_seconds_of_low_load)
+TEST(threads_are_given_up_after_seconds_of_low_load)
 {
     struct io_balance balance = { .used_count = 4 };
     ck_assert_uint_eq(used_after(&balance, 0, 1900), 4);
@@ -57,13 +56,4 @@ START_TEST(threads_are_given_up_after_seconds_of_low_load)
     ck_assert_uint_eq(used_after(&balance, 30, 100), 3);
     ck_assert_uint_eq(used_after(&balance, 40, 60000), 3);
     ck_assert_uint_eq(used_after(&balance, 0, 2000), 1);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("balance");
-    tcase_add_loop_test(tests, one_period_decides_a_move, 0, COUNT_OF(steps));
-    tcase_add_test(tests, threads_are_given_up_after_seconds_of_low_load);
-    return suite_run("server/io/balance", tests);
 }

@@ -1,7 +1,7 @@
 /* Tests the queue between two threads. */
 #include "server/io/queue.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "os/worker.h"
 
 #define MESSAGE_COUNT 3000
@@ -24,7 +24,7 @@ static void *produce(void *context)
     return NULL;
 }
 
-START_TEST(all_messages_arrive_in_order_and_no_wake_up_is_lost)
+TEST_LOOP(all_messages_arrive_in_order_and_no_wake_up_is_lost, 0, 2)
 {
     struct loop *loop = loop_create(_i == 0 ? LOOP_EPOLL : LOOP_URING);
     struct io_queue *queue = io_queue_create(loop);
@@ -46,9 +46,8 @@ START_TEST(all_messages_arrive_in_order_and_no_wake_up_is_lost)
     io_queue_destroy(queue);
     loop_destroy(loop);
 }
-END_TEST
 
-START_TEST(closing_ends_the_wait_of_a_producer)
+TEST(closing_ends_the_wait_of_a_producer)
 {
     struct loop *loop = loop_create_small();
     struct io_queue *queue = io_queue_create(loop);
@@ -60,9 +59,8 @@ START_TEST(closing_ends_the_wait_of_a_producer)
     io_queue_destroy(queue);
     loop_destroy(loop);
 }
-END_TEST
 
-START_TEST(a_consumer_is_stalled_only_while_it_leaves_old_messages)
+TEST(a_consumer_is_stalled_only_while_it_leaves_old_messages)
 {
     struct loop *loop = loop_create_small();
     struct io_queue *queue = io_queue_create(loop);
@@ -79,14 +77,4 @@ START_TEST(a_consumer_is_stalled_only_while_it_leaves_old_messages)
     ck_assert(!io_queue_is_stalled(queue));
     io_queue_destroy(queue);
     loop_destroy(loop);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("queue");
-    tcase_add_loop_test(tests, all_messages_arrive_in_order_and_no_wake_up_is_lost, 0, 2);
-    tcase_add_test(tests, closing_ends_the_wait_of_a_producer);
-    tcase_add_test(tests, a_consumer_is_stalled_only_while_it_leaves_old_messages);
-    return suite_run("server/io/queue", tests);
 }

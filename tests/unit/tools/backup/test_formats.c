@@ -2,7 +2,7 @@
 #include "tools/backup/stream.h"
 
 #include "lib/memory_disk.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "tools/backup/reader.h"
 #include <inttypes.h>
 
@@ -19,7 +19,7 @@ static enum err parse_sealed(const char *lines, struct backup_manifest *manifest
     return err;
 }
 
-START_TEST(bad_manifests_are_refused_despite_their_checksum)
+TEST(bad_manifests_are_refused_despite_their_checksum)
 {
     static const char *const bad[] = {
         "",
@@ -43,9 +43,8 @@ START_TEST(bad_manifests_are_refused_despite_their_checksum)
     ck_assert_uint_eq(backup_manifest_key_count(&manifest), 5);
     backup_manifest_fini(&manifest);
 }
-END_TEST
 
-START_TEST(every_changed_or_missing_byte_of_a_manifest_is_noticed)
+TEST(every_changed_or_missing_byte_of_a_manifest_is_noticed)
 {
     struct backup_manifest manifest;
     struct buffer text = { 0 };
@@ -60,7 +59,6 @@ START_TEST(every_changed_or_missing_byte_of_a_manifest_is_noticed)
     }
     buffer_fini(&text);
 }
-END_TEST
 
 static bool take_any(void *context, size_t part_index, struct bytes bytes)
 {
@@ -101,7 +99,7 @@ static enum err round_trip(uint64_t first, uint64_t second, const char *listed, 
     return err;
 }
 
-START_TEST(a_stream_must_match_its_manifest)
+TEST(a_stream_must_match_its_manifest)
 {
     ck_assert_int_eq(round_trip(0, 1, "abcd", 0), ERR_NONE);
     ck_assert_int_eq(round_trip(1, 0, "abcd", 0), ERR_MALFORMED);
@@ -109,14 +107,4 @@ START_TEST(a_stream_must_match_its_manifest)
     ck_assert_int_eq(round_trip(0, 1, "abcdef", 0), ERR_TRUNCATED);
     ck_assert_int_eq(round_trip(0, 1, "abce", 0), ERR_CHECKSUM);
     ck_assert_int_eq(round_trip(0, 1, "abcd", (size_t)3 * TAR_BLOCK_SIZE), ERR_TRUNCATED);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("formats");
-    tcase_add_test(tests, bad_manifests_are_refused_despite_their_checksum);
-    tcase_add_test(tests, every_changed_or_missing_byte_of_a_manifest_is_noticed);
-    tcase_add_test(tests, a_stream_must_match_its_manifest);
-    return suite_run("tools/backup/formats", tests);
 }

@@ -1,7 +1,7 @@
 /* Tests the parser of the arguments and options of --cluster. */
 #include "tools/client/cluster_options.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -19,7 +19,7 @@ static int take(struct cluster_options *options, size_t argc, ...)
     return cluster_options_take(options, argc, argv);
 }
 
-START_TEST(options_take_their_values)
+TEST(options_take_their_values)
 {
     struct cluster_options options;
     cluster_options_init(&options);
@@ -33,9 +33,8 @@ START_TEST(options_take_their_values)
     ck_assert_int_eq(take(&options, 2, "--cluster-master-id", "abc"), 2); /* an older name */
     ck_assert_str_eq(options.primary_id, "abc");
 }
-END_TEST
 
-START_TEST(weights_go_on_to_the_next_option)
+TEST(weights_go_on_to_the_next_option)
 {
     struct cluster_options options;
     cluster_options_init(&options);
@@ -44,9 +43,8 @@ START_TEST(weights_go_on_to_the_next_option)
     ck_assert_str_eq(options.weights[1], "b=2");
     ck_assert_int_eq(take(&options, 2, "--cluster-weight", "--cluster-yes"), 0);
 }
-END_TEST
 
-START_TEST(wrong_values_are_refused)
+TEST(wrong_values_are_refused)
 {
     struct cluster_options options;
     cluster_options_init(&options);
@@ -58,9 +56,8 @@ START_TEST(wrong_values_are_refused)
     ck_assert_int_eq(take(&options, 1, "--cluster-replicas"), 0); /* it lacks its value */
     ck_assert_int_eq(take(&options, 2, "--cluster-bogus", "1"), 0);
 }
-END_TEST
 
-START_TEST(a_subcommand_takes_arguments_once)
+TEST(a_subcommand_takes_arguments_once)
 {
     struct cluster_options options;
     char *argv[] = { "a:1", "b:2", "--cluster-yes", "c:3" };
@@ -71,15 +68,4 @@ START_TEST(a_subcommand_takes_arguments_once)
     ck_assert_uint_eq(cluster_options_take_words(&options, 4, argv), 2);
     ck_assert_uint_eq(cluster_options_take_words(&options, 1, argv + 3), 0);
     ck_assert_uint_eq(options.word_count, 2);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("cluster_options");
-    tcase_add_test(tests, options_take_their_values);
-    tcase_add_test(tests, weights_go_on_to_the_next_option);
-    tcase_add_test(tests, wrong_values_are_refused);
-    tcase_add_test(tests, a_subcommand_takes_arguments_once);
-    return suite_run("tools/cluster_options", tests);
 }

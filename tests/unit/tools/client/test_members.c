@@ -2,7 +2,7 @@
 #include "tools/client/members.h"
 
 #include "base/memory.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 #define ID_A "0123456789abcdef0123456789abcdef01234567"
 #define ID_B "89abcdef0123456789abcdef0123456789abcdef"
@@ -16,7 +16,7 @@ static bool is_read(const char *text)
     return true;
 }
 
-START_TEST(a_cluster_is_read)
+TEST(a_cluster_is_read)
 {
     struct members members;
     ck_assert(members_read(
@@ -47,9 +47,8 @@ START_TEST(a_cluster_is_read)
     ck_assert_str_eq(members.items[2].host, "");
     members_fini(&members);
 }
-END_TEST
 
-START_TEST(what_is_no_cluster_is_refused)
+TEST(what_is_no_cluster_is_refused)
 {
     static const char *const texts[] = {
         "",
@@ -74,9 +73,8 @@ START_TEST(what_is_no_cluster_is_refused)
         ck_assert_msg(!is_read(texts[i]), "was read: %s", texts[i]);
     ck_assert(is_read(ID_A " 10.0.0.1:7000 master - 0 0 3 connected"));
 }
-END_TEST
 
-START_TEST(a_host_name_has_a_greatest_length)
+TEST(a_host_name_has_a_greatest_length)
 {
     struct buffer text = { 0 };
     buffer_append_text(&text, ID_A " ");
@@ -86,7 +84,6 @@ START_TEST(a_host_name_has_a_greatest_length)
     ck_assert(!members_read(&members, buffer_bytes(&text)));
     buffer_fini(&text);
 }
-END_TEST
 
 static void digest_of(const char *text, uint8_t digest[SHA1_SIZE])
 {
@@ -96,7 +93,7 @@ static void digest_of(const char *text, uint8_t digest[SHA1_SIZE])
     members_fini(&members);
 }
 
-START_TEST(only_owners_of_slots_make_views_differ)
+TEST(only_owners_of_slots_make_views_differ)
 {
     uint8_t first[SHA1_SIZE], second[SHA1_SIZE], third[SHA1_SIZE];
     digest_of(ID_A " 10.0.0.1:7000@17000 myself,master - 0 0 3 connected 0-8\n" ID_B
@@ -112,15 +109,4 @@ START_TEST(only_owners_of_slots_make_views_differ)
                    " 10.0.0.1:7001@17001 master - 0 0 4 connected 10-16383\n",
               third);
     ck_assert_mem_ne(first, third, SHA1_SIZE);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("cluster_members");
-    tcase_add_test(tests, a_cluster_is_read);
-    tcase_add_test(tests, what_is_no_cluster_is_refused);
-    tcase_add_test(tests, a_host_name_has_a_greatest_length);
-    tcase_add_test(tests, only_owners_of_slots_make_views_differ);
-    return suite_run("tools/cluster_members", tests);
 }

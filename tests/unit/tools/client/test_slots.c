@@ -1,7 +1,7 @@
 /* Tests slot sets and their three text formats. */
 #include "tools/client/slots.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 static void expect_text(void (*print)(const struct slot_set *set, struct buffer *into),
                         const struct slot_set *set, const char *expected)
@@ -13,7 +13,7 @@ static void expect_text(void (*print)(const struct slot_set *set, struct buffer 
     buffer_fini(&text);
 }
 
-START_TEST(a_slot_counts_once)
+TEST(a_slot_counts_once)
 {
     struct slot_set set = { 0 };
     slot_set_add(&set, 5);
@@ -25,9 +25,8 @@ START_TEST(a_slot_counts_once)
     ck_assert_uint_eq(set.count, 2);
     ck_assert(slot_set_has(&set, 4) && !slot_set_has(&set, 5) && slot_set_has(&set, 6));
 }
-END_TEST
 
-START_TEST(ranges_are_found_one_after_another)
+TEST(ranges_are_found_one_after_another)
 {
     struct slot_set set = { 0 };
     struct slot_range range;
@@ -43,9 +42,8 @@ START_TEST(ranges_are_found_one_after_another)
     ck_assert_uint_eq(range.last, SLOT_COUNT - 1);
     ck_assert(!slot_set_find_range(&set, SLOT_COUNT, &range));
 }
-END_TEST
 
-START_TEST(slots_are_written_as_valkey_cli_does)
+TEST(slots_are_written_as_valkey_cli_does)
 {
     struct slot_set set = { 0 };
     expect_text(slot_set_print, &set, "");
@@ -59,14 +57,4 @@ START_TEST(slots_are_written_as_valkey_cli_does)
     slot_set_remove(&set, 0); /* a first range that does not begin at 0 has no comma before it */
     expect_text(slot_set_print, &set, "[1-2],[7000]");
     expect_text(slot_set_print_plan, &set, "1-2 7000-7000");
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("cluster_slots");
-    tcase_add_test(tests, a_slot_counts_once);
-    tcase_add_test(tests, ranges_are_found_one_after_another);
-    tcase_add_test(tests, slots_are_written_as_valkey_cli_does);
-    return suite_run("tools/cluster_slots", tests);
 }

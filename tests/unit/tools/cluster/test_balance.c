@@ -4,7 +4,7 @@
 
 #include "base/prng.h"
 #include "lib/expect.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include <math.h>
 
 #define SHARES_MAX 100
@@ -36,7 +36,7 @@ static double weight_of(const struct share *shares, size_t count)
     return total;
 }
 
-START_TEST(moves_are_those_of_valkey_cli)
+TEST_LOOP(moves_are_those_of_valkey_cli, 0, COUNT_OF(rebalances))
 {
     const struct rebalance *row = &rebalances[_i];
     size_t count = 0;
@@ -54,11 +54,10 @@ START_TEST(moves_are_those_of_valkey_cli)
     buffer_fini(&moves);
     transfers_fini(&transfers);
 }
-END_TEST
 
 /* Random clusters: no primary gives more slots than it has, and each ends within a slot of its
  * share. */
-START_TEST(every_plan_ends_in_balance)
+TEST(every_plan_ends_in_balance)
 {
     struct prng prng;
     prng_init(&prng, 20);
@@ -88,9 +87,8 @@ START_TEST(every_plan_ends_in_balance)
         transfers_fini(&transfers);
     }
 }
-END_TEST
 
-START_TEST(an_error_is_a_part_of_what_one_has)
+TEST(an_error_is_a_part_of_what_one_has)
 {
     ck_assert_double_eq(balance_error(&(struct share){ 8192, 1 }, 2), 0);
     ck_assert_double_eq(balance_error(&(struct share){ 16384, 1 }, 2), 50);
@@ -99,7 +97,6 @@ START_TEST(an_error_is_a_part_of_what_one_has)
     ck_assert(isinf(balance_error(&(struct share){ 0, 1 }, 2)));
     ck_assert_double_eq(balance_error(&(struct share){ 0, 0 }, 2), 0);
 }
-END_TEST
 
 static void expect_taken(const size_t *counts, size_t count, size_t wanted, const size_t *expected)
 {
@@ -108,7 +105,7 @@ static void expect_taken(const size_t *counts, size_t count, size_t wanted, cons
     for (size_t i = 0; i < count; ++i) ck_assert_uint_eq(taken[i], expected[i]);
 }
 
-START_TEST(sources_give_by_what_they_have)
+TEST(sources_give_by_what_they_have)
 {
     static const size_t uneven[] = { 10000, 3000 };
     expect_taken(uneven, 2, 7, (const size_t[]){ 6, 1 });
@@ -118,9 +115,8 @@ START_TEST(sources_give_by_what_they_have)
     expect_taken(even, 2, 7, (const size_t[]){ 4, 3 });
     expect_taken(even, 2, 100, (const size_t[]){ 51, 49 });
 }
-END_TEST
 
-START_TEST(all_wanted_slots_are_found_where_there_are_so_many)
+TEST(all_wanted_slots_are_found_where_there_are_so_many)
 {
     static const size_t counts[] = { 8000, 8000, 384 };
     expect_taken(counts, 3, 100, (const size_t[]){ 49, 49, 2 }); /* valkey-cli finds 99 */
@@ -131,16 +127,4 @@ START_TEST(all_wanted_slots_are_found_where_there_are_so_many)
     expect_taken(small, 3, 0, (const size_t[]){ 0, 0, 0 });
     static const size_t nothing[] = { 0, 0 };
     expect_taken(nothing, 2, 5, (const size_t[]){ 0, 0 });
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("cluster_balance");
-    tcase_add_loop_test(tests, moves_are_those_of_valkey_cli, 0, (int)COUNT_OF(rebalances));
-    tcase_add_test(tests, every_plan_ends_in_balance);
-    tcase_add_test(tests, an_error_is_a_part_of_what_one_has);
-    tcase_add_test(tests, sources_give_by_what_they_have);
-    tcase_add_test(tests, all_wanted_slots_are_found_where_there_are_so_many);
-    return suite_run("tools/cluster_balance", tests);
 }

@@ -3,7 +3,7 @@
 #include "tools/cluster/layout.h"
 
 #include "base/memory.h"
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 #define NODES_MAX 64
 
@@ -48,7 +48,7 @@ static void expect_plan(const struct plan *plan)
     layout_fini(&layout);
 }
 
-START_TEST(plans_are_those_of_valkey_cli)
+TEST(plans_are_those_of_valkey_cli)
 {
     static const struct plan plans[] = {
         { "aaa", 0, "0 1 2", "" },
@@ -61,9 +61,8 @@ START_TEST(plans_are_those_of_valkey_cli)
     };
     for (size_t i = 0; i < COUNT_OF(plans); ++i) expect_plan(&plans[i]);
 }
-END_TEST
 
-START_TEST(every_slot_goes_to_one_primary)
+TEST(every_slot_goes_to_one_primary)
 {
     static const char nodes[] = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
     for (size_t count = 1; count <= NODES_MAX; ++count) {
@@ -81,9 +80,8 @@ START_TEST(every_slot_goes_to_one_primary)
         layout_fini(&layout);
     }
 }
-END_TEST
 
-START_TEST(every_node_has_a_part)
+TEST(every_node_has_a_part)
 {
     static const char nodes[] = "abcabcabcabcabcabcabcabcabcabc";
     for (size_t count = 1; count < sizeof(nodes); ++count) {
@@ -96,9 +94,8 @@ START_TEST(every_node_has_a_part)
         }
     }
 }
-END_TEST
 
-START_TEST(an_exchange_parts_replicas_from_their_primaries)
+TEST(an_exchange_parts_replicas_from_their_primaries)
 {
     struct layout layout = layout_of("abcabca", 1);
     ck_assert_uint_eq(layout.extra_count, 1);
@@ -107,11 +104,10 @@ START_TEST(an_exchange_parts_replicas_from_their_primaries)
     ck_assert_uint_eq(layout_cost(&layout), 0);
     layout_fini(&layout);
 }
-END_TEST
 
 /* Two hosts cannot separate a primary and two replicas. The replicas share a host, which costs
  * less. */
-START_TEST(replicas_share_a_host_rather_than_that_of_their_primary)
+TEST(replicas_share_a_host_rather_than_that_of_their_primary)
 {
     struct layout layout = layout_of("aaaabbaab", 2);
     layout_improve(&layout);
@@ -133,16 +129,4 @@ START_TEST(replicas_share_a_host_rather_than_that_of_their_primary)
     ck_assert_uint_eq(layout_shared_primaries(&layout), shared);
     ck_assert_uint_eq(layout_cost(&layout), cost);
     layout_fini(&layout);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("cluster_layout");
-    tcase_add_test(tests, plans_are_those_of_valkey_cli);
-    tcase_add_test(tests, every_slot_goes_to_one_primary);
-    tcase_add_test(tests, every_node_has_a_part);
-    tcase_add_test(tests, an_exchange_parts_replicas_from_their_primaries);
-    tcase_add_test(tests, replicas_share_a_host_rather_than_that_of_their_primary);
-    return suite_run("tools/cluster_layout", tests);
 }

@@ -1,5 +1,5 @@
 /* The plan of --cluster recover, for one shard in consensus mode whose primary is absent. */
-#include "lib/suite.h"
+#include "lib/unit.h"
 #include "tools/cluster/recover_plan.h"
 
 static struct recover_node nodes[3];
@@ -26,6 +26,8 @@ static void tear_down(void)
     recover_plan_fini(&plan);
 }
 
+TEST_FIXTURE(set_up, tear_down);
+
 static const struct recover_plan *plan_again(void)
 {
     recover_plan_fini(&plan);
@@ -33,7 +35,7 @@ static const struct recover_plan *plan_again(void)
     return &plan;
 }
 
-START_TEST(a_later_history_beats_a_higher_offset_unless_it_has_diverged)
+TEST(a_later_history_beats_a_higher_offset_unless_it_has_diverged)
 {
     ck_assert_ptr_eq(plan_again()->shards->best, &nodes[2]);
     nodes[1].position.history_id[0] = 'b';
@@ -42,9 +44,8 @@ START_TEST(a_later_history_beats_a_higher_offset_unless_it_has_diverged)
     nodes[1].position.has_diverged = true;
     ck_assert_ptr_eq(plan_again()->shards->best, &nodes[2]);
 }
-END_TEST
 
-START_TEST(absent_nodes_must_be_named_only_without_a_quorum)
+TEST(absent_nodes_must_be_named_only_without_a_quorum)
 {
     ck_assert(!plan_again()->needs_stopped);
     nodes[1].has_quorum = nodes[2].has_quorum = false;
@@ -53,9 +54,8 @@ START_TEST(absent_nodes_must_be_named_only_without_a_quorum)
     nodes[2].is_missed = true;
     ck_assert_int_eq(plan_again()->obstacle, RECOVER_NETWORK_CUT);
 }
-END_TEST
 
-START_TEST(a_node_that_loads_or_that_others_hear_is_not_given_up)
+TEST(a_node_that_loads_or_that_others_hear_is_not_given_up)
 {
     nodes[2].is_loading = true;
     ck_assert_int_eq(plan_again()->obstacle, RECOVER_NODE_LOADS);
@@ -63,15 +63,4 @@ START_TEST(a_node_that_loads_or_that_others_hear_is_not_given_up)
     nodes[2].is_heard = true;
     ck_assert_int_eq(plan_again()->obstacle, RECOVER_NODE_RUNS);
     ck_assert_ptr_eq(plan.obstacle_node, &nodes[2]);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("recover plan");
-    tcase_add_checked_fixture(tests, set_up, tear_down);
-    tcase_add_test(tests, a_later_history_beats_a_higher_offset_unless_it_has_diverged);
-    tcase_add_test(tests, absent_nodes_must_be_named_only_without_a_quorum);
-    tcase_add_test(tests, a_node_that_loads_or_that_others_hear_is_not_given_up);
-    return suite_run("recover plan", tests);
 }

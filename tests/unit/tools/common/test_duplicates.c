@@ -1,9 +1,9 @@
 /* Tests the search for keys that snapshots have twice, also beyond what fits into its memory. */
 #include "tools/common/duplicates.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 
-START_TEST(a_key_is_the_same_only_in_the_same_database)
+TEST(a_key_is_the_same_only_in_the_same_database)
 {
     struct duplicates *duplicates = duplicates_create(0);
     struct duplicates_found found;
@@ -21,10 +21,9 @@ START_TEST(a_key_is_the_same_only_in_the_same_database)
     ck_assert(!duplicates_is_key(duplicates, &found, 1, BYTES("key")));
     duplicates_destroy(duplicates);
 }
-END_TEST
 
 /* Each bucket has two blocks in the file, and takes several rounds with a table of this size. */
-START_TEST(all_copies_are_found_among_more_keys_than_the_memory_holds)
+TEST(all_copies_are_found_among_more_keys_than_the_memory_holds)
 {
     struct duplicates *duplicates = duplicates_create(256);
     struct duplicates_found found;
@@ -35,13 +34,4 @@ START_TEST(all_copies_are_found_among_more_keys_than_the_memory_holds)
     ck_assert_int_eq(duplicates_find(duplicates, &found), ERR_NONE);
     ck_assert_uint_eq(found.count, 6000);
     duplicates_destroy(duplicates);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("duplicates");
-    tcase_add_test(tests, a_key_is_the_same_only_in_the_same_database);
-    tcase_add_test(tests, all_copies_are_found_among_more_keys_than_the_memory_holds);
-    return suite_run("tools/common/duplicates", tests);
 }

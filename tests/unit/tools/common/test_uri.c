@@ -1,7 +1,7 @@
 /* Tests the URI parser with the forms that applications use. */
 #include "tools/common/uri.h"
 
-#include "lib/suite.h"
+#include "lib/unit.h"
 
 /* clang-format off */
 static const struct {
@@ -17,7 +17,7 @@ static const struct {
 };
 /* clang-format on */
 
-START_TEST(every_part_is_found)
+TEST_LOOP(every_part_is_found, 0, COUNT_OF(rows))
 {
     struct uri uri;
     ck_assert_ptr_null(uri_read(&uri, bytes_text(rows[_i].text)));
@@ -28,9 +28,8 @@ START_TEST(every_part_is_found)
     ck_assert_int_eq(uri.database, rows[_i].database);
     uri_fini(&uri);
 }
-END_TEST
 
-START_TEST(what_would_lead_elsewhere_is_refused)
+TEST(what_would_lead_elsewhere_is_refused)
 {
     static const char *const texts[] = {
         "http://a",     "redis://a/4294967296", "redis://a/-1",      "redis://a/1?x",
@@ -41,13 +40,4 @@ START_TEST(what_would_lead_elsewhere_is_refused)
         ck_assert_msg(uri_read(&uri, bytes_text(texts[i])) != NULL, "%s", texts[i]);
         uri_fini(&uri);
     }
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tests = tcase_create("uri");
-    tcase_add_loop_test(tests, every_part_is_found, 0, COUNT_OF(rows));
-    tcase_add_test(tests, what_would_lead_elsewhere_is_refused);
-    return suite_run("tools/uri", tests);
 }
