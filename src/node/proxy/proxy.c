@@ -68,6 +68,41 @@ static void client_create(struct node *node, struct session *session)
         (struct interception){ .by = &interceptor, .state = client, .origin = ORIGIN_PROXY_PORT };
 }
 
+static void send_clients_away(struct node *node, const char *why)
+{
+    struct proxy *proxy = node->proxy;
+    bool is_new = proxy->why_closed == NULL && why != NULL;
+    proxy->why_closed = why;
+    if (!is_new) return;
+    if (proxy->client_count > 0)
+        log_notice("Closing %zu clients of proxy-port: %s", proxy->client_count, why);
+    LIST_EACH(&proxy->clients, struct proxy_client, client, in_proxy)
+    forward_make_due(node, client);
+}
+
+static const char *why_in_doubt(const struct node *node)
+{
+    if (!node->has_begun) return "this node is loading its data";
+    struct group_view group;
+    cluster_group_view(node->cluster, &group);
+    if (group.mode != MODE_CONSENSUS) return "proxy-port needs a cluster in consensus mode";
+    if (!group.is_member || cluster_has_removed_me(node->cluster))
+        return "this node is not a member of the cluster";
+    return group.has_quorum ? NULL : "this node has no quorum";
+}
+
+/* A node that is cut off hears of no failover. After a lasting doubt it lets its clients go, so
+ * that they can try another node. */
+static void review_quorum(struct node *node)
+{
+    struct proxy *proxy = node->proxy;
+    const char *why = why_in_doubt(node);
+    if (why == NULL || proxy->doubted_ms == 0)
+        proxy->doubted_ms = why != NULL ? node->clock.now_ms : 0;
+    if (why != NULL && node->clock.now_ms - proxy->doubted_ms < proxy_timeout_ms(node)) why = NULL;
+    if (!node->is_stopping) send_clients_away(node, why);
+}
+
 static void refuse_client(struct node *node, struct session *session, const char *error,
                           const char *reason)
 {
@@ -83,6 +118,8 @@ static void proxy_accepted(struct node *node, struct link *link)
                   &(struct primary_client){ .greeting = BYTES_EMPTY, .users = BYTES_EMPTY });
     struct session *session = link->session;
     if (session->close != SESSION_STAYS) return;
+    /* The doubt may have ended since the last cron, and CLUSTER INFO already says so. */
+    if (proxy->why_closed != NULL && node->cluster != NULL) review_quorum(node);
     /* If clients took all connections, none of them could open a hop. */
     if ((int64_t)proxy->client_count >= node->config->maxclients - node->config->maxclients / 4)
         refuse_client(node, session, error_proxy_full, "");
@@ -134,18 +171,6 @@ static void make_room(struct node *node)
     }
 }
 
-static void send_clients_away(struct node *node, const char *why)
-{
-    struct proxy *proxy = node->proxy;
-    bool is_new = proxy->why_closed == NULL && why != NULL;
-    proxy->why_closed = why;
-    if (!is_new) return;
-    if (proxy->client_count > 0)
-        log_notice("Closing %zu clients of proxy-port: %s", proxy->client_count, why);
-    LIST_EACH(&proxy->clients, struct proxy_client, client, in_proxy)
-    forward_make_due(node, client);
-}
-
 static void proxy_before_clients(struct node *node)
 {
     struct proxy *proxy = node->proxy;
@@ -157,29 +182,6 @@ static void proxy_before_clients(struct node *node)
         if (session->close == SESSION_STAYS) served_adopt(node, session, trust);
     if (node->is_stopping) send_clients_away(node, "this node is stopping");
     settle_clients(node);
-}
-
-static const char *why_in_doubt(const struct node *node)
-{
-    if (!node->has_begun) return "this node is loading its data";
-    struct group_view group;
-    cluster_group_view(node->cluster, &group);
-    if (group.mode != MODE_CONSENSUS) return "proxy-port needs a cluster in consensus mode";
-    if (!group.is_member || cluster_has_removed_me(node->cluster))
-        return "this node is not a member of the cluster";
-    return group.has_quorum ? NULL : "this node has no quorum";
-}
-
-/* A node that is cut off hears of no failover. After a lasting doubt it lets its clients go, so
- * that they can try another node. */
-static void review_quorum(struct node *node)
-{
-    struct proxy *proxy = node->proxy;
-    const char *why = why_in_doubt(node);
-    if (why == NULL || proxy->doubted_ms == 0)
-        proxy->doubted_ms = why != NULL ? node->clock.now_ms : 0;
-    if (why != NULL && node->clock.now_ms - proxy->doubted_ms < proxy_timeout_ms(node)) why = NULL;
-    if (!node->is_stopping) send_clients_away(node, why);
 }
 
 static void proxy_cron(struct node *node)
