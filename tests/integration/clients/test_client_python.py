@@ -24,7 +24,9 @@ class PythonRedis(eirtest.TestCase):
         eirtest.wait_until(lambda: server.call("GET", "key"))
         with redis.Redis(port=server.port, host="127.0.0.1") as client:
             info = client.info("everything")
-        self.assertEqual(info["availability_zone"], "rack=1;left")
+        self.assertEqual(server.client().info("server")["availability_zone"], "rack=1;left")
+        # Newer releases of the library cut any text at an equal sign. It stays one pair.
+        self.assertIn(info["availability_zone"], ("rack=1;left", {"rack": "1;left"}))
         causes = [info[name]["cause"] for name in info if name.startswith("eir_slow_turns_")]
         self.assertIn("cluster; replication and timers", causes)
 
