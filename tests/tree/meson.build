@@ -27,8 +27,6 @@ test('tree/figures', python, args: [files('test_figures.py')], suite: 'tree', en
 test('tree/old_files', python, args: [files('../../tools/lint'), 'list'], suite: 'tree', env: tree_env)
 
 lint = [files('../../tools/lint'), '--build', meson.project_build_root()]
-last_release = run_command('bash', '-c', '. "$0" && echo "${releases[-1]}"',
-  files('../../tools/prepare'), check: true).stdout().strip()
 # The marks, and the arguments.
 foreach name, run : {
   'changed': [['short', 'quick'], '--since=HEAD~1'],
@@ -37,9 +35,9 @@ foreach name, run : {
   'shellcheck': [[], 'shellcheck'],
   'actionlint': ['long', 'actionlint'],
   'mypy': ['long', 'mypy'],
-  'clang-tidy': ['long', ['--no-analyzer', 'clang-tidy']],
-  'analyzer': ['long', ['--since', last_release, 'clang-tidy']],
-  'analyzer-everywhere': ['soak', 'clang-tidy'],
+  'clang-tidy': ['long', 'clang-tidy'],
+  'analyzer': ['long', 'analyzer'],
+  'analyzer-everywhere': ['soak', ['--everywhere', 'analyzer']],
 }
   test('lint/' + name, python, args: [lint, run[1]], suite: ['lint', run[0]], env: tree_env,
     timeout: 1200)

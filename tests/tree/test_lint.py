@@ -8,6 +8,7 @@ import unittest
 
 LINT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools", "lint")
 LIST = "tests/tree/old_files.txt"
+BASE = "tests/tree/analyzer_base.txt"
 FAULTY = '"""A file."""\nimport os\n'
 
 
@@ -25,8 +26,8 @@ class Lint(unittest.TestCase):
                 file.write(text)
 
     def git(self, *words):
-        subprocess.run(["git", "-c", "user.name=a", "-c", "user.email=a", *words], cwd=self.root,
-                       check=True, capture_output=True)
+        return subprocess.run(["git", "-c", "user.name=a", "-c", "user.email=a", *words], text=True,
+                              cwd=self.root, check=True, capture_output=True).stdout
 
     def lint(self, *words):
         """(status, lines)"""
@@ -96,12 +97,44 @@ class Lint(unittest.TestCase):
         self.write({"src/a.c": '#include "a.h"\nint f(int a) { return a / N; }\n', LIST: "",
                     "src/a.h": "#define N 1\n", "build/compile_commands.json": json.dumps([row]),
                     ".clang-tidy": "Checks: clang-analyzer-core.*\n"})
-        words = "--build", os.path.join(self.root, "build"), "clang-tidy"
+        words = "--build", os.path.join(self.root, "build"), "analyzer"
         self.assertEqual(self.lint(*words), (0, []))
         self.assertEqual(len(os.listdir(os.path.join(self.root, "build/clang-tidy-clean"))), 1)
         self.write({"src/a.h": "#define N 0\n"})
         self.assertEqual([self.lint(*words)[0] for _ in range(2)], [1, 1])
 
+    @unittest.skipUnless(shutil.which("clang-tidy"), "clang-tidy is not installed")
+    def test_the_base_of_the_analyzer_moves_only_after_a_clean_run(self):
+        good, bad = "int f(int a) { return a; }\n", "int f(int a) { return a / 0; }\n"
+        rows = [{"directory": self.root, "file": path, "command": "cc -w -o a.o -c " + path}
+                for path in ("src/a.c", "src/b.c")]
+
+        def commit(files):
+            self.write(files)
+            self.git("add", ".")
+            self.git("commit", "-m", "change")
+            return self.git("rev-parse", "HEAD")
+
+        def analyze(*words):
+            status, _ = self.lint("--build", os.path.join(self.root, "build"), *words, "analyzer")
+            with open(os.path.join(self.root, BASE), encoding="utf-8") as file:
+                return status, file.read()
+        self.git("init")
+        first = commit({"src/a.c": bad, "src/b.c": good, LIST: "", BASE: "unknown",
+                        ".gitignore": "build", "build/compile_commands.json": json.dumps(rows),
+                        ".clang-tidy": "Checks: clang-analyzer-core.*\n"})
+        self.assertEqual(analyze("--record"), (1, "unknown"))
+        commit({BASE: first})
+        self.assertEqual([analyze("--record"), analyze("--everywhere")], [(0, first), (1, first)])
+        commit({"src/b.c": bad})
+        self.assertEqual(analyze("--record"), (1, first))
+        self.write({"src/b.c": good + "\n"})
+        self.assertEqual(analyze("--record"), (0, first))  # HEAD still has the finding
+        second = commit({})
+        self.assertEqual([analyze(), analyze("--record")], [(0, first), (0, second)])
+        commit({".clang-tidy": "Checks: clang-analyzer-*\n"})
+        self.assertEqual(analyze(), (1, second))
+
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)  # the summary reads why a case was skipped
