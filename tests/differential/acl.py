@@ -149,7 +149,7 @@ def main() -> int:
     parser.add_argument("--users", type=int, default=150)
     arguments = parser.parse_args()
     if not eirtest.peer("valkey-server"):
-        print("skipped: EIR_PEER is not set")
+        print("there is no Valkey")
         return eirtest.SKIPPED
     ours, theirs = eirtest.Server(), eirtest.Server(eirtest.peer("valkey-server"))
     try:

@@ -325,7 +325,7 @@ def main():
     is_clustered = arguments.settings == "cluster"
     if not arguments.ours:
         if not eirtest.peer("valkey-server"):
-            print("skipped: EIR_PEER is not set")
+            print("there is no Valkey")
             return eirtest.SKIPPED
         # So often a second Valkey looks whose wait is over.
         options = dict(streams.SETTINGS[arguments.settings], hz=100)

@@ -295,7 +295,7 @@ def main():
     parser.add_argument("--keep-going", action="store_true", help="don't stop at a difference")
     arguments = parser.parse_args()
     if not eirtest.peer("valkey-server"):
-        print("skipped: EIR_PEER is not set")
+        print("there is no Valkey")
         return eirtest.SKIPPED
     # A stalled machine must not look like a failure.
     cluster = proxies.add_ports(eirtest.Cluster(

@@ -173,7 +173,7 @@ def main() -> int:
     differential.add_member_argument(parser)
     arguments = parser.parse_args()
     if not eirtest.peer("valkey-server"):
-        print("skipped: EIR_PEER is not set")
+        print("there is no Valkey")
         return eirtest.SKIPPED
     servers = differential.start_pair_of(arguments, {})
     try:

@@ -2,11 +2,13 @@
 
 A meson test is a program with several cases in it: where its output says how many there were
 (Check, unittest), those are counted, else the program counts as one. Prints a line for each suite,
-the ten slowest tests, those that passed only when they were repeated, and, last,
-"N passed, N failed, N skipped"; exits with 1 when anything failed or nothing ran.
+the ten slowest tests, why tests were skipped and how to get them, those that passed only when they
+were repeated, and, last, "N passed, N failed, N skipped".
+Exits with 1 when anything failed or nothing ran.
 With --allowed-skips, a skipped test or case that FILE does not list counts as failed.
 """
 import argparse
+import collections
 import fnmatch
 import json
 import os
@@ -14,6 +16,21 @@ import re
 import sys
 
 PASSED, FAILED, SKIPPED = 0, 1, 2
+INSTALL = "run `tools/test --install` as root"
+# What to do about a skip: the first row whose pattern is found in its message.
+REMEDIES = [
+    ("sanitizer|no such options", "use a build without sanitizers"),
+    ("exporter", "install the package prometheus-redis-exporter"),
+    (r"\bRedis\b", "put micromamba on the PATH, or name a directory with Redis 8.8 in EIR_REDIS"),
+    ("Valkey|EIR_FRAMEWORKS|EIR_SENTINEL", "run as root, with access to Debian's packages"),
+    ("earlier release|history", "run `tools/test --all` in a clone with the whole history"),
+    ("helm|actionlint", "put micromamba on the PATH, and " + INSTALL),
+    ("installed|missing|debhelper|flake8|there is no|filters", INSTALL),
+    ("root|namespaces|networks|mounted|sockets of a child",
+     "run as root; in a container, a privileged one"),
+    ("other user", "move the checkout to a directory that every user may read"),
+    ("", "use a machine that has what they need"),
+]
 
 
 def count_check(text):
@@ -81,21 +98,42 @@ def read_allowed_skips(path):
     return [tuple(field.strip() for field in line.split("|", 2)) for line in lines]
 
 
+def skips_of(entry):
+    """(case, message) of each skip. Only eirtest.main() names its skipped cases; for the others the
+    case is None, and the message is that of unittest, or else the last line of the output."""
+    output = (entry.get("stdout", "") + "\n" + entry.get("stderr", "")).strip()
+    named = re.findall(r"^Skipped (\S+): (.*)", output, re.M)
+    missing = count(entry)[SKIPPED] - len(named)
+    messages = re.findall(r"\.\.\. skipped ['\"](.*)['\"]$", output, re.M) if not named else []
+    messages += [output.rpartition("\n")[2]] * missing
+    return named + [(None, message) for message in messages[:max(missing, 0)]]
+
+
 def unlisted_skips(entry, folder, allowed):
-    """One text for each skip that is not allowed. Only eirtest.main() names its skipped cases; a
-    skip without a name is never allowed."""
-    named = re.findall(r"^Skipped (\S+): (.*)", entry.get("stdout", ""), re.M)
+    """One text for each skip that is not allowed. A skip without a name is never allowed."""
     build = os.path.basename(os.path.normpath(folder))
-    found = ["%s: %s" % skip for skip in named
-             if not any(all(map(fnmatch.fnmatchcase, (build, *skip), row)) for row in allowed)]
-    output = (entry.get("stdout", "") + entry.get("stderr", "")).strip()
-    return found + [output.rpartition("\n")[2]] * (count(entry)[SKIPPED] - len(named))
+    return ["%s: %s" % (case, message) if case else message for case, message in skips_of(entry)
+            if not case or not any(all(map(fnmatch.fnmatchcase, (build, case, message), row))
+                                   for row in allowed)]
+
+
+def explain_skips(messages):
+    """Lines: each remedy, with the messages that it answers and how often they came."""
+    by_remedy = collections.defaultdict(collections.Counter)
+    for message in messages:
+        remedy = next(remedy for pattern, remedy in REMEDIES if re.search(pattern, message))
+        by_remedy[remedy][message.removeprefix("skipped: ")] += 1
+    lines = []
+    for remedy, reasons in sorted(by_remedy.items()):
+        lines.append("Skipped; to get them, %s:" % remedy)
+        lines += ["%9d  %s" % (number, reason) for reason, number in reasons.most_common()]
+    return lines
 
 
 def summarize(folders, allowed_skips=None):
     """(lines to print, exit status)"""
     total, suites, broken = [0, 0, 0], {}, []
-    flaky, times = [], []
+    flaky, times, skips = [], [], []
     for folder in folders:
         for entry in read(folder):
             counts = count(entry)
@@ -104,6 +142,7 @@ def summarize(folders, allowed_skips=None):
             elif entry.get("is_repetition"):
                 flaky.append("%s in %s" % (entry["name"], folder))
             times.append((entry.get("duration", 0), entry["name"].partition(" / ")[2]))
+            skips += [message for _, message in skips_of(entry)]
             if allowed_skips is not None:
                 for skip in unlisted_skips(entry, folder, allowed_skips):
                     counts[SKIPPED] = max(counts[SKIPPED] - 1, 0)
@@ -115,6 +154,7 @@ def summarize(folders, allowed_skips=None):
                 total[index] += number
                 suite[index] += number
     lines = ["The slowest tests:"] + ["%7.1f s  %s" % row for row in sorted(times)[:-11:-1]]
+    lines += explain_skips(skips)
     lines += ["%-12s %d passed, %d failed, %d skipped" % (name, *counts)
               for name, counts in sorted(suites.items())]
     lines += ["flaky: %s ran out of time, and passed alone" % line for line in flaky]

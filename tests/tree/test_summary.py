@@ -68,6 +68,18 @@ class Summary(unittest.TestCase):
         self.assertEqual(last_line(named), failed)
         self.assertEqual(last_line("", ("*", "*", "*")), failed)
 
+    def test_the_summary_says_why_tests_were_skipped_and_how_to_get_them(self):
+        ran = "Ran 3 tests in 1s\n\nOK (skipped=%d)\n"
+        lines, _ = self.summarize([
+            {"name": "a", "result": "OK", "stdout": ran % 2 + "Skipped A.a: skipped: needs root\n"
+                                                              "Skipped A.b: there is no Redis\n"},
+            {"name": "b", "result": "OK", "stdout": "test_a ... skipped 'needs root'\n" + ran % 1},
+            {"name": "c", "result": "SKIP", "stdout": "skipped: zsh is not installed\n"}])
+        text = "\n".join(lines)
+        self.assertRegex(text, r"to get them, run as root.*:\n +2  needs root\n")
+        self.assertRegex(text, r"to get them, .*EIR_REDIS:\n +1  there is no Redis\n")
+        self.assertRegex(text, r"to get them, .*--install.*:\n +1  zsh is not installed\n")
+
     def test_a_skipped_program_is_a_failure(self):
         entries = [{"name": "a", "result": "OK"}, {"name": "b", "result": "SKIP"}]
         self.assertEqual(self.summarize(entries)[1], 0)
