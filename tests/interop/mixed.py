@@ -10,7 +10,8 @@ from eirtest import wait_until
 from resp_client import ClusterClient, ReplyError
 
 EIR, VALKEY, RELEASED, SECOND_RELEASE = "eir", "valkey", "released", "second release"
-THIRD_RELEASE = "third release"
+THIRD_RELEASE, FOURTH_RELEASE = "third release", "fourth release"
+RELEASES = (RELEASED, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE)
 
 # Long enough that no node of a busy machine is taken for dead, short enough for Valkey's elections.
 NODE_TIMEOUT_MS = 4000
@@ -35,16 +36,13 @@ EXPECTED_WARNINGS = [
 
 
 def program_of(kind):
-    programs = {EIR: eirtest.eir_server, VALKEY: lambda: eirtest.peer("valkey-server"),
-                RELEASED: eirtest.released_server,
-                SECOND_RELEASE: lambda: eirtest.released_server(2),
-                THIRD_RELEASE: lambda: eirtest.released_server(3)}
-    return programs[kind]()
+    if kind in RELEASES:
+        return eirtest.released_server(RELEASES.index(kind) + 1)
+    return {EIR: eirtest.eir_server(), VALKEY: eirtest.peer("valkey-server")}[kind]
 
 
 def kind_of(server):
-    return next(kind for kind in (EIR, VALKEY, RELEASED, SECOND_RELEASE, THIRD_RELEASE)
-                if program_of(kind) == server.program)
+    return next(kind for kind in (EIR, VALKEY, *RELEASES) if program_of(kind) == server.program)
 
 
 def cli(*words, seconds=60.0, typed=""):

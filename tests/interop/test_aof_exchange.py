@@ -115,8 +115,7 @@ class Rolling(mixed_stories.InPlace):
     def test_from_valkey_and_back(self):
         self.assertEqual(self.roll(VALKEY, [EIR, VALKEY]), [0] * 6)
 
-    @eirtest.needs_released
-    @eirtest.long
+    @eirtest.needs_release(1)
     def test_from_the_first_release_and_back_and_past_the_aof_that_it_ignored(self):
         self.assertEqual(self.roll(RELEASED, [EIR, RELEASED, EIR]), [1] * 6)
 

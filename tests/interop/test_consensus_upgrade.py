@@ -75,14 +75,12 @@ class Valkey(WithOlder):
     old = VALKEY
 
 
-@eirtest.needs_released
-@eirtest.long
+@eirtest.needs_release(1)
 class First(WithRelease):
     old = RELEASED
 
 
-@eirtest.needs_released
-@eirtest.long
+@eirtest.needs_release(2)
 class Second(WithRelease):
     old = SECOND_RELEASE
 

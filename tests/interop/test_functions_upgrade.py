@@ -17,7 +17,7 @@ def wait_acknowledged(primary):
         assert client.call("WAIT", 1, 0) == 1
 
 
-@eirtest.needs_released
+@eirtest.needs_release(1)
 class Upgrade(mixed_stories.InPlace):
     seeds = {}
 

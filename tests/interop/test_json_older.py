@@ -165,7 +165,7 @@ class Valkey(Older, eirtest.TestCase):
         wait_until(lambda: not is_linked(older), 20)
 
 
-@eirtest.needs_released
+@eirtest.needs_release(3)
 class ThirdRelease(Older, eirtest.TestCase):
     NOT_ELECTED = "this replica has not completed a sync"
 

@@ -6,7 +6,7 @@ from cluster_cli import node_id, place
 
 
 @eirtest.needs_peer
-@eirtest.needs_released
+@eirtest.needs_release(1, 2)
 class Mixed(eirtest.TestCase):
     def test_valkey_and_the_releases_are_named_as_missing(self):
         programs = [eirtest.eir_server(), eirtest.peer("valkey-server"),

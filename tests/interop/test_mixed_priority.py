@@ -8,7 +8,7 @@ import eirtest  # noqa: E402
 import voters  # noqa: E402
 
 
-@eirtest.needs_released
+@eirtest.needs_release(3)
 class Priority(voters.VotersCase):
     def fail_over(self, cluster, primary):
         """Prefers the highest id, which would come last. Returns the winner, and all by id."""

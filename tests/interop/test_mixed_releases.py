@@ -5,14 +5,15 @@ import pathlib
 import eirtest
 import mixed_stories
 import voters
-from mixed import (EIR, RELEASED, SECOND_RELEASE, THIRD_RELEASE, fill, info, kind_of,
-                   place, program_of, wait_agreed)
+from mixed import (EIR, FOURTH_RELEASE, RELEASED, RELEASES, SECOND_RELEASE, THIRD_RELEASE, fill,
+                   info, kind_of, place, program_of, wait_agreed)
 from slot_moves import Appender, move, reshard
 
 
 class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
     """What holds for every release; a subclass names one."""
     old = None
+    has_consensus = False  # and it proves the password on the bus
 
     def test_released_voters_elect_a_replica_of_today(self):
         self.kill_and_return([self.old, self.old, self.old], EIR)
@@ -45,7 +46,7 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
     def test_a_released_cluster_is_upgraded_node_by_node(self):
         cluster = self.start_cluster(shards=3, replicas=1, programs=[program_of(self.old)])
         self.there_and_back(cluster.nodes, [EIR])
-        self.assertEqual(set(map(voters.is_on, cluster.nodes)), {self.old == THIRD_RELEASE})
+        self.assertEqual(set(map(voters.is_on, cluster.nodes)), {self.has_consensus})
 
     def test_a_cluster_with_a_password_is_upgraded_node_by_node(self):
         cluster = self.start_cluster(shards=3, replicas=1, programs=[program_of(self.old)],
@@ -67,7 +68,7 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
         self._servers += cluster.nodes
         for node in cluster.nodes:
             node.require("sesame")
-            if self.old != THIRD_RELEASE:
+            if not self.has_consensus:
                 node.options["cluster-seeds"] = tuple(map(place, cluster.nodes))
         wait_agreed(cluster.start().nodes, 4)
 
@@ -88,14 +89,16 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
         self.assertEqual(eirtest.owned_slots(new.client()) & {0, 1, 2}, {0, 1})
 
 
-# The older releases always have a rolling upgrade and a failover.
-older = eirtest.long_except("test_a_released_cluster_is_upgraded_node_by_node",
-                            "test_a_cluster_with_a_password_is_upgraded_node_by_node",
-                            "test_released_voters_elect_a_replica_of_today")
+def older(*own_cases):
+    """In CI an older release has rolling upgrades, a failover each way, and its own cases."""
+    return eirtest.soak_except("test_a_released_cluster_is_upgraded_node_by_node",
+                               "test_a_cluster_with_a_password_is_upgraded_node_by_node",
+                               "test_released_voters_elect_a_replica_of_today",
+                               "test_voters_of_today_elect_a_released_replica", *own_cases)
 
 
-@eirtest.needs_released
-@older
+@eirtest.needs_release(1)
+@older("test_a_zone_that_the_first_release_cannot_read_parts_nobody")
 class First(WithRelease):
     old = RELEASED
 
@@ -133,38 +136,14 @@ class WithAtomicMoves(WithRelease):
         self.assertEqual((writer.audit(), writer.errors), ((0, 0), {"MOVED"}))
 
 
-@eirtest.needs_released
-@older
+@eirtest.needs_release(2)
+@older()
 class Second(WithAtomicMoves):
     old = SECOND_RELEASE
 
 
-@eirtest.needs_released
-class Third(WithAtomicMoves):
-    old = THIRD_RELEASE
-
-    def test_nodes_of_all_versions_form_a_cluster_by_their_seeds(self):
-        kinds = [EIR, RELEASED, SECOND_RELEASE, THIRD_RELEASE]
-        cluster = self.start_cluster(programs=[program_of(kind) for kind in kinds])
-        wait_agreed(cluster.nodes, 6)
-        fill(cluster.nodes)
-
-    def test_its_cluster_goes_on_preferring_replicas_and_can_be_taken_back(self):
-        option = "cluster-voter-preference"
-        cluster = self.start_cluster(shards=1, replicas=2, repl_diskless_sync_delay=0,
-                                     programs=[program_of(self.old)])
-        node = cluster.replicas_of(cluster.primary_of(0))[0]
-        path = pathlib.Path(node.folder, "node.conf")
-        path.touch()
-        node.words = [str(path), *node.arguments()]
-        self.change(cluster.nodes, node, EIR)
-        self.assertEqual(node.call("CONFIG", "GET", option)[1], b"replicas")
-        node.call("CONFIG", "REWRITE")
-        self.assertNotIn(option, path.read_text())
-        node.call("CONFIG", "SET", option, "primaries")
-        self.change(cluster.nodes, node, self.old)
-        self.change(cluster.nodes, node, EIR)
-        self.assertEqual(node.call("CONFIG", "GET", option)[1], b"primaries")
+class WithConsensus(WithAtomicMoves):
+    has_consensus = True
 
     def roll_with_a_crash(self, shards, replicas):
         """In each direction a primary crashes when only the replicas have been changed."""
@@ -216,7 +195,42 @@ class Third(WithAtomicMoves):
         self.replace_the_only(EIR, self.old)
 
 
-del WithRelease, WithAtomicMoves  # or unittest would run them without a release
+@eirtest.needs_release(3)
+@older("test_its_cluster_goes_on_preferring_replicas_and_can_be_taken_back",
+       "test_one_shard_is_upgraded_and_taken_back_with_a_crash_halfway")
+class Third(WithConsensus):
+    old = THIRD_RELEASE
+
+    def test_its_cluster_goes_on_preferring_replicas_and_can_be_taken_back(self):
+        option = "cluster-voter-preference"
+        cluster = self.start_cluster(shards=1, replicas=2, repl_diskless_sync_delay=0,
+                                     programs=[program_of(self.old)])
+        node = cluster.replicas_of(cluster.primary_of(0))[0]
+        path = pathlib.Path(node.folder, "node.conf")
+        path.touch()
+        node.words = [str(path), *node.arguments()]
+        self.change(cluster.nodes, node, EIR)
+        self.assertEqual(node.call("CONFIG", "GET", option)[1], b"replicas")
+        node.call("CONFIG", "REWRITE")
+        self.assertNotIn(option, path.read_text())
+        node.call("CONFIG", "SET", option, "primaries")
+        self.change(cluster.nodes, node, self.old)
+        self.change(cluster.nodes, node, EIR)
+        self.assertEqual(node.call("CONFIG", "GET", option)[1], b"primaries")
+
+
+@eirtest.needs_release(4)
+class Fourth(WithConsensus):
+    old = FOURTH_RELEASE
+
+    @eirtest.needs_release(1, 2, 3)
+    def test_nodes_of_all_versions_form_a_cluster_by_their_seeds(self):
+        cluster = self.start_cluster(programs=[program_of(kind) for kind in (EIR, *RELEASES)])
+        wait_agreed(cluster.nodes, 6)
+        fill(cluster.nodes)
+
+
+del WithRelease, WithAtomicMoves, WithConsensus  # or unittest would run them without a release
 
 if __name__ == "__main__":
     eirtest.main()

@@ -14,7 +14,7 @@ def values(server):
 
 
 @eirtest.needs_peer
-@eirtest.needs_released
+@eirtest.needs_release(1)
 class OlderServers(eirtest.TestCase):
     def test_they_follow_the_stream_and_load_the_aof(self):
         primary = self.start_server(appendonly="yes", appendfsync="always",

@@ -83,7 +83,7 @@ class Valkey(Older, eirtest.TestCase):
         return eirtest.peer("valkey-server")
 
 
-@eirtest.needs_released
+@eirtest.needs_release(3)
 class ThirdRelease(Older, eirtest.TestCase):
     def program(self):
         return eirtest.released_server(3)

@@ -45,7 +45,7 @@ class Restore(eirtest.TestCase):
     def test_valkey_takes_the_stream_and_the_aof_of_a_restore(self):
         self.check_replica(eirtest.peer("valkey-server"))
 
-    @eirtest.needs_released
+    @eirtest.needs_release(2)
     def test_the_second_release_takes_them_too(self):
         self.check_replica(eirtest.released_server(2))
 

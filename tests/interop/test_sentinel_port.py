@@ -126,9 +126,9 @@ class Compared(sentinels.TestCase):
                     for record in side.records("REPLICAS mymaster") if "PRIMARY" in record[0][2]]
         self.expect_equal(lambda: former_primary(eir), lambda: former_primary(valkey))
 
+    @eirtest.needs_release(1, 2)
     def test_older_nodes_skip_the_extension(self):
-        releases = filter(None, map(eirtest.released_server, (1, 2)))
-        programs = [eirtest.peer("valkey-server"), *releases]
+        programs = [eirtest.peer("valkey-server"), *map(eirtest.released_server, (1, 2))]
         node = self.start_alone(cluster_consensus="no")
         node_id = node.call("CLUSTER", "MYID").decode()
         node.call("CONFIG", "SET", "cluster-announce-hostname", "eir.example")

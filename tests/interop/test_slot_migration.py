@@ -115,7 +115,7 @@ class WithValkey(Mixed):
                 for node, other in self.ways], line)
 
 
-@eirtest.needs_released
+@eirtest.needs_release(1)
 class WithTheFirstRelease(Mixed):
     def test_it_refuses_as_a_target_and_follows_as_a_replica(self):
         self.form(eirtest.released_server())

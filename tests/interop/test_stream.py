@@ -4,7 +4,7 @@ import re
 import socket
 
 import eirtest
-from mixed import RELEASED, SECOND_RELEASE, THIRD_RELEASE, VALKEY, program_of, wait_caught_up
+from mixed import RELEASES, VALKEY, program_of, wait_caught_up
 from resp_client import encode
 from writing_commands import COMMANDS, words_of
 
@@ -85,12 +85,11 @@ def group_and_lists(server):
 
 
 @eirtest.needs_peer
-@eirtest.needs_released
+@eirtest.needs_release(1, 2, 3, 4)
 class OursAlone(eirtest.TestCase):
     def test_other_replicas_get_consumers_delivery_counts_and_sorted_ties(self):
         primary = self.start_server(repl_diskless_sync_delay=0)
-        replicas = [self.start_server(program=program_of(kind))
-                    for kind in (VALKEY, RELEASED, SECOND_RELEASE, THIRD_RELEASE)]
+        replicas = [self.start_server(program=program_of(kind)) for kind in (VALKEY, *RELEASES)]
         for replica in replicas:
             replica.call("REPLICAOF", "127.0.0.1", primary.port)
             wait_caught_up(primary, replica)

@@ -29,19 +29,27 @@ CRASH = re.compile(r"BUG REPORT START|ensure failed|(?:ERROR|WARNING): \w+Saniti
                    r"|\.[ch]:\d+:\d+: runtime error")
 
 
-def long(decorated):
-    """Marks a case or class that only `tools/test --all` runs."""
-    decorated.eir_long = True
-    return decorated
+def from_depth(depth, *exceptions):
+    """Marks a case or class that runs only from this depth on, but for the named cases of the
+    class, which may be inherited."""
+    def decorate(decorated):
+        assert all(hasattr(decorated, name) for name in exceptions)
+        decorated.eir_depths = (*getattr(decorated, "eir_depths", ()),
+                                (DEPTHS.index(depth), exceptions))
+        return decorated
+    return decorate
+
+
+long = from_depth("all")
+soak = from_depth("soak")
 
 
 def long_except(*names):
-    """Marks a class as long, but for these of its cases, which may be inherited."""
-    def decorate(decorated):
-        assert all(hasattr(decorated, name) for name in names)
-        decorated.eir_usual = names
-        return long(decorated)
-    return decorate
+    return from_depth("all", *names)
+
+
+def soak_except(*names):
+    return from_depth("soak", *names)
 
 
 def quiet(decorated):
@@ -61,6 +69,13 @@ def name_of(case):
 
 def has_mark(case, mark):
     return hasattr(case, mark) or hasattr(getattr(case, case._testMethodName), mark)
+
+
+def depth_of(case):
+    marks = [mark for owner in (case, getattr(case, case._testMethodName))
+             for mark in getattr(owner, "eir_depths", ())]
+    return max((depth for depth, exceptions in marks if case._testMethodName not in exceptions),
+               default=0)
 
 
 def flatten(suite):
@@ -157,8 +172,7 @@ def choose(patterns):
     """A case that is asked for by its class, its name or both runs at any depth."""
     cases = list(flatten(unittest.defaultTestLoader.loadTestsFromModule(sys.modules["__main__"])))
     if not patterns:
-        return [case for case in cases if DEPTH > 0 or not has_mark(case, "eir_long")
-                or case._testMethodName in getattr(case, "eir_usual", ())]
+        return [case for case in cases if depth_of(case) <= DEPTH]
 
     def fits(case, pattern):
         return fnmatch.filter([name_of(case), *name_of(case).split(".")], pattern)

@@ -4,7 +4,8 @@ A test is a file of standard unittest cases that ends with `eirtest.main()`. Mes
   EIR_SERVER, EIR_CLI, EIR_BENCHMARK, EIR_CHECK    paths of our programs
   EIR_PEER    folder with valkey-server and valkey-cli; peer tests are skipped without it
   EIR_REDIS   folder with redis-server and redis-cli; the same
-  EIR_RELEASES    folders with the eir-server of each release, oldest first, as in PATH; the same
+  EIR_RELEASES    folders with the eir-server of each release, oldest first, as in PATH; the same.
+                  A release that is not built has an empty name
 and `tools/test --loop` EIR_LOOP, the back end of the event loop that servers of ours run with.
 `tools/test --io-threads` sets EIR_IO_THREADS, their number of threads, which are always active.
 Nothing here sleeps for luck: wait_until polls a condition against a deadline.
@@ -33,7 +34,8 @@ import threading
 import time
 import unittest
 
-from cases import CRASH, SKIPPED, by_depth, long, long_except, main, quiet  # noqa: F401
+from cases import (CRASH, SKIPPED, by_depth, long, long_except, main, quiet, soak,  # noqa: F401
+                   soak_except)
 from resp_client import (Client, ClusterClient, Pairs, ProtocolError, Push,  # noqa: F401
                          ReplyError, Set, SLOT_COUNT, Verbatim, encode, key_in_slot, key_slot)
 from settled import wait_settled
@@ -45,6 +47,7 @@ BUS_OFFSET = 10000
 # eir-benchmark (os/probe.h) and unit tests take ports without knowing of our locks. The bus ports
 # are then below theirs, too, and below the ephemeral range.
 PORT_FIRST, PORT_LAST = 17200, 19900
+NEWEST_RELEASE = 4  # 0.4; tools/prepare lists the commits
 CRASH_SIGNALS = (signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGSEGV)
 
 _locks = {}  # ports of this process
@@ -102,19 +105,24 @@ def released_server(number=1):
     return path if path and os.access(path, os.X_OK) else None
 
 
-def needs_released(decorated):
-    """Decorator of a test or a class that needs the releases."""
-    return unittest.skipUnless(released_server(), "skipped: EIR_RELEASES is not set")(decorated)
+def needs_release(*numbers):
+    """Decorator of a test or a class that needs these releases. Only the newest is built without
+    `tools/test --all`, so one that needs another is long."""
+    def decorate(decorated):
+        decorated = unittest.skipUnless(all(map(released_server, numbers)),
+                                        "an earlier release is not built")(decorated)
+        return decorated if set(numbers) == {NEWEST_RELEASE} else long(decorated)
+    return decorate
 
 
 def needs_peer(decorated):
     """Decorator of a test or a class that needs a real Valkey."""
-    return unittest.skipUnless(peer("valkey-server"), "skipped: EIR_PEER is not set")(decorated)
+    return unittest.skipUnless(peer("valkey-server"), "there is no Valkey")(decorated)
 
 
 def needs_redis(decorated):
     """Decorator of a test or a class that needs a real Redis."""
-    return unittest.skipUnless(redis(), "skipped: EIR_REDIS is not set")(decorated)
+    return unittest.skipUnless(redis(), "there is no Redis")(decorated)
 
 
 def _is_free(port):

@@ -158,9 +158,9 @@ class Contents(BackupCase):
     def test_a_cluster_with_valkey_has_no_cut(self):
         self.check_mixed(eirtest.peer("valkey-server"))
 
-    @eirtest.needs_released
+    @eirtest.needs_release(2)
     def test_a_cluster_with_a_released_node_has_no_cut(self):
-        self.check_mixed(eirtest.released_server(2) or eirtest.released_server())
+        self.check_mixed(eirtest.released_server(2))
 
 
 class Failures(BackupCase):

@@ -160,7 +160,7 @@ class StalledUpload(eirtest.TestCase):
 
 
 class Release3(FailureCase):
-    @eirtest.needs_released
+    @eirtest.needs_release(3)
     def test_its_servers_are_restored_into_unless_they_would_have_no_way_out(self):
         program = eirtest.released_server(3)
         node = self.start_server(program=program, maxmemory="100mb")

@@ -150,8 +150,7 @@ class Health(VotersCase):
     def test_the_check_finds_a_valkey_node_that_refuses(self):
         self.expect_check_without_the_command(eirtest.peer("valkey-server"))
 
-    @eirtest.long
-    @eirtest.needs_released
+    @eirtest.needs_release(3)
     def test_the_check_finds_a_node_of_an_earlier_release_that_refuses(self):
         self.expect_check_without_the_command(eirtest.released_server(3))
 

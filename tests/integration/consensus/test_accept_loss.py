@@ -61,7 +61,7 @@ class Changes(NamesCase):
                              expected)
 
 
-@eirtest.needs_released
+@eirtest.needs_release(3)
 class Upgrade(voters.VotersCase):
     def form_released(self, **options):
         cluster = self.new_cluster(1, 3, **options)

@@ -63,7 +63,7 @@ def samples(node):
 
 
 class Users(SharedCase):
-    @eirtest.needs_released
+    @eirtest.needs_release(3)
     def test_roles_are_shared_and_an_earlier_release_grants_nothing_for_them(self):
         def reads(node):
             return ask(node, "ACL", "DRYRUN", "app", "GET", "k") == "OK"

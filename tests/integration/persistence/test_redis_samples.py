@@ -127,7 +127,7 @@ class Payloads(Samples):
         self.logs(server, "Dropped 3 idempotency records", "empty name: 3 in all")
 
     @eirtest.needs_peer
-    @eirtest.needs_released
+    @eirtest.needs_release(1, 2)
     def test_valkey_and_the_releases_follow(self):
         primary = self.start_server(repl_diskless_sync_delay=0)
         programs = [eirtest.peer("valkey-server"), eirtest.released_server(1),

@@ -217,7 +217,7 @@ class Guarded(eirtest.Server):
         return super().client(**{"password": "shared", **options})
 
 
-@eirtest.needs_released
+@eirtest.needs_release(1)
 class Upgrade(Case):
     def roll(self, cluster, writer, **options):
         """Each node is restarted while it is a replica, and then takes over."""

@@ -173,10 +173,11 @@ class UserLines(eirtest.TestCase):
             self.assertIn(words, log)
             self.assertNotIn("s3cr3t", log)
 
+    @eirtest.needs_release(1)
     def test_lines_that_the_first_release_took_keep_their_meaning(self):
         text = ("user default on >a ~* &* +@all\nrequirepass a\n"
                 "user default allkeys ~* allchannels ON sanitize-payload allcommands >a\n")
-        for program in filter(None, (eirtest.released_server(), eirtest.eir_server())):
+        for program in eirtest.released_server(), eirtest.eir_server():
             server = self.with_lines(text, program=program).start()
             self.assertEqual(server.client().ask("PING").code, "NOAUTH")
             self.assertEqual(server.client(password="a").call("PUBLISH", "c", 1), 0)

@@ -276,7 +276,7 @@ class Members(eirtest.TestCase):
     def test_no_slot_moves_to_a_member_without_a_password(self):
         self.expect_no_move(eirtest.eir_server())
 
-    @eirtest.needs_released
+    @eirtest.needs_release(3)
     def test_no_slot_moves_to_such_a_member_of_an_earlier_release(self):
         self.expect_no_move(eirtest.released_server(3))
 

@@ -81,7 +81,7 @@ class Secret(ClusterCase):
         self.assertEqual(primary.client().ask("AUTH", "cluster member", "0" * 80).code, "WRONGPASS")
 
     @eirtest.needs_peer
-    @eirtest.needs_released
+    @eirtest.needs_release(1)
     def test_others_stay_members_while_it_is_not_required(self):
         programs = [eirtest.eir_server(), eirtest.peer("valkey-server"), eirtest.released_server()]
         cluster = self.start_cluster(form="commands", programs=programs, repl_diskless_sync_delay=0)

@@ -135,7 +135,7 @@ class Members(eirtest.TestCase):
     def test_a_valkey_primary_needs_primaryauth(self):
         self.expect_primaryauth_is_needed(eirtest.peer("valkey-server"))
 
-    @eirtest.needs_released
+    @eirtest.needs_release(1)
     def test_so_does_one_of_the_first_release(self):
         self.expect_primaryauth_is_needed(eirtest.released_server())
 

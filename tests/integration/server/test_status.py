@@ -230,7 +230,7 @@ class Content(PagesCase):
         self.assertEqual({event["reporter"] for event in found["events"]},
                          {found["nodes"][0]["id"]})
 
-    @eirtest.needs_released
+    @eirtest.needs_release(3)
     def test_release_0_3_and_this_one_show_each_others_figures(self):
         programs = [eirtest.eir_server(), eirtest.released_server(3)]
         cluster = eirtest.Cluster(shards=2, replicas=0, form="commands", programs=programs,
@@ -242,7 +242,7 @@ class Content(PagesCase):
         self.assertGreater(wait_until(lambda: entry(released, ours)["stats"], 30)["used_bytes"], 0)
 
     @eirtest.needs_peer
-    @eirtest.needs_released
+    @eirtest.needs_release(1)
     def test_valkey_and_a_release_are_listed_without_figures_in_classic_mode(self):
         ours = eirtest.eir_server()
         programs = [ours, ours, eirtest.peer("valkey-server"), eirtest.released_server()]

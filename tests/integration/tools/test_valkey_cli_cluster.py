@@ -163,7 +163,7 @@ class RedisCli(Verbs, eirtest.TestCase):
     path = shutil.which("redis-cli")
 
 
-@unittest.skipUnless(eirtest.peer("valkey-cli"), "skipped: EIR_PEER is not set")
+@eirtest.needs_peer
 class ValkeyCli(Verbs, eirtest.TestCase):
     path = eirtest.peer("valkey-cli")
 
