@@ -79,6 +79,9 @@ void cluster_group_view(const struct cluster *cluster, struct group_view *view)
         view->has_quorum ? &value->config : group_electing_config(cluster);
     view->voter_count = config->count;
     view->awaits_succession = names_has_predecessor(cluster) || is_missed_as_replica(cluster);
+    COVERAGE_MARK("spare-is-missed-as-replica", view->awaits_succession &&
+                                                    !names_has_predecessor(cluster) &&
+                                                    cluster->options.member_name[0] != 0);
     for (unsigned i = 0; i < config->count; i++) {
         const struct voter_identity *voter = &config->voters[i];
         view->voters[i].id = voter->node;

@@ -136,6 +136,7 @@ static void accept_missed_promotion(struct cluster *cluster, struct peer *sender
      * Valkey it has taken my slots from me, because I follow it, and shows none. */
     bool shows_slots = !slot_set_is_empty(slots);
     if (!shows_slots && message->eir.is_present) return;
+    COVERAGE_MARK("downgraded-successor-shows-no-slots", !shows_slots);
     for (unsigned slot = 0; slot < SLOT_COUNT && shows_slots; slot++)
         if (slot_owner(cluster, slot) == sender && !slot_set_has(slots, slot))
             slot_bind(cluster, slot, NULL);
@@ -277,6 +278,7 @@ static bool try_former_address(struct cluster *cluster, const struct arrival *ar
     if (cluster->options.announced.ip[0] != 0 || mine->ip[0] == 0) return false;
     if (strcmp(mine->ip, expected->address.ip) == 0) return false;
     cluster->has_tried_former_address = true;
+    COVERAGE_MARK("former-address-is-tried", true);
     struct address former = expected->address;
     memcpy(former.ip, mine->ip, sizeof(former.ip));
     memcpy(mine->ip, expected->address.ip, sizeof(mine->ip));

@@ -119,7 +119,9 @@ static void check_fail(struct sim *sim, struct sim_node *from,
 
 void check_entered_group(struct sim *sim, struct sim_node *node)
 {
-    record_of(sim, &node->id)->config_epoch = 0;
+    struct id_record *record = record_of(sim, &node->id);
+    record->entry_epoch = record->config_epoch;
+    record->config_epoch = 0;
 }
 
 static void check_epoch_shown(struct sim *sim, struct sim_node *from,
@@ -128,6 +130,9 @@ static void check_epoch_shown(struct sim *sim, struct sim_node *from,
     if (!(message->flags & NODE_PRIMARY)) return;
     struct id_record *record = record_of(sim, &message->sender);
     if (record->is_void) return;
+    COVERAGE_MARK("epoch-falls-unseen-in-group",
+                  from->group.mode == MODE_CLASSIC && message->config_epoch < record->entry_epoch);
+    record->entry_epoch = 0;
     if (from->group.mode != MODE_CLASSIC) return;
     if (message->config_epoch < record->config_epoch)
         sim_fail(sim, "epochs-never-fall", "node %u: its config epoch falls from %llu to %llu",
@@ -207,7 +212,7 @@ void check_promoted(struct sim *sim, struct sim_node *node, uint32_t old_primary
     if (old_primary == NOBODY || node->is_classic || sim->options.classic > 0) return;
     if (sim->nodes[old_primary].state == NODE_RUNNING) return; /* handed over, or by force */
     /* The same if it has restarted, and died again while its replica was taking over by force. */
-    if (sim->nodes[old_primary].process != node->data.source_process) return;
+    bool has_restarted = sim->nodes[old_primary].process != node->data.source_process;
     if (!was_calm(sim, node) || sim->checker.lease_holds == false) return;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct sim_node *sibling = &sim->nodes[i];
@@ -215,7 +220,9 @@ void check_promoted(struct sim *sim, struct sim_node *node, uint32_t old_primary
         if (!was_calm(sim, sibling) || !sibling->data.has_synced) continue;
         if (sibling->core != NULL && cluster_awaits_in_sync(sibling->core)) continue;
         if (memcmp(&sibling->data.replid, &node->data.replid, sizeof(struct replid)) != 0) continue;
-        if (sibling->data.offset > node->data.offset)
+        COVERAGE_MARK("forced-winner-has-less",
+                      has_restarted && sibling->data.offset > node->data.offset);
+        if (!has_restarted && sibling->data.offset > node->data.offset)
             sim_fail(sim, "best-replica-wins",
                      "node %u wins with offset %llu, but node %u has %llu", node->index,
                      (unsigned long long)node->data.offset, i,
@@ -230,6 +237,8 @@ void check_synced(struct sim *sim, const struct sim_node *node, const struct sim
     if (!node->data.has_synced || !node->data.has_keys || !sim->checker.lease_holds) return;
     if (node->data.offset <= source->data.offset) return;
     const char *mine = node->data.epoch.shard_id, *its = source->data.epoch.shard_id;
+    COVERAGE_MARK("replica-moves-to-emptied-primary",
+                  mine[0] != 0 && its[0] != 0 && memcmp(mine, its, NODE_ID_SIZE) != 0);
     if (mine[0] != 0 && its[0] != 0 && memcmp(mine, its, NODE_ID_SIZE) != 0) return; /* it moves */
     sim_fail(sim, "no-sync-from-empty",
              "node %u drops its data at offset %llu for those of node %u, which came back empty",
@@ -257,6 +266,8 @@ void check_wiped(struct sim *sim, struct sim_node *node)
     node->status.cluster_id = 0;
     for (uint32_t i = 0; i < sim->member_count; i++)
         if (sim->nodes[i].status.cluster_id != 0) return;
+    COVERAGE_MARK("all-unnamed-nodes-are-wiped",
+                  sim->checker.formed_id != 0 && !sim->options.has_names);
     sim->checker.formed_id = 0;
     sim->checker.lease_holds = false;
 }

@@ -93,6 +93,7 @@ void data_drain(struct sim *sim, struct sim_node *node)
 void data_drained(struct sim *sim, struct sim_node *node)
 {
     struct sim_data *data = &node->data;
+    COVERAGE_MARK("drain-outlives-primary", !data->is_draining && data->follows_ip != NOBODY);
     if (!data->is_draining) return; /* it leads already, or follows another */
     data->offset = data->received;
     data->keys = data->received_keys;

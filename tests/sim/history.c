@@ -206,6 +206,10 @@ static void bump_epoch(struct sim *sim, const struct fault *fault)
     /* group/check_writers.c orders writers by their epochs, and nobody has agreed to this one. */
     if (sim->options.has_consensus && sim->nodes[fault->a].group.mode != MODE_CONSENSUS)
         sim->checker.lease_holds = false;
+    COVERAGE_MARK("cut-off-primary-bumps-epoch",
+                  sim->options.has_consensus && sim->nodes[fault->a].group.mode == MODE_CLASSIC &&
+                      status.is_owner &&
+                      !net_reaches(sim, fault->a, (fault->a + 1) % sim->node_count));
     struct cluster_order order = { .type = ORDER_BUMP_EPOCH };
     sim_order(sim, fault->a, &order, NULL);
 }
@@ -684,8 +688,11 @@ static bool has_settled(struct sim *sim)
     bool has_valkey = sim->options.classic > 0 || sim->group.valkey_us != 0;
     for (uint32_t i = 0; i < sim->member_count && has_valkey; i++) help_valkey_replicas(sim, i);
     if (sim->options.has_consensus) group_history_operate(sim);
-    for (uint32_t i = 0; i < sim->node_count; i++)
-        if (sim->nodes[i].group.orders_pending > 0) return false; /* it may yet remove a node */
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        if (sim->nodes[i].group.orders_pending == 0) continue;
+        COVERAGE_MARK("forget-outlasts-healing", sim->checker.forgot_us != 0 && sim_agrees(sim));
+        return false; /* it may yet remove a node */
+    }
     return sim->members_may_change ? sim_agrees(sim) : sim_is_healthy(sim);
 }
 

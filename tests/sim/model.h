@@ -232,6 +232,7 @@ struct id_record {
     struct node_id id;
     uint64_t vote_epoch;
     uint64_t config_epoch;
+    uint64_t entry_epoch; /* its config epoch when it entered a group, until its next header */
     uint64_t asked_epoch;
     bool is_void; /* reset, wiped or rolled back: its promises are gone with its disk */
 };

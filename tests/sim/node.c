@@ -271,6 +271,7 @@ static void node_note(struct sim *sim, struct sim_node *node, const struct event
     sim_note(sim, node, text);
     memory_free(text);
     check_planned(sim, node, event);
+    COVERAGE_MARK("primary-in-minority-fails", event->kind == EVENT_PRIMARY_IN_MINORITY);
 }
 
 static void node_send(struct sim *sim, struct sim_node *node, struct cluster_effect *effect)
@@ -316,6 +317,7 @@ static void node_do(struct sim *sim, struct sim_node *node, struct cluster_effec
     node_show(sim, node, "does", effect->type, effect->link, effect->message);
     /* A save behind one that failed is tried all the same: it may make good what that one lost. */
     if (effect->type != CLUSTER_SAVE && effect->needs_save && node->drops_unsaved) {
+        COVERAGE_MARK("hand-over-is-not-saved", effect->type == CLUSTER_HANDED_OVER);
         /* A server that is not told exits when the time for its hand-over is up. */
         if (effect->type == CLUSTER_HANDED_OVER)
             sim_put(sim, EVENT_EXIT, node->index, sim->now_us + 1000 * MS, node->process);

@@ -1,6 +1,8 @@
 /* Making the world and turning its wheel: events in order of time, each handed to its place. */
 #include "sim/world.h"
 
+#include "hooks/marks.h"
+
 #include "cluster/codec/conf.h"
 
 #include <stdarg.h>
@@ -231,6 +233,7 @@ struct sim *sim_create(const struct sim_options *options)
 {
     struct sim *sim = memory_alloc_zero(sizeof(*sim));
     sim->options = *options;
+    marks_reset();
     /* For whoever looks into a failing story. */
     if (getenv("SIM_VERBOSE") != NULL) sim->options.is_verbose = true;
     if (sim->options.is_verbose) setvbuf(stdout, NULL, _IOLBF, 0);

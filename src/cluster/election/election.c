@@ -493,6 +493,7 @@ static void try_to_stand(struct cluster *cluster)
         bool is_race = election->is_refused && election->kind == ELECTION_FAILURE &&
                        cluster->mode->has_classic_voters && !IS_CLASSIC(cluster);
         time_ms delay_ms = is_race ? RANK_STEP_MS * (time_ms)my_rank(cluster) : 0;
+        COVERAGE_MARK("blocked-replica-waits-for-rank", delay_ms > 0);
         election->is_refused = false;
         if (delay_ms > 0)
             move_to(cluster, ELECTION_WAITING, cluster->now_ms + delay_ms);
@@ -524,8 +525,12 @@ static void line_up(struct cluster *cluster)
     if (is_slow) delay_ms = classic_delay_ms(cluster, rank, shard_rank);
     else if (cluster->election.is_preceded && rank > 0)
         delay_ms = MAX(delay_ms, ATTEMPT_MS + retry_rank_ms(cluster)); /* as yield_to does */
+    COVERAGE_MARK("sibling-asks-before-ranks",
+                  !is_slow && cluster->election.is_preceded && rank > 0);
     if (IS_PLANTED(cluster, PLANT_ELECTION_LATE)) delay_ms += 2000;
     cluster->election.rank_shown = rank;
+    COVERAGE_MARK("former-primary-stands-unsynced",
+                  cluster->positions.handed_over_ms > 0 && cluster->facts.link_active_ms == 0);
     if (why_not(cluster, cluster->election.kind) == NULL) {
         cluster_emit(cluster, EVENT_ELECTION_STARTED, .epoch = epoch,
                      .node = event_peer(cluster->me->primary), .count = rank,
@@ -745,6 +750,8 @@ void election_on_position(struct cluster *cluster, struct peer *sender,
     if (state == ELECTION_COLLECTING && all_have_told(cluster)) line_up(cluster);
     /* It comes late, and may have been away when I told mine. */
     bool has_told = state >= ELECTION_WAITING && cluster->election.kind == ELECTION_FAILURE;
+    COVERAGE_MARK("position-arrives-late-in-recovery",
+                  is_first && has_told && !election_may_stand(cluster) && !final->is_eligible);
     if (is_first && has_told) tell_sibling(cluster, sender);
 }
 

@@ -221,6 +221,7 @@ static struct set_census take_set_census(const struct recovery_case *shard,
             set.absent = copy;
         if (is_loading && copy->is_set_process) set.late = copy;
         if (copy->presence != COPY_HEARD) continue;
+        COVERAGE_MARK("copy-has-forked", has_forked(copy, census->complete));
         if (copy->position.has_diverged || has_forked(copy, census->complete)) continue;
         keep_best(shard, &set.newest, copy);
         if (!copy->may_stand) continue;

@@ -258,12 +258,15 @@ static struct vote_request request_facts(const struct cluster *cluster,
      * that it followed before says nothing about this one, which may hold a lease. */
     facts.is_replica = peer_is_replica(candidate) && primary != NULL &&
                        node_id_equal(&message->primary_id, &primary->id);
+    COVERAGE_MARK("candidate-names-new-primary",
+                  !facts.is_replica && primary != NULL && peer_is_failed(primary));
     if (!facts.is_replica) return facts;
     facts.has_newer_owner = slots_newer_owner(cluster, candidate, message) != NULL;
 
     bool is_me = primary == cluster->me;
     facts.is_my_replica = is_me;
     facts.has_rival = is_me && !IS_CLASSIC(cluster) && has_voted_for_rival(cluster, candidate);
+    COVERAGE_MARK("primary-has-voted-for-rival", facts.has_rival);
     bool is_paused = is_me ? manual_is_paused(cluster) : primary->lease.is_paused;
     bool is_hard = !is_me && primary->evidence.is_hard;
     bool speaks_eir = message->eir.is_present && !IS_CLASSIC(cluster);
@@ -564,7 +567,12 @@ void vote_on_role_changed(struct cluster *cluster)
     cluster->voting.has_inherited = false;
     /* A pause that this node saw as a replica may have ended, and its predecessor may have granted
      * a lease since. A primary that is still paused says so in its next header. */
-    PEERS_EACH(cluster, peer) if (is_voter) peer->lease.is_paused = false;
+    PEERS_EACH(cluster, peer) {
+        COVERAGE_MARK("new-voter-forgets-pause",
+                      is_voter && peer->lease.is_paused && peer_is_owner(peer) &&
+                          !peers_share_shard(peer, cluster->me));
+        if (is_voter) peer->lease.is_paused = false;
+    }
 }
 
 void vote_on_peer_failed(struct cluster *cluster)

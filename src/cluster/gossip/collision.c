@@ -32,6 +32,7 @@ void epochs_on_collision(struct cluster *cluster, struct peer *sender,
     /* A rival with the smaller id cannot rise if it has restarted, and this node has the lease. */
     bool is_first = node_id_compare(&sender->id, &me->id) > 0;
     if (!is_first && !(is_rival && lease_holds(cluster))) return;
+    COVERAGE_MARK("rival-with-lease-ends-collision", !is_first);
     /* A new epoch would claim the departing slots back. */
     if (cluster->facts.gives_slots || cluster->transfer.role != TRANSFER_NONE) return;
     /* If two nodes were promoted in one shard, one must raise its epoch even without votes. */

@@ -187,6 +187,9 @@ bool identity_is_foreign(const struct cluster *cluster, struct peer *sender,
      * a Valkey server for a while. Gossip tells of no slots, so a stranger is not known so. */
     if (sender != NULL && peer_shard_primary(sender)->slot_count > 0) return false;
     if (theirs == 0) return !slot_set_is_empty(slot_map_set(message->slots));
+    COVERAGE_MARK("cluster-id-from-node-without-slots",
+                  sender != NULL && sender->is_restored && is_between_members(message) &&
+                      peer_shard_primary(cluster->me)->slot_count > 0);
     /* A witness or a spare has no slots to be known by, and may be the last that has the id. */
     if (sender != NULL && sender->is_restored && is_between_members(message)) return false;
     return peer_shard_primary(cluster->me)->slot_count > 0;

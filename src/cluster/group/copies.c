@@ -24,6 +24,7 @@ bool copies_is_gone(const struct cluster *cluster, const struct peer *peer)
 {
     if (cluster->group->standing != STANDING_IN || group_my_shard(cluster) == NULL) return false;
     const struct metadata_member *member = metadata_find_member(group_metadata(cluster), &peer->id);
+    COVERAGE_MARK("absent-replica-is-no-member", member == NULL && peer->primary == cluster->me);
     /* A replica that was down when the group was founded is no member either. */
     if (member == NULL) return peer == cluster->me->primary;
     /* A takeover without data is forced, so this node's own view of the primary is not enough. */
@@ -124,6 +125,8 @@ static void ask_for_positions(struct cluster *cluster)
     PEERS_EACH(cluster, peer)
     {
         bool is_replica = peer->primary == cluster->me;
+        COVERAGE_MARK("unheard-replica-is-pinged-again",
+                      is_replica && is_ending && peer->answered_ms == 0 && peer_is_connected(peer));
         /* It may have ignored the first PING as a duplicate's (gossip/duplicate_id.c). */
         if (is_replica && is_ending && peer->answered_ms == 0) peer_ping_soon(cluster, peer);
         if (peer == cluster->me || !peer_is_heard(peer) || !position_is_spoken_by(peer)) continue;

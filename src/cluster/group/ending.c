@@ -96,6 +96,10 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
         if (its->status_ms < since_ms || group_peer_is_silent(cluster, peer)) {
             outlook.are_all_heard &= has_vanished(cluster, &peer->id);
         } else if (its->status_number == group->number) {
+            COVERAGE_MARK("restarted-leader-is-trusted",
+                          is_leader && !consensus_view(group->core).is_leader &&
+                              (its->status.flags & GROUP_HAS_LEADER) &&
+                              cluster->now_ms - since_ms >= group_silence_ms(cluster));
             outlook.has_hope |= trusts_others && (its->status.flags & GROUP_HAS_LEADER) != 0;
             outlook.is_off |= its->status.standing == STANDING_OFF;
             outlook.has_any_value |= its->version > 0;
@@ -178,6 +182,7 @@ static void log_quorum(struct cluster *cluster, bool has_quorum)
     if (has_quorum || group->is_quorum_loss_logged || group_config(cluster) == NULL) return;
     if (lost_ms < config->silence_ms || cluster->facts.is_stopping || group->is_forked) return;
     group->is_quorum_loss_logged = true;
+    COVERAGE_MARK("proposal-lacks-quorum", config->count < group_config(cluster)->count);
     struct event_node missing = { 0 };
     unsigned heard = config->count;
     for (unsigned i = 0; i < config->count; i++) {

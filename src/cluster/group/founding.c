@@ -224,6 +224,7 @@ static const char *why_not_prepare(const struct cluster *cluster, const struct m
     /* Two owners can have one shard id in classic mode, and then one of them must get a new one. */
     const struct metadata_shard *holder = metadata_find_shard(metadata, &cluster->me->shard_id);
     bool is_given = holder != NULL && metadata_shard_has_slots(metadata, holder);
+    COVERAGE_MARK("owner-gets-new-shard-id", is_given && holder != shard);
     return is_given ? NULL : "it names another shard id";
 }
 

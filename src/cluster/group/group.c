@@ -58,6 +58,7 @@ void group_load(struct cluster *cluster, struct bytes file)
     if (!group->is_store_saved && group->standing == STANDING_NONE &&
         may_have_successor(cluster, file)) {
         lineage_await_replicas(cluster);
+        COVERAGE_MARK("only-primary-returns-from-downgrade", true);
         group->is_store_saved = true; /* or every later start would look like this one */
     }
     if (group->standing == STANDING_NONE) return;

@@ -59,6 +59,7 @@ static void review_application(struct cluster *cluster)
 {
     struct group *group = cluster->group;
     bool has_group = waits_for_members(cluster);
+    COVERAGE_MARK("successor-awaits-silent-members", has_group);
     PEERS_EACH(cluster, peer) has_group |= shows_other_group(cluster, peer);
     bool was_applicant = group->is_applicant;
     group->is_applicant = has_group && cluster->me->slot_count == 0 && !formation_is_open(cluster);

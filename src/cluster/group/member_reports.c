@@ -330,6 +330,9 @@ bool member_reports_ask(struct cluster *cluster, bool wants_loads, time_ms since
         /* This node's own answer makes it plan again at once, which must not ask again. */
         bool is_answered = row->asked_ms <= row->load_ms && row->asked_ms < cluster->now_ms;
         bool is_new = row->asked_ms == 0 || (lacks_load && is_answered);
+        COVERAGE_MARK("own-load-is-outdated-at-once", peer == cluster->me && lacks_load &&
+                                                          !is_new &&
+                                                          row->load_ms == cluster->now_ms);
         if (!is_new && cluster->now_ms - row->asked_ms < ASK_PAUSE_MS) continue;
         if (peer == cluster->me) answer(cluster, peer, lacks_load);
         group_send(cluster, peer,

@@ -406,6 +406,7 @@ static enum order_progress after_group(const struct cluster *cluster,
         return ORDER_IS_CLASSIC;
     const struct peer *owner = slot_owner(cluster, order->slot);
     if (owner != NULL && node_id_equal(&owner->id, &order->id)) return ORDER_IS_CLASSIC;
+    COVERAGE_MARK("setslot-outlives-group", true);
     return REFUSE(answer, error_consensus_ended);
 }
 

@@ -210,6 +210,8 @@ static void act_as_primary(struct cluster *cluster, const struct recovery_case *
     bool promotes = verdict->reason == RECOVERY_PROMOTES, was_mute = cluster->shown.is_mute;
     /* A Valkey replica takes over only from a failed primary. It drops its links meanwhile. */
     cluster->shown.is_mute = is_valkey && (promotes || was_mute);
+    COVERAGE_MARK("mute-primary-hears-upgrade",
+                  was_mute && peer != NULL && peer != cluster->me && peer->is_eir);
     if (cluster->shown.is_mute && !was_mute) cluster_emit(cluster, EVENT_RESTART_AWAITS_VALKEY);
     if (!promotes) return;
     note_stakes(&cluster->group->recovery, shard, verdict->node);
@@ -259,6 +261,8 @@ static void act(struct cluster *cluster, const struct recovery_case *shard,
     if (!shard->has_in_sync_set) {
         /* The winner's own bound may end later, and this node must not overtake it. */
         bool may_stand = winner != NULL && (winner == mine || !verdict->gives_up);
+        COVERAGE_MARK("worse-replica-ends-wait-first",
+                      winner != NULL && !may_stand && !winner->is_eligible);
         election_waive_age(cluster, may_stand && !winner->is_eligible);
         is_lost = !mine->position.exists || mine->is_below_minimum;
     }

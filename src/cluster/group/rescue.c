@@ -89,6 +89,7 @@ static bool is_needed(const struct cluster *cluster, const struct metadata_membe
 {
     const struct peer *peer = peers_find(cluster, &member->identity.node);
     if (peer == cluster->me || names_member_has_vanished(cluster, member)) return false;
+    COVERAGE_MARK("rescue-skips-applicant", is_still_applying(cluster, peer));
     if (is_still_applying(cluster, peer)) return false;
     if (IS_PLANTED(cluster, PLANT_RESCUE_BY_SOME)) return !group_peer_is_silent(cluster, peer);
     if (group_names_voter(&cluster->group->rescue.base, &member->identity.node)) return true;

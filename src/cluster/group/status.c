@@ -126,6 +126,7 @@ static bool has_leader(const struct cluster *cluster)
     if (group->accepted.value == NULL || !group_has_quorum(cluster)) return false;
     const struct voter_identity *leader = consensus_view(group->core).leader;
     const struct peer *peer = leader != NULL ? group_find_voter(cluster, leader) : NULL;
+    COVERAGE_MARK("leader-was-downgraded", peer != NULL && group_peer_is_incapable(cluster, peer));
     /* The core remembers a leader until another is elected, also one that was downgraded. */
     return peer != NULL && !group_peer_is_incapable(cluster, peer);
 }

@@ -115,6 +115,7 @@ static void outbid(struct draft *draft, const struct peer *peer)
         return;
     bool can_exceed = peer->config_epoch <= MIN(draft->context.current_epoch, STAMP_NUMBER_MAX - 2);
     if (!can_exceed || !metadata_shard_has_slots(draft_read(draft), shard)) return;
+    COVERAGE_MARK("outsider-is-outbid", true);
     struct metadata *metadata = draft_edit(draft);
     metadata_raise_epoch(metadata, metadata_find_shard(metadata, &peer->shard_id), &draft->context);
     draft->has_changed = true;

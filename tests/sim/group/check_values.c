@@ -142,15 +142,20 @@ static void check_on_disk(struct sim *sim, const struct group_record *record,
     if (sim->options.keeps_no_disk || sim->group.was_rolled_back) return;
     const struct consensus_value *last = group_last_value(record);
     bool needs_majority = last != NULL && last->config.count > 2;
-    unsigned holders = 0;
+    unsigned holders = 0, leavers = 0;
     for (unsigned i = 0; i < value->config.count; i++) {
         const struct sim_node *voter = group_node_of(sim, &value->config.voters[i]);
-        holders += voter == NULL || voter->group.left_number == record->group.number ||
-                   has_on_disk(voter, value);
+        if (voter == NULL || has_on_disk(voter, value))
+            holders++;
+        else if (voter->group.left_number == record->group.number)
+            leavers++;
     }
     if (holders >= voter_config_majority(&value->config)) return;
     for (uint32_t i = 0; i < sim->node_count && !needs_majority; i++)
         if (has_on_disk(&sim->nodes[i], value)) return;
+    holders += leavers;
+    COVERAGE_MARK("voter-leaves-after-accepting", holders >= voter_config_majority(&value->config));
+    if (holders >= voter_config_majority(&value->config)) return;
     sim_fail(sim, "commit-on-disk",
              "node %u applies version %llu, which %u of %u voters have saved", node->index,
              (unsigned long long)value->stamp.version, holders, value->config.count);
@@ -276,14 +281,27 @@ static void check_stays(struct sim *sim, const struct sim_node *node)
              node->index);
 }
 
+/* Whether a member of the group in force has this store, whose loss nothing has reported yet. */
+static bool is_store_admitted(const struct sim *sim, uint64_t store_id)
+{
+    for (size_t i = 0; i < sim->group.lost_store_count; i++)
+        if (sim->group.lost_stores[i] == store_id) return false;
+    const struct group_record *record = group_in_force(sim);
+    for (size_t i = 0; record != NULL && i < record->metadata->member_count; i++)
+        if (record->metadata->members[i].identity.store_id == store_id) return true;
+    return false;
+}
+
 void check_group_step(struct sim *sim, struct sim_node *node)
 {
     struct group_view view;
     cluster_group_view(node->core, &view);
     struct group_node *seen = &node->group;
     /* A crash before the first save loses a store that others may have admitted. */
-    if (view.store != NULL && view.store->me.store_id != seen->store_id && seen->lacks_file)
+    if (view.store != NULL && view.store->me.store_id != seen->store_id && seen->lacks_file) {
+        COVERAGE_MARK("admitted-store-was-never-saved", is_store_admitted(sim, seen->store_id));
         check_store_lost(sim, node);
+    }
     if (view.store != NULL) seen->store_id = view.store->me.store_id;
     if (view.group_number != seen->group_number) seen->accepted = (struct stamp){ 0 };
     bool is_new = view.group_number != seen->group_number || view.version != seen->version;
@@ -291,6 +309,9 @@ void check_group_step(struct sim *sim, struct sim_node *node)
     if (view.rescue_ballot != 0 && view.store != NULL && view.metadata != NULL)
         check_rescue(sim, node, &view);
     if (view.store != NULL) look_for_off(sim, node, &view);
+    COVERAGE_MARK("upgraded-member-forgets-group",
+                  seen->mode == MODE_CONSENSUS && view.mode == MODE_CLASSIC &&
+                      seen->has_lost_group && is_member_in_force(sim, node));
     if (seen->mode != MODE_CLASSIC && view.mode == MODE_CLASSIC && !seen->has_lost_group) {
         seen->left_number = seen->group_number;
         check_stays(sim, node);

@@ -225,6 +225,7 @@ static void assign_slots_of_reset_owner(struct sim *sim)
         if (node == NULL || node->state != NODE_RUNNING || node->group.mode != MODE_CLASSIC)
             continue;
         if (!node->status.is_primary || node->status.slots_assigned > 0) continue;
+        COVERAGE_MARK("operator-restores-reset-owner", true);
         struct slot_set slots = *cluster_peer_slots(core, (size_t)owner);
         sim_order(sim, node->index,
                   &(struct cluster_order){ .type = ORDER_ADD_SLOTS, .slots = &slots }, NULL);
@@ -250,8 +251,10 @@ static void assign_free_slots(struct sim *sim)
         }
         /* In classic mode only the node that was told forgets a slot. */
         const struct sim_node *node = sim_find_node(sim, cluster_peer_id(core, (size_t)owner));
-        if (node != NULL && node->state == NODE_RUNNING && node->group.mode == MODE_CLASSIC)
-            sim_order_slot(sim, node->index, ORDER_ADD_SLOTS, slot);
+        if (node == NULL || node->state != NODE_RUNNING || node->group.mode != MODE_CLASSIC)
+            continue;
+        COVERAGE_MARK("operator-adds-dropped-slot", cluster_slot_owners(node->core)[slot] < 0);
+        sim_order_slot(sim, node->index, ORDER_ADD_SLOTS, slot);
     }
 }
 
@@ -295,6 +298,11 @@ static void introduce(struct sim *sim, struct sim_node *node)
         if (at >= 0) cluster_peer_view(node->core, (size_t)at, &peer);
         bool have_moved = node->ip_number != node->index + 1 && other->ip_number != i + 1;
         bool stays_out = sim->members_may_change && knows_no_owner(sim, node);
+        COVERAGE_MARK("member-knows-only-a-spare",
+                      stays_out && sim->options.spares > 0 &&
+                          cluster_peer_find(node->core, &sim->nodes[sim->member_count].id) >= 0);
+        COVERAGE_MARK("members-know-only-each-other",
+                      stays_out && peer.is_connected && sim_owner_of(sim, 1) != NOBODY);
         if (!peer.is_connected && ((have_moved && at >= 0) || stays_out))
             sim_meet(sim, node->index, i);
     }
@@ -364,6 +372,7 @@ static void promote_valkey_heir(struct sim *sim, struct sim_node *node)
     if (!node->is_classic || sim->options.primaries >= 3 || node->data.follows == NOBODY) return;
     const struct sim_node *primary = &sim->nodes[node->data.follows];
     if (primary->core == NULL || !primary->core->shown.is_mute) return;
+    COVERAGE_MARK("operator-promotes-valkey-replica", true);
     sim->checker.lease_holds = false;
     sim_failover(sim, node->index, FAILOVER_TAKEOVER);
 }
@@ -394,6 +403,8 @@ void group_history_operate(struct sim *sim)
         bool is_stuck = (sim->members_may_change || awaits_abandon(sim)) &&
                         node->group.mode != MODE_CLASSIC &&
                         group_is_without_majority(sim, node->group.group_number);
+        COVERAGE_MARK("operator-abandons-group-with-copies",
+                      is_stuck && !sim->members_may_change && sim->group.valkey_us == 0);
         if (is_stuck) sim_order(sim, i, &(struct cluster_order){ .type = ORDER_ABANDON }, NULL);
     }
     assign_free_slots(sim);

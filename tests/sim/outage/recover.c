@@ -60,6 +60,7 @@ static void forget_absent_of(struct outage *outage, const struct outage_shard *s
     NODES_EACH(outage, absent)
     {
         if (absent->shard != shard || outage_node_runs(absent)) continue;
+        COVERAGE_MARK("operator-forgets-dead-candidate", true);
         if (absent->hangs) outage_act(outage, absent, OUTAGE_CRASH);
         outage->result.forgotten |= 1u << absent->who;
         NODES_EACH(outage, node)
