@@ -16,6 +16,8 @@
  *   --plant NAME     plants a bug. Succeeds only if a history violates the invariant that the table
  *                    below names for it, and passes without the bug
  *   --expect NAME    with --plant: this invariant instead
+ *   --reach NAME     prints the seeds whose histories reach this coverage mark (hooks/marks.h), and
+ *                    fails if none does
  *   --tell           tells every fault and trace of what a failure was shrunk to
  *   --verbose        the same of each history
  *   --packets        with these: every input and effect too
@@ -23,6 +25,7 @@
  *   --list           the same, and does not shrink them */
 #include "base/ensure.h"
 #include "base/number.h"
+#include "hooks/marks.h"
 #include "sim/history.h"
 
 #include <stdio.h>
@@ -37,6 +40,7 @@ struct arguments {
     bool tells;
     bool only_lists;
     const char *expected; /* the invariant that must catch the planted bug */
+    const char *mark;     /* that some history must reach */
     struct sim_options given;
 };
 
@@ -108,6 +112,10 @@ static bool set_option(struct arguments *arguments, const char *name, const char
     if (strcmp(name, "--plant") == 0) return set_plant(arguments, value);
     if (strcmp(name, "--expect") == 0) {
         arguments->expected = value;
+        return true;
+    }
+    if (strcmp(name, "--reach") == 0) {
+        arguments->mark = value;
         return true;
     }
     uint64_t number;
@@ -202,6 +210,24 @@ static bool is_catch(const struct history *history, const struct verdict *verdic
     return control.is_kept;
 }
 
+/* Runs the history, and returns whether it has reached the mark, which may be NULL. */
+static bool run_and_reach(const struct history *history, struct verdict *verdict, const char *mark)
+{
+    history_run(history, verdict);
+    if (mark == NULL || !marks_was_reached(mark)) return false;
+    printf("REACHED %s: seed %llu\n", mark, (unsigned long long)history->seed);
+    return true;
+}
+
+static int fail_unreached(const char *mark)
+{
+    printf("NOT REACHED: no history has reached the mark %s.\n"
+           "If a pinned seed has drifted, write a scenario that reaches the mark. If no script\n"
+           "can, pin a seed that the same options find with --seed 1 --histories 1000.\n",
+           mark);
+    return EXIT_FAILURE;
+}
+
 int main(int argc, char **argv)
 {
     struct arguments arguments = { .seed = 1, .histories = 100 };
@@ -212,7 +238,7 @@ int main(int argc, char **argv)
     setvbuf(stdout, NULL, _IOLBF, 0);
     struct timespec start, end;
     clock_gettime(CLOCK_MONOTONIC, &start);
-    bool is_planted = arguments.given.plant != PLANT_NONE, is_caught = false;
+    bool is_planted = arguments.given.plant != PLANT_NONE, is_caught = false, is_reached = false;
     ensure_on_failure(tell_seed);
     uint64_t failures = 0, events = 0, ran = 0, by_evidence = 0, by_silence = 0, digest = 0;
     uint64_t commits = 0, steps = 0, slots = 0, shapes = 0, barriers = 0, recoveries = 0;
@@ -224,7 +250,7 @@ int main(int argc, char **argv)
         seed_at_hand = arguments.seed + i;
         history_draw(&history, seed_at_hand, &arguments.given);
         if (arguments.given.is_verbose) history_print(&history);
-        history_run(&history, &verdict);
+        is_reached |= run_and_reach(&history, &verdict, arguments.mark);
         events += verdict.events;
         commits += verdict.commits;
         barriers += verdict.barriers;
@@ -264,5 +290,7 @@ int main(int argc, char **argv)
            (unsigned long long)events, seconds);
     printf("primaries replaced in time: %llu by hard evidence, %llu by silence\n",
            (unsigned long long)by_evidence, (unsigned long long)by_silence);
+    if (arguments.mark != NULL && !is_reached && failures == 0)
+        return fail_unreached(arguments.mark);
     return (is_planted ? is_caught : failures == 0) ? EXIT_SUCCESS : EXIT_FAILURE;
 }
