@@ -49,7 +49,8 @@ foreach name : ['failover', 'formation', 'members', 'owners', 'silence', 'world'
     env: ['CK_DEFAULT_TIMEOUT=60'], timeout: 300)
 endforeach
 
-foreach name : ['failover', 'names', 'planner', 'plants', 'rescue', 'switch', 'sync']
+foreach name : ['checkers', 'downgrade', 'elections', 'failover', 'members', 'names', 'operator',
+    'planner', 'plants', 'rescue', 'switch', 'sync']
   test('sim/group-' + name,
     executable('sim_group' + name, 'group/test_' + name + '.c',
       include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,
@@ -142,78 +143,70 @@ foreach name, run : {
       args: [run[1], '--histories', count.to_string()], suite: ['sim', length], timeout: 600)
   endforeach
 endforeach
-# The last proposal before a rescue has admitted a successor, which is not in the group yet.
-test('sim/history-rescue-83', sim_program,
-  args: ['--rescue', '--names', '--seed', '83', '--histories', '1'], suite: 'sim')
-# Successors wait while the only remaining member stands still.
-test('sim/history-rescue-458', sim_program,
-  args: ['--rescue', '--names', '--seed', '458', '--histories', '1'], suite: 'sim')
-# A replica's report of its position is lost in a recovery.
-test('sim/history-rescue-663', sim_program,
-  args: ['--rescue', '--names', '--seed', '663', '--histories', '1'], suite: 'sim')
-# A replica that changes its primary amid a drain, and later has more than its sibling.
-test('sim/history-778', sim_program, args: ['--seed', '778', '--histories', '1'], suite: 'sim')
-# A leader whose shard changes in the millisecond in which it has measured its own load.
-test('sim/history-2013', sim_program,
-  args: ['--shape', '--rescue', '--seed', '2013', '--histories', '1'], suite: 'sim')
-# A restarted leader whose proposal needs a lost store, while a follower still trusts it.
-test('sim/history-26700453', sim_program,
-  args: ['--consensus', '--seed', '26700453', '--histories', '1'], suite: 'sim')
-# DELSLOTS takes effect after the group was abandoned.
-test('sim/history-83611502', sim_program,
-  args: ['--consensus', '--seed', '83611502', '--histories', '1'], suite: 'sim')
-# A node stops while its disk fails.
-test('sim/history-21029908', sim_program,
-  args: ['--rescue', '--seed', '21029908', '--histories', '1'], suite: 'sim')
-# A node returns without its disk just after its former self was removed, and is a spare at first.
-test('sim/history-35791504', sim_program,
-  args: ['--names', '--seed', '35791504', '--histories', '1'], suite: 'sim')
-foreach history : [
-  ['--consensus', '36679049'], # a primary in a minority, which too few voters report
-  ['--consensus', '23725054'], # the better replica asks for votes before the other has its rank
-  ['--consensus', '17482896'], # the only two nodes exchange their addresses, twice
-  ['--consensus', '4073892'], # only the witness has kept the cluster id through a downgrade
-  ['--consensus', '89964461'], # two owners have one shard id when the nodes switch on
-  ['--consensus', '22482733'], # SETSLOT NODE waits for the owner when consensus mode ends
-  ['--consensus', '40233471'], # a wiped member has met a spare, and nobody else
-  ['--consensus', '30702897'], # one shard, and only a Valkey replica has the data
-  ['--consensus', '7866429'], # a spare sends nothing between switching on and off
-  ['--consensus', '66175450'], # a voter abandons the group after it has accepted a value
-  ['--consensus', '59538298'], # the successor of a planned failover dies before its first sync
-  ['--consensus', '68198495'], # a downgraded primary has written more, and lacks a synchronous write
-  ['--consensus', '9471785'], # the Valkey replica for which a primary stays silent is upgraded
-  ['--consensus', '73314095'], # a successor is downgraded before it has saved its promotion
-  ['--consensus', '61371703'], # both nodes lose their disks
-  ['--consensus', '32195871'], # only one replica hears a restarted primary before it dies again
-  ['--consensus', '2976687'], # a replica stands against a new primary before voters know it has one
-  ['--consensus', '8402120'], # an upgraded member restarts before it could save that it is one
-  ['--consensus', '17831113'], # TAKEOVER on a replica that is no member yet
-  ['--consensus', '29232429'], # a FORGET is committed only after the healing
-  ['--consensus', '48344019'], # two replicas stand at once when their restarted primary has asked both
-  ['--consensus', '40593747'], # the only primary is downgraded and upgraded while it is cut off
-  ['--consensus', '6392027'], # a proposal leaves too few voters with stores, and copies are wanted
-  ['--consensus', '110004408'], # the leader suspects a primary, and then becomes the sole voter
-  ['--consensus', '888044900'], # a reset member has met a wiped one, and nobody else
-  ['--consensus', '935072072'], # a downgraded leader's last proposal has reached one voter of two
-  ['--consensus', '935073578'], # a replica migrates to a primary that has restarted empty
-  ['--consensus', '260774900'], # BUMPEPOCH in classic mode, on a primary that is cut off
-  ['--consensus', '118242296'], # as 9471785, and the replica is cut off meanwhile
-  ['--consensus', '580490595'], # a switch that is cancelled has held back both replicas
-  ['--consensus', '594849162'], # the only owner is reset just after its promotion, and downgraded
-  ['--consensus', '494826983'], # a new store is admitted, and the power fails before its first save
-  ['--no-consensus', '5208'], # new voters have last seen a cut-off primary while it was paused
-  ['--no-consensus', '522'], # two primaries of a shard have one config epoch, and both restart
-  ['--outage', '6385'], # a candidate with votes never returns, so its primary gets no lease
-  ['--outage', '6750'], # a replica takes its rebooted primary for a duplicate
-  ['--consensus', '6897'], # the only copy was down when the group was founded
-  ['--outage', '5090'], # the minute of the worse of two restarted replicas ends first
-  ['--no-consensus', '239'], # a late FAIL of a primary that is back reaches one of three replicas
-  ['--sync', '1566'], # no rescue is possible, and with copies only an operator abandons the group
-  ['--names', '4810905'], # as 4073892, with a spare
+
+# Histories that once failed: the options, the seed, and the coverage mark (tests/hooks/marks.h) of
+# the situation that the seed is kept for. A seed that has drifted from it becomes a scenario.
+pinned_seeds = [
+  # The last proposal before a rescue has admitted a successor, which is not in the group yet.
+  [['--rescue', '--names'], '83', 'rescue-skips-applicant'],
+  # Successors wait while the only remaining member stands still.
+  [['--rescue', '--names'], '458', 'successor-awaits-silent-members'],
+  # A replica's report of its position is lost in a recovery.
+  [['--rescue', '--names'], '663', 'position-arrives-late-in-recovery'],
+  # A replica changes its primary amid a drain.
+  [[], '778', 'drain-outlives-primary'],
+  # A node stops while its disk fails.
+  [['--rescue'], '21029908', 'hand-over-is-not-saved'],
+  # A primary is in a minority, which too few voters report.
+  [['--consensus'], '36679049', 'primary-in-minority-fails'],
+  # The only two nodes exchange their addresses.
+  [['--consensus'], '17482896', 'former-address-is-tried'],
+  # Only the witness has kept the cluster id through a downgrade.
+  [['--consensus'], '4073892', 'cluster-id-from-node-without-slots'],
+  # SETSLOT NODE waits for the owner when consensus mode ends.
+  [['--consensus'], '22482733', 'setslot-outlives-group'],
+  # A wiped member has met a spare, and nobody else.
+  [['--consensus'], '40233471', 'member-knows-only-a-spare'],
+  # There is one shard, and only a Valkey replica has the data.
+  [['--consensus'], '30702897', 'operator-promotes-valkey-replica'],
+  # The Valkey replica for which a primary stays silent is upgraded.
+  [['--consensus'], '9471785', 'mute-primary-hears-upgrade'],
+  # A successor is downgraded before it has saved its promotion.
+  [['--consensus'], '73314095', 'downgraded-successor-shows-no-slots'],
+  # Both nodes lose their disks.
+  [['--consensus'], '61371703', 'all-unnamed-nodes-are-wiped'],
+  # A replica stands against a new primary before the voters know that it follows that one.
+  [['--consensus'], '2976687', 'candidate-names-new-primary'],
+  # An upgraded member restarts before it could save that it is one.
+  [['--consensus'], '8402120', 'upgraded-member-forgets-group'],
+  # The only primary is downgraded and upgraded while it is cut off.
+  [['--consensus'], '40593747', 'only-primary-returns-from-downgrade'],
+  # A primary that is cut off gets BUMPEPOCH in classic mode.
+  [['--consensus'], '260774900', 'cut-off-primary-bumps-epoch'],
+  # A switch that is cancelled has held back both replicas.
+  [['--consensus'], '580490595', 'blocked-replica-waits-for-rank'],
+  # The only copy was down when the group was founded.
+  [['--consensus'], '6897', 'absent-replica-is-no-member'],
+  # New voters have last seen a cut-off primary while it was paused.
+  [['--no-consensus'], '5208', 'new-voter-forgets-pause'],
+  # Two primaries of a shard have one config epoch, and both restart.
+  [['--no-consensus'], '522', 'rival-with-lease-ends-collision'],
+  # A candidate with votes never returns, so its primary gets no lease.
+  [['--outage'], '6385', 'operator-forgets-dead-candidate'],
+  # A replica takes its rebooted primary for a duplicate.
+  [['--outage'], '6750', 'unheard-replica-is-pinged-again'],
+  # The minute of the worse of two restarted replicas ends first.
+  [['--outage'], '5090', 'worse-replica-ends-wait-first'],
+  # No rescue is possible, and with copies only an operator abandons the group.
+  [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]
-  test('sim/history-' + history[1], sim_program,
-    args: [history[0], '--seed', history[1], '--histories', '1'], suite: ['sim', long_if_sanitized])
+foreach pinned : pinned_seeds
+  test('sim/history-' + pinned[1], sim_program,
+    args: [pinned[0], '--seed', pinned[1], '--histories', '1', '--reach', pinned[2]],
+    suite: ['sim', long_if_sanitized])
 endforeach
+
+test('sim/reach', python, args: [files('test_reach.py'), sim_program], suite: 'sim')
 
 sim_huge = executable('sim_huge', 'test_huge.c',
   include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,

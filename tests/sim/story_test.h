@@ -2,6 +2,7 @@
 #ifndef EIR_TESTS_SIM_STORY_TEST_H
 #define EIR_TESTS_SIM_STORY_TEST_H
 
+#include "hooks/marks.h"
 #include "sim/sim.h"
 
 #include <check.h>
@@ -26,5 +27,8 @@ static inline int run_stories(TCase *tcase, const char *name)
         ck_assert_msg(holds_, "%s does not hold after %lld ms\n%s", #condition,                    \
                       (long long)(duration_ms), sim_trace((sim), (who)));                          \
     } while (0)
+
+/* The world that was created last has reached this coverage mark. */
+#define expect_reached(name) ck_assert_msg(marks_was_reached(name), "not reached: %s", (name))
 
 #endif

@@ -103,6 +103,22 @@ static inline void all_say(struct sim *sim, enum consensus_setting setting)
     for (unsigned i = 0; i < sim_node_count(sim); i++) sim_set_consensus(sim, i, setting);
 }
 
+static inline struct sim *world_in_classic(struct sim_options options)
+{
+    options.has_consensus = true; /* for its checkers, and so that the story can switch it on */
+    struct sim *sim = sim_create(&options);
+    all_say(sim, CONSENSUS_AUTO);
+    wait_for(sim, sim_is_classic, 10000, PRIMARY(0));
+    sim_run(sim, 3000);
+    return sim;
+}
+
+static inline struct sim *shape_in_classic(unsigned primaries, unsigned replicas, int seed)
+{
+    return world_in_classic((struct sim_options){
+        .primaries = primaries, .replicas = replicas, .seed = (uint64_t)seed });
+}
+
 /* The last word of a node that is down still counts, so this comes before any fault. */
 static inline struct sim *shape_that_may_switch_off(unsigned primaries, unsigned replicas, int seed)
 {

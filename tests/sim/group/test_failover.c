@@ -545,6 +545,7 @@ START_TEST(a_leader_that_loses_its_store_amid_a_change_of_voters_does_not_stop_t
     sim_crash(sim, leader);
     sim_lose_store(sim, leader, false);
     heal_and_finish(sim, sim_has_consensus);
+    expect_reached("proposal-lacks-quorum");
 }
 END_TEST
 

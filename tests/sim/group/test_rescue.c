@@ -306,6 +306,7 @@ START_TEST(a_member_that_has_voted_returns_to_a_group_that_works_after_all)
     restart_all(sim, survivors, RESTART_WITH_DATA);
     expect_within(sim, sim_has_consensus(sim), 30000);
     ck_assert(has_logged(sim, "Rescue: 4 of 4 members remain"));
+    expect_reached("restarted-leader-is-trusted");
     sim_destroy(sim);
 }
 END_TEST

@@ -1,18 +1,6 @@
 /* Scenarios of switching consensus on and off, and of the commands that tools send. */
 #include "sim/group/story_test.h"
 
-static struct sim *shape_in_classic(unsigned primaries, unsigned replicas, int seed)
-{
-    struct sim *sim = sim_create(&(struct sim_options){ .primaries = primaries,
-                                                        .replicas = replicas,
-                                                        .seed = (uint64_t)seed,
-                                                        .has_consensus = true });
-    all_say(sim, CONSENSUS_AUTO);
-    wait_for(sim, sim_is_classic, 10000, PRIMARY(0));
-    sim_run(sim, 3000);
-    return sim;
-}
-
 static bool all_primaries_write(struct sim *sim)
 {
     for (unsigned i = 0; i < sim->options.primaries; i++)

@@ -159,6 +159,7 @@ START_TEST(no_member_syncs_from_a_primary_that_was_downgraded)
     sim_restart_as(sim, 0, true);
     expect_within(sim, sim_may_write(sim, 1), 10000);
     ck_assert_uint_eq(view_of(sim, 1).mode, MODE_CONSENSUS);
+    expect_reached("leader-was-downgraded");
     sim_restart_as(sim, 0, false);
     heal_and_finish(sim, has_all_copies);
 }

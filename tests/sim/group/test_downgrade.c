@@ -1,0 +1,86 @@
+/* Scenarios in which nodes run Valkey for a while, and forget what only Eir keeps in nodes.conf.
+ * Random histories have found each of them, and a coverage mark proves that the script meets it. */
+#include "sim/group/story_test.h"
+
+#include "cluster/state/rules.h"
+
+/* A silent primary sends no PING, and answers none: the upgraded replica would wait for ever. */
+START_TEST(a_primary_speaks_again_when_its_valkey_replica_is_cut_off_and_upgraded)
+{
+    struct sim *sim = shape_in_classic(1, 1, _i);
+    sim_restart_as(sim, 1, true);
+    sim_run(sim, 3000);
+    uint64_t offset = sim_offset(sim, 1);
+    sim_restart(sim, 0, RESTART_EMPTY);
+    expect_within(sim, sim_core(sim, 0)->shown.is_mute, 5000);
+    sim_isolate(sim, 1);
+    sim_restart_as(sim, 1, false);
+    sim_run(sim, 8000);
+    sim_heal(sim);
+    expect_within(sim, sim_may_write(sim, 1), 10000);
+    expect_reached("mute-primary-hears-upgrade");
+    ck_assert_uint_ge(sim_offset(sim, 1), offset);
+    heal_and_finish(sim, sim_is_classic);
+}
+END_TEST
+
+START_TEST(a_spare_that_alone_has_kept_the_cluster_id_is_no_stranger)
+{
+    struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 1,
+                                                               .replicas = 1,
+                                                               .spare_members = 1,
+                                                               .by_formation = true,
+                                                               .seed = (uint64_t)_i });
+    unsigned primary = writer_of(sim, 0), replica = 0;
+    while (sim_node(sim, replica)->data.follows != primary) replica++;
+    unsigned spare = 3 - primary - replica;
+    struct cluster_status before, after;
+    sim_status(sim, spare, &before);
+    sim_restart_as(sim, replica, true);
+    sim_restart_as(sim, primary, true);
+    expect_within(sim, sim_is_classic(sim), 20000);
+    sim_restart_as(sim, replica, false);
+    sim_restart_as(sim, primary, false);
+    all_say(sim, CONSENSUS_YES);
+    expect_within(sim, sim_has_consensus(sim), 30000);
+    expect_reached("cluster-id-from-node-without-slots");
+    sim_status(sim, primary, &after);
+    ck_assert_uint_eq(after.cluster_id, before.cluster_id);
+    ck_assert_uint_eq(metadata_of(sim, primary)->member_count, 3);
+    sim_destroy(sim);
+}
+END_TEST
+
+/* The primary loses the last writes, and then makes up for their offsets in classic mode. */
+START_TEST(a_recovery_does_not_prefer_a_primary_that_has_written_more_since_a_downgrade)
+{
+    struct sim *sim = world_in_consensus((struct sim_options){
+        .primaries = 1, .replicas = 2, .sync_copies = 2, .always_sync = 6, .seed = (uint64_t)_i });
+    sim_set_copies(sim, 0, 2);
+    expect_within(sim, sim_copies(sim) == 2 && sim_serves_synchronously(sim), 5000);
+    sim_run(sim, 1500);
+    for (unsigned i = 0; i < 3; i++) sim_power_off(sim, i);
+    sim_restart_as(sim, 0, true);
+    sim_restart_as(sim, 0, false);
+    sim_run(sim, 100);
+    ck_assert(sim_order(sim, 0, &(struct cluster_order){ .type = ORDER_SERVE_EMPTY }, NULL));
+    expect_within(sim, sim_offset(sim, 0) > sim_offset(sim, 1) + 1000, 10000);
+    sim_restart(sim, 1, RESTART_WITH_DATA);
+    sim_restart(sim, 2, RESTART_WITH_DATA);
+    expect_within(sim, sim_has_consensus(sim) && sim_serves_synchronously(sim), 30000);
+    ck_assert_uint_ne(writer_of(sim, 0), 0);
+    expect_reached("copy-has-forked");
+    sim_destroy(sim);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tcase = tcase_create("group downgrade");
+    tcase_add_loop_test(
+        tcase, a_primary_speaks_again_when_its_valkey_replica_is_cut_off_and_upgraded, 1, 4);
+    tcase_add_loop_test(tcase, a_spare_that_alone_has_kept_the_cluster_id_is_no_stranger, 1, 4);
+    tcase_add_loop_test(
+        tcase, a_recovery_does_not_prefer_a_primary_that_has_written_more_since_a_downgrade, 1, 4);
+    return run_stories(tcase, "group downgrade");
+}
