@@ -213,6 +213,11 @@ static bool leaves_it_to_sibling(const struct cluster *cluster)
     PEERS_EACH(cluster, peer) {
         if (peer == cluster->me || peer == cluster->me->primary) continue;
         if (!peer_is_connected(peer) || !peer_is_healthy(peer)) {
+            COVERAGE_MARK("old-copy-awaits-unheard-sibling",
+                          peers_share_shard(peer, cluster->me) && !peer_is_failed(peer) &&
+                              position_exists(cluster) &&
+                              cluster->facts.epoch.config_epoch <
+                                  cluster->me->primary->config_epoch);
             if (peers_share_shard(peer, cluster->me) && !peer_is_failed(peer)) return true;
             continue;
         }
@@ -376,6 +381,10 @@ static void send_fail(struct cluster *cluster)
     const struct peer *primary = cluster->me->primary;
     if (cluster->election.kind != ELECTION_FAILURE) return;
     ensure(primary != NULL);
+    COVERAGE_MARK("old-fail-of-new-primary",
+                  peer_is_failed(primary) && !failure_is_answered(primary) &&
+                      !failure_is_news(cluster, primary) && position_exists(cluster) &&
+                      !position_is_attached(cluster));
     if (peer_is_failed(primary) && !failure_is_news(cluster, primary)) return;
     struct cluster_message *message = message_start(cluster, MESSAGE_FAIL);
     message->subject = primary->id;

@@ -180,6 +180,9 @@ static void check(struct cluster *cluster)
     if (is_foreign && lineage->record.has_keys) verdict = LINEAGE_BEHIND;
     /* appendfsync always vouches for the AOF, not for the record, which may lack the first keys. */
     bool has_rebooted = lineage->is_boot_unsaved && !lineage->has_stopped_cleanly;
+    COVERAGE_MARK("first-record-and-aof-lost", has_rebooted && cluster->facts.lacks_aof &&
+                                                   cluster->options.syncs_every_write &&
+                                                   !lineage->record.has_keys);
     if (has_rebooted && cluster->facts.lacks_aof && cluster->options.syncs_every_write)
         lineage_doubt(cluster);
     begin_loss(cluster, !cluster->facts.lost_lineage && verdict == LINEAGE_INTACT);

@@ -253,7 +253,11 @@ static struct recovery_verdict choose_complete(const struct recovery_case *shard
     bool is_first_choice = winner->may_stand && compare(shard, set->newest, winner) <= 0;
     const struct copy *better = is_first_choice ? census->absent : set->newest;
     time_ms left_ms = shard->silence_ms - MIN(shard->waited_ms, shard->quiet_ms);
+    COVERAGE_MARK("newer-copy-cannot-stand-yet",
+                  shard->has_quorum && left_ms > 0 && compare(shard, set->newest, winner) > 0);
     if (better != NULL && left_ms > 0) return await(ROW_SET_COMPLETE, better, left_ms);
+    COVERAGE_MARK("newer-copy-outside-set",
+                  !winner->is_in_set && compare(shard, winner, census->complete) > 0);
     return verdict_of(ROW_SET_COMPLETE, RECOVERY_PROMOTES, winner);
 }
 
@@ -267,6 +271,8 @@ static struct recovery_verdict decide_with_set(const struct recovery_case *shard
             return verdict_of(ROW_SET_PROCESS, RECOVERY_NONE, NULL);
         time_ms left_ms = shard->silence_ms / 2 - shard->waited_ms;
         if (set.late != NULL && left_ms > 0) return await(ROW_SET_PROCESS, set.late, left_ms);
+        COVERAGE_MARK("stopped-primary-has-more", primary->is_complete && primary->may_stand &&
+                                                      compare(shard, primary, set.process) > 0);
         /* A primary that has stopped cleanly may have more than any replica. */
         if (primary->is_complete && primary->may_stand && compare(shard, primary, set.process) > 0)
             return verdict_of(ROW_SET_COMPLETE, RECOVERY_PROMOTES, primary);

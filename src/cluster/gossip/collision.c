@@ -22,6 +22,9 @@ void epochs_on_collision(struct cluster *cluster, struct peer *sender,
     bool is_rival = !IS_CLASSIC(cluster) && peers_share_shard(sender, me) &&
                     (claims_slots_of_mine(cluster, message) || sender->eir_flags & EIR_IMPORTS);
     bool is_promoted = cluster->transfer.promoted_epoch == me->config_epoch;
+    COVERAGE_MARK("old-header-of-first-target",
+                  is_rival && was_my_replica && is_promoted &&
+                      cluster->transfer.ballot_floor != me->config_epoch);
     if (is_rival && was_my_replica && !is_promoted) {
         /* The replica was elected by voters that had not heard of this node's unilateral epoch
          * bump. */

@@ -205,6 +205,10 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
     if (peer->primary != peer_shard_primary(cluster->me)) { /* it follows soon, or has left */
         time_ms heard_for_ms =
             cluster->now_ms - MAX(peer->outbound->created_ms, recovery->since_ms);
+        COVERAGE_MARK("empty-primary-awaits-former",
+                      mine->is_primary && !mine->position.has_keys &&
+                          cluster->now_ms - peer->outbound->created_ms >= 2 * RECOVERY_GRACE_MS &&
+                          heard_for_ms < 2 * RECOVERY_GRACE_MS);
         if (heard_for_ms >= 2 * RECOVERY_GRACE_MS) copy->presence = COPY_GONE;
     } else if (report == NULL && position_is_spoken_by(peer)) {
         if (mine->is_primary && !(peer->eir_capabilities & EIR_CAN_RECOVERY))

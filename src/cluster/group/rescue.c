@@ -323,6 +323,10 @@ bool rescue_try(struct cluster *cluster)
     if (rescue->ballot == 0 && (is_able || group_is_closed(cluster))) stand(cluster, 0);
     if (is_able) return true;
     if (rescue->unfit_ms == 0) rescue->unfit_ms = cluster->now_ms;
+    COVERAGE_MARK("rescue-lacks-lost-commit",
+                  cluster->now_ms - rescue->unfit_ms >= PATIENCE_MS && rescue->base.value != NULL &&
+                      own_stamp(cluster).version >= cluster->group->applied_version &&
+                      own_stamp(cluster).version < rescue->needed_version);
     return cluster->now_ms - rescue->unfit_ms < PATIENCE_MS;
 }
 

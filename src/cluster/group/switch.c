@@ -144,6 +144,7 @@ void switch_leave(struct cluster *cluster, enum group_standing standing, const c
         cluster_emit(cluster, EVENT_CONSENSUS_ABANDONED, .cause = cause);
     /* Its view may be old, and a successor may have served since. */
     if (standing == STANDING_OFF && !has_last_word) lineage_check_again(cluster);
+    COVERAGE_MARK("lost-promotion-taken-back", takes_slots);
     if (takes_slots) {
         role_promote(cluster, epochs_highest(cluster) + 1,
                      "consensus mode ended during its promotion");
