@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/test_hooks.h"
 #include "commands/unsupported.h"
 #include "engine/replay.h"
 #include "keyspace/pinned.h"
@@ -225,6 +226,10 @@ static enum err end_part(struct aof_replay *replay, struct node *node)
         return ERR_UNSUPPORTED;
     }
     bool is_base = replay->part->kind == AOF_BASE;
+    COVERAGE_MARK("aof-epoch-only-in-base",
+                  !is_base && is_in_last_part(replay) && replay->size_before == replay->base_size &&
+                      replay->reader->checked_size == 0 &&
+                      data_epoch_is_known(&replay->summary.lineage.epoch));
     replay->tail = replay->reader->tail;
     replay->size_before += replay->tail.size;
     if (is_base) replay->base_size = replay->tail.size;

@@ -5,6 +5,7 @@
  * commit shows that the command was computed from the newest. */
 #include "base/error_text.h"
 #include "base/memory.h"
+#include "base/test_hooks.h"
 #include "cluster/group_view.h"
 #include "node/bus/bus.h"
 #include "node/bus/pending_orders.h"
@@ -146,6 +147,8 @@ static bool is_refused(const struct proposal *proposal)
 static void compute(struct node *node, const struct share_command *command,
                     struct proposal *proposal)
 {
+    COVERAGE_MARK("list-later-than-founder",
+                  share_awaits_list(node) && !share_is_founders_time(node));
     if (share_awaits_list(node) && !share_is_always(command->setting))
         proposal->must_wait = true;
     else if (!share_is_in(proposal->base, command->setting))
