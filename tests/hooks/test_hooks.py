@@ -1,4 +1,5 @@
-"""Test hooks are in the simulators and in no shipped program, and only a real catch passes."""
+"""Test hooks are in the simulators and in no shipped program. Only a real catch passes, and only a
+coverage mark that is reached."""
 import os
 import pathlib
 import subprocess
@@ -16,13 +17,40 @@ def status_of(program, arguments):
     return done.returncode
 
 
+def shipped_programs():
+    return [eirtest.eir_server(), eirtest.eir_cli(), eirtest.eir_benchmark(), eirtest.eir_check()]
+
+
 class Hooks(unittest.TestCase):
     def test_only_the_simulators_contain_hooks(self):
-        shipped = [eirtest.eir_server(), eirtest.eir_cli(), eirtest.eir_benchmark(),
-                   eirtest.eir_check()]
-        hooked = [path for path in [*shipped, SIM, DEEP]
+        hooked = [path for path in [*shipped_programs(), SIM, DEEP]
                   if MARKER in pathlib.Path(path).read_bytes()]
         self.assertEqual(hooked, [SIM, DEEP])
+
+
+class DeepMarks(unittest.TestCase):
+    MARK = "first-record-and-aof-lost"  # it stands in the product's code
+    SCRIPT = "--script lost-first-record"
+
+    def test_no_shipped_program_contains_a_mark(self):
+        for text in b"marks_note", self.MARK.encode():
+            marked = [path for path in shipped_programs()
+                      if text in pathlib.Path(path).read_bytes()]
+            self.assertEqual(marked, [], text)
+        self.assertIn(self.MARK.encode(), pathlib.Path(DEEP).read_bytes())
+
+    def test_a_mark_that_is_not_reached_fails_the_run(self):
+        self.assertEqual(status_of(DEEP, "--script late-wait"), PASSED)
+        done = subprocess.run([DEEP, "--script", "late-wait", "--reach", self.MARK],
+                              capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, NOT_CAUGHT)
+        self.assertIn(f"No history has reached the coverage mark {self.MARK}", done.stdout)
+
+    def test_the_seeds_that_reach_a_mark_are_printed(self):
+        arguments = f"{self.SCRIPT} --histories 2 --reach {self.MARK}".split()
+        done = subprocess.run([DEEP, *arguments], capture_output=True, text=True, check=True)
+        for seed in 1, 2:
+            self.assertIn(f"--seed {seed} {self.SCRIPT}: reaches {self.MARK}\n", done.stdout)
 
 
 class Plants(unittest.TestCase):

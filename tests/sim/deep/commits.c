@@ -7,6 +7,7 @@
 #include "copies.h"
 #include "ledger.h"
 #include "node/core/state.h"
+#include "situations.h"
 #include "trace.h"
 
 struct commit {
@@ -216,7 +217,9 @@ static void take_commit(struct deep *deep, unsigned who, struct consensus_value 
     }
     commit.value = consensus_value_share(commit.value);
     buffer_append(&commits->all, bytes_of(&commit, sizeof(commit)));
-    if (is_newest(commits, &commit)) advance(deep, commit, metadata);
+    if (!is_newest(commits, &commit)) return;
+    advance(deep, commit, metadata);
+    situations_note_commit(deep);
 }
 
 /* A node leaves the group in the iteration in which it learns that its end is committed. The first

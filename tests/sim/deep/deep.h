@@ -58,6 +58,7 @@ struct deep_options {
     bool has_sync_clients;   /* and the checker of their replies */
     unsigned sync_copies;    /* cluster-sync-copies */
     bool syncs_always;       /* appendfsync always */
+    bool has_quick_disks;    /* no job takes longer than 20 ms, so that a script keeps its order */
     bool stays_asynchronous; /* a planted bug: those clients do not send CLIENT SYNC */
     bool snapshot_iterators_miss; /* a planted bug: the snapshots of migrations miss changes */
     bool keeps_id;            /* a planted bug: a restarted primary continues its replication id */

@@ -39,6 +39,7 @@ enum fault_need {
     NEEDS_NO_BACKUP = 1 << 17,  /* it breaks leases, on which a cut relies */
     NEEDS_NO_SYNC = 1 << 16,    /* cluster-sync-copies and proxy-port forbid what it does */
     NEEDS_PROXY = 1 << 21,
+    NEEDS_NO_KEYS = 1 << 22, /* of a script: the clients are paused, and have written nothing */
 };
 
 struct fault {

@@ -233,7 +233,7 @@ static void play(struct deep *deep, struct episode *episode, bool reshapes)
     episode->group = (unsigned)prng_below(&deep->prng, GROUP_COUNT);
     episode->slot = deep->ledger->slots[episode->group];
     clients_focus(deep, episode->group);
-    clients_pause(deep, deep->options.restores);
+    clients_pause(deep, deep->options.restores || episode->fault->needs & NEEDS_NO_KEYS);
     if (deep->options.restores) restoring_begin(deep);
     if (deep->options.shares) sharing_pause(deep, false);
     uint64_t epoch = commits_highest_epoch(deep);
@@ -259,37 +259,62 @@ static void play(struct deep *deep, struct episode *episode, bool reshapes)
     heal_and_audit(deep);
 }
 
+static void trace_options(struct deep *deep, const struct history_plan *plan)
+{
+    const struct deep_options *options = &deep->options;
+    trace_note(deep, "%u shards, %u replicas each, timeouts %lld and %lld ms%s%s%s%s%s",
+               options->shards, options->replicas, (long long)options->node_timeout_ms,
+               (long long)options->silence_timeout_ms, options->has_seeds ? ", seeds" : "",
+               options->saves ? ", snapshots" : "", options->has_aof ? ", AOF" : "",
+               options->has_consensus ? ", consensus" : "",
+               options->has_witness ? ", witness" : "");
+    if (options->has_sync_clients)
+        trace_note(deep, "%u synchronous copies%s", options->sync_copies,
+                   options->syncs_always ? ", appendfsync always" : "");
+    if (has_outage(plan))
+        trace_note(deep, "loss policy %u%s%s", options->accept_loss,
+                   options->has_names ? ", names" : "",
+                   options->syncs_always ? ", appendfsync always" : "");
+}
+
+/* Returns the number of episodes. */
+static size_t draw_history(const struct history_plan *plan, struct deep_options *options,
+                           struct episode episodes[EPISODES_MAX])
+{
+    struct prng prng;
+    prng_init(&prng, ~plan->seed); /* the world draws from the seed itself */
+    uint64_t kinds;
+    const struct shape *shape = draw_shape(plan, &kinds);
+    size_t count = draw_episodes(&prng, plan, kinds, episodes);
+    unsigned needs = 0;
+    for (size_t i = 0; i < count; i++) needs |= episodes[i].fault->needs;
+    *options = draw_options(&prng, plan, shape, needs);
+    return count;
+}
+
+static size_t take_script(const struct history_plan *plan, struct deep_options *options,
+                          struct episode episodes[EPISODES_MAX])
+{
+    *options = script_options(plan->script, plan->seed, plan->trace);
+    episodes[0] = (struct episode){ .fault = &plan->script->fault, .point = POINT_ANY };
+    return 1;
+}
+
 void history_run(const struct history_plan *plan, struct history_result *result)
 {
     if (plan->moves_in || plan->is_from_redis) {
         (plan->moves_in ? way_in_run : from_redis_run)(plan, result);
         return;
     }
-    struct prng prng;
-    prng_init(&prng, ~plan->seed); /* the world draws from the seed itself */
+    struct deep_options options;
     struct episode episodes[EPISODES_MAX];
-    uint64_t kinds;
-    const struct shape *shape = draw_shape(plan, &kinds);
-    size_t count = draw_episodes(&prng, plan, kinds, episodes);
-    unsigned needs = 0;
-    for (size_t i = 0; i < count; i++) needs |= episodes[i].fault->needs;
-    struct deep_options options = draw_options(&prng, plan, shape, needs);
+    size_t count = (plan->script != NULL ? take_script : draw_history)(plan, &options, episodes);
+    bool stays_empty = options.restores || episodes[0].fault->needs & NEEDS_NO_KEYS;
 
     struct deep *deep = deep_create(&options);
-    trace_note(deep, "%u shards, %u replicas each, timeouts %lld and %lld ms%s%s%s%s%s",
-               options.shards, options.replicas, (long long)options.node_timeout_ms,
-               (long long)options.silence_timeout_ms, options.has_seeds ? ", seeds" : "",
-               options.saves ? ", snapshots" : "", options.has_aof ? ", AOF" : "",
-               options.has_consensus ? ", consensus" : "", options.has_witness ? ", witness" : "");
-    if (options.has_sync_clients)
-        trace_note(deep, "%u synchronous copies%s", options.sync_copies,
-                   options.syncs_always ? ", appendfsync always" : "");
-    if (has_outage(plan))
-        trace_note(deep, "loss policy %u%s%s", options.accept_loss,
-                   options.has_names ? ", names" : "",
-                   options.syncs_always ? ", appendfsync always" : "");
+    trace_options(deep, plan);
     operator_create_cluster(deep);
-    if (operator_heal(deep) && !options.restores) write_first_keys(deep);
+    if (operator_heal(deep) && !stays_empty) write_first_keys(deep);
     heal_and_audit(deep);
     if (plan->takes_backups) backup_tool_create(deep);
     *result = (struct history_result){ .is_past_last_step = true };

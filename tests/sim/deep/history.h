@@ -5,11 +5,13 @@
 
 #include "faults.h"
 #include "ledger.h"
+#include "scripts.h"
 
 enum history_mode { HISTORY_ANY_MODE, HISTORY_CLASSIC, HISTORY_CONSENSUS };
 
 struct history_plan {
     uint64_t seed;
+    const struct script *script; /* unless NULL, only the seed and the trace apply besides */
     enum history_mode mode;
     uint64_t kinds;       /* a bit for each row of `faults` that may be chosen */
     unsigned point;       /* unless POINT_ANY, there is one episode, with this point */

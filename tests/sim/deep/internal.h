@@ -110,6 +110,11 @@ struct deep_node {
     bool has_no_power;        /* its host does not even refuse */
     bool delays_metadata;     /* no save of nodes.conf or of the metadata file finishes */
     bool wants_exit;
+    struct {                    /* of this process; see situations.c */
+        int64_t replica_offset; /* the offset that it has loaded as a replica; 0: none */
+        time_ms unwritten_ms;   /* when it was last a replica, if at that offset; else 0 */
+        time_ms synced_ms;      /* when its AOF last ended with a sync */
+    } past;
     struct node_effects effects;
     struct list queues[QUEUE_COUNT]; /* owned: jobs that have not run */
 };

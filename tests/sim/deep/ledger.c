@@ -1,6 +1,7 @@
 /* Records writes, reads and node restarts in the ledger (ledger.h). */
 #include "ledger.h"
 
+#include "base/test_hooks.h"
 #include "commits.h"
 #include "linear.h"
 #include "look.h"
@@ -92,11 +93,22 @@ void ledger_acknowledged(struct deep *deep, unsigned number, struct author autho
     deep->ledger->counts.acknowledged++;
 }
 
+static bool is_missing_at_any(struct deep *deep, const struct write *write, node_set nodes)
+{
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (nodes & NODE_BIT(who) &&
+            look_value(deep, who, deep->ledger->keys[write->key]).size < write->end)
+            return true;
+    return false;
+}
+
 void ledger_confirmed(struct deep *deep, unsigned number, node_set shard)
 {
     struct write *write = ledger_write_at(deep->ledger, number);
     ensure(write->state == WRITE_ACKNOWLEDGED);
     write->state = WRITE_CONFIRMED;
+    COVERAGE_MARK("wait-counts-restarted-replica",
+                  is_missing_at_any(deep, write, shard & write->lacking));
     write->holders |= shard & ~write->lacking;
     deep->ledger->counts.confirmed++;
 }

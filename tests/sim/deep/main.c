@@ -2,6 +2,7 @@
  * move. */
 #include "history.h"
 
+#include "hooks/marks.h"
 #include "os/clock.h"
 #include <signal.h>
 #include <stddef.h>
@@ -24,6 +25,7 @@ static const char usage[] =
     "  --backup          a tool takes cuts meanwhile; the valid ones must be causally closed\n"
     "  --sweep N         of one kind of move: every Nth combination of step, victim and harm\n"
     "  --point P         one such combination\n"
+    "  --script NAME     build one rare situation on purpose, in a cluster of the script's own\n"
     "  --trace           print faults, commands and the logs of the nodes\n"
     "  --trace-clients   and every request\n"
     "  --reads-when-down set cluster-allow-reads-when-down, and allow stale reads\n"
@@ -39,6 +41,7 @@ static const char usage[] =
     "  --sync            in consensus mode, with synchronous clients: they must be linearizable\n"
     "  --documents       a quarter of the keys are JSON documents\n"
     "  --repeat          run each history twice: the runs must be equal\n"
+    "  --reach MARK      fail unless a history reaches this coverage mark; print those that do\n"
     "  --expect TEXT     succeed only if a violation with this text is found\n"
     "  --plant NAME      plant a bug of the table in main.c. Succeed only if its invariant\n"
     "                    is violated by a history that passes without it\n"
@@ -92,10 +95,12 @@ struct run {
     double minutes;
     bool has_seed, repeats;
     const char *expected;
+    const char *mark;          /* that a history must reach; NULL: none */
     const struct plant *plant; /* NULL: none */
 
     uint64_t histories, episodes, failed, shared_changes;
     uint64_t restores, failed_restores;
+    uint64_t reached; /* the histories that have reached the mark */
     uint64_t digest; /* of all events of all histories: a refactoring must not change it */
     bool has_found_expected;
     struct ledger_counts counts;
@@ -177,6 +182,14 @@ static bool parse_valued(struct run *run, const char *name, const char *value)
         return number_parse_double(bytes_text(value), &run->minutes) && run->minutes > 0;
     if (strcmp(name, "--mode") == 0) return parse_mode(run, value);
     if (strcmp(name, "--plant") == 0) return parse_plant(run, value, false);
+    if (strcmp(name, "--script") == 0) {
+        run->plan.script = script_find(value);
+        return run->plan.script != NULL;
+    }
+    if (strcmp(name, "--reach") == 0) {
+        run->mark = value;
+        return true;
+    }
     if (strcmp(name, "--expect") == 0) {
         run->expected = value;
         return true;
@@ -205,6 +218,19 @@ static bool keep_kinds_of_one_shard(struct history_plan *plan)
             kinds |= (uint64_t)1 << i;
     plan->kinds &= kinds;
     return plan->kinds != 0;
+}
+
+/* A script chooses its cluster and its fault, so the options that would choose them are dropped. */
+static bool settle_script(struct run *run)
+{
+    const struct history_plan *plan = &run->plan;
+    if (run->selection[0] != 0 || run->stride > 0 || run->plant != NULL) return false;
+    run->plan = (struct history_plan){ .seed = plan->seed,
+                                       .script = plan->script,
+                                       .point = POINT_ANY,
+                                       .moves_in = plan->script->moves_in,
+                                       .trace = plan->trace };
+    return true;
 }
 
 /* Derives the mode and the kinds from the options. False if they contradict each other. */
@@ -292,7 +318,7 @@ static bool parse(int count, char **words, struct run *run)
         else
             return false;
     }
-    return settle_plan(run);
+    return run->plan.script != NULL ? settle_script(run) : settle_plan(run);
 }
 
 /* ---- running ---- */
@@ -316,6 +342,11 @@ static void print_current(const struct run *run)
     int size =
         snprintf(current, sizeof(current), "--seed %llu%s%s", (unsigned long long)run->plan.seed,
                  run->selection, run->plan.reads_when_down ? " --reads-when-down" : "");
+    if (run->plan.script != NULL) {
+        snprintf(current + size, sizeof(current) - (size_t)size, " --script %s",
+                 run->plan.script->fault.name);
+        return;
+    }
     if (run->plan.shares)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --shared");
     if (run->plan.has_credential)
@@ -354,7 +385,12 @@ static void print_current(const struct run *run)
 static void run_history(struct run *run, struct history_result *result)
 {
     print_current(run);
+    marks_reset();
     history_run(&run->plan, result);
+    if (run->mark != NULL && marks_was_reached(run->mark)) {
+        run->reached++;
+        printf("%s: reaches %s\n", current, run->mark);
+    }
     if (run->repeats && result->why[0] == 0) {
         uint64_t digest = result->digest;
         history_run(&run->plan, result);
@@ -458,15 +494,34 @@ static void run_seeds(struct run *run)
     }
 }
 
+static void print_usage(void)
+{
+    fputs(usage, stderr);
+    for (size_t i = 0; faults[i].name != NULL; i++)
+        fprintf(stderr, "%s%s", i % 6 == 0 ? "\n  " : " ", faults[i].name);
+    fputs("\nscripts:", stderr);
+    for (size_t i = 0; scripts[i].fault.name != NULL; i++)
+        fprintf(stderr, "%s%s", i % 4 == 0 ? "\n  " : " ", scripts[i].fault.name);
+    fputs("\n", stderr);
+}
+
+static void print_missed_mark(const struct run *run)
+{
+    printf("No history has reached the coverage mark %s, so this run does not test it.\n"
+           "Check that a COVERAGE_MARK has that name. If so, %s\n",
+           run->mark,
+           run->plan.script != NULL
+               ? "see with --trace where the script goes astray, and repair it."
+               : "the seed has drifted: replace it by a script in tests/sim/deep/scripts.c.\n"
+                 "With --histories N, this option prints the seeds that reach the mark.");
+}
+
 int main(int count, char **words)
 {
     struct run run = { .plan = { .seed = 1, .kinds = UINT64_MAX, .point = POINT_ANY },
                        .histories_wanted = 1 };
     if (!parse(count, words, &run)) {
-        fputs(usage, stderr);
-        for (size_t i = 0; faults[i].name != NULL; i++)
-            fprintf(stderr, "%s%s", i % 6 == 0 ? "\n  " : " ", faults[i].name);
-        fputs("\n", stderr);
+        print_usage();
         return 2;
     }
     if (run.minutes > 0 && !run.has_seed) run.plan.seed = (uint64_t)clock_wall_ms();
@@ -474,5 +529,9 @@ int main(int count, char **words)
     run_seeds(&run);
     printf("digest %016llx\n", (unsigned long long)run.digest);
     print_totals(&run);
+    if (run.mark != NULL && run.reached == 0) {
+        print_missed_mark(&run);
+        return 1;
+    }
     return run.expected != NULL || run.plant != NULL ? !run.has_found_expected : run.failed > 0;
 }

@@ -15,6 +15,7 @@
 #include "node/proxy/internal.h"
 #include "runs.h"
 #include "sharing.h"
+#include "situations.h"
 #include "trace.h"
 #include <stdio.h>
 #include <string.h>
@@ -123,7 +124,8 @@ static void job_later(struct deep *deep, struct deep_node *shell, struct node_jo
 {
     /* The fewer jobs a queue has, the more of them are slow. */
     unsigned one_in = job->queue == QUEUE_CONF ? 8 : job->queue == QUEUE_METADATA ? 40 : 200;
-    time_ms in_ms = prng_between(&deep->prng, 0, prng_chance(&deep->prng, 1, one_in) ? 2000 : 20);
+    bool is_slow = !deep->options.has_quick_disks && prng_chance(&deep->prng, 1, one_in);
+    time_ms in_ms = prng_between(&deep->prng, 0, is_slow ? 2000 : 20);
     list_append(&shell->queues[job->queue], &job->link);
     schedule_at_node(deep, shell, in_ms, DEEP_JOB)->number = job->queue;
 }
@@ -214,6 +216,7 @@ void node_shell_turn(struct deep *deep, struct deep_node *shell, const struct no
     runs_observe(deep, shell->number);
     copies_observe(deep, shell->number);
     commits_observe(deep, shell->number);
+    situations_observe(deep, shell->number);
     for (size_t i = 0; i < shell->effects.count; i++)
         perform(deep, shell, &shell->effects.items[i]);
     if (count > 0 && inputs[0].type == NODE_CONNECTED)
@@ -224,6 +227,7 @@ void node_shell_turn(struct deep *deep, struct deep_node *shell, const struct no
     if (!shell->has_loaded && shell->node->has_begun) {
         shell->has_loaded = true;
         ledger_node_loaded(deep, shell->number);
+        situations_note_load(deep, shell->number);
     }
     if (is_slow) {
         shell->is_busy = true;
@@ -439,6 +443,7 @@ static void end_process(struct deep *deep, unsigned who)
 {
     look_refresh(deep, who);
     ledger_note_holders(deep);
+    situations_note_end(deep, who);
     deep->ledger->ended |= NODE_BIT(who);
     node_shell_destroy(deep, who);
     copies_note_end(deep);
@@ -465,6 +470,7 @@ void deep_crash(struct deep *deep, unsigned who)
 void deep_power_off(struct deep *deep, unsigned who)
 {
     if (!deep_is_up(deep, who)) return;
+    situations_note_power_cut(deep, who);
     end_process(deep, who);
     memory_disk_crash(deep->nodes[who].disk, &deep->prng);
     deep->nodes[who].has_no_power = true;

@@ -33,6 +33,7 @@ struct way_in {
     unsigned token;
     uint64_t write_count;
     unsigned fault_count;
+    bool is_scripted; /* online, and the first fault is tear_increments */
 };
 
 static unsigned draw(struct way_in *way, unsigned bound)
@@ -183,6 +184,19 @@ static void move_offline(struct way_in *way)
     harm(way);
 }
 
+/* The members lose power just after a rewrite of their AOFs, while they replicate the source. */
+static void tear_increments(struct way_in *way)
+{
+    struct deep *deep = way->deep;
+    if (!heal(way)) return;
+    for (unsigned who = way->first; who < deep->node_count; who++) script_rewrite_aof(deep, who);
+    for (unsigned who = way->first; who < deep->node_count; who++) {
+        deep_power_off(deep, who);
+        script_tear_increment(deep, who);
+    }
+    run(way, 500);
+}
+
 static void move_online(struct way_in *way)
 {
     struct deep *deep = way->deep;
@@ -193,7 +207,8 @@ static void move_online(struct way_in *way)
         run(way, 100);
     deep->watch = watch_writers;
     run(way, draw(way, 2) == 0 ? draw(way, 100) : 3000);
-    for (unsigned count = draw(way, 3); count > 0; count--) {
+    if (way->is_scripted) tear_increments(way);
+    for (unsigned count = way->is_scripted ? 0 : draw(way, 3); count > 0; count--) {
         harm(way);
         (void)heal(way);
     }
@@ -213,7 +228,8 @@ static void move_online(struct way_in *way)
 
 void way_in_run(const struct history_plan *plan, struct history_result *result)
 {
-    struct way_in way = { .first = plan->seed % 4 == 0 ? OLD : OLD + 1 };
+    struct way_in way = { .is_scripted = plan->script != NULL };
+    way.first = plan->seed % 4 == 0 && !way.is_scripted ? OLD : OLD + 1;
     prng_init(&way.prng, ~plan->seed);
     struct deep_options options = { .seed = plan->seed,
                                     .node_timeout_ms = 5000,
@@ -221,7 +237,8 @@ void way_in_run(const struct history_plan *plan, struct history_result *result)
                                     .has_consensus = true,
                                     .has_seeds = true,
                                     .trace = plan->trace };
-    options.has_aof = draw(&way, 2) == 0;
+    options.has_quick_disks = way.is_scripted;
+    options.has_aof = draw(&way, 2) == 0 || way.is_scripted;
     options.saves = draw(&way, 2) == 0;
     struct deep *deep = way.deep = deep_create(&options);
     deep_add_node(deep, "cluster-enabled no\n");

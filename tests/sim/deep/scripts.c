@@ -1,0 +1,601 @@
+/* The scripts (scripts.h). Each builds a situation in which a random history has once found a bug.
+ * The usual audit then judges the outcome. */
+#include "scripts.h"
+
+#include "client.h"
+#include "cluster/group_view.h"
+#include "commits.h"
+#include "copies.h"
+#include "ledger.h"
+#include "look.h"
+#include "node/core/state.h"
+#include "node/share/internal.h"
+#include "operator.h"
+#include "sharing.h"
+#include "trace.h"
+#include <stdio.h>
+
+#define STEP_MS       20000 /* no step of a script takes so long */
+#define CUT_ALL       (CUT_BUS | CUT_DATA)
+#define AOF_DIRECTORY "appendonlydir/"
+#define PATH_SIZE     128
+
+/* ---- steps ---- */
+
+static void cut_between(struct deep *deep, node_set one, node_set other, unsigned what)
+{
+    deep_cut(deep, one, other, what);
+    deep_cut(deep, other, one, what);
+}
+
+static void await(struct deep *deep, bool (*holds)(struct deep *deep, unsigned who), unsigned who)
+{
+    if (!deep_await(deep, holds, who, STEP_MS))
+        deep_violate(deep, "script stuck: n%u does not take the next step", who);
+}
+
+/* Runs until the watch has removed itself. */
+static void run_watched(struct deep *deep, void (*watch)(struct deep *deep, void *context),
+                        void *context)
+{
+    deep->watch = watch;
+    deep->watch_context = context;
+    for (time_ms ms = 0; ms < STEP_MS && deep->watch != NULL; ms++) deep_run(deep, 1);
+    if (deep->watch != NULL) deep_violate(deep, "script stuck: its moment does not come");
+    deep->watch = NULL;
+}
+
+static bool has_exited(struct deep *deep, unsigned who)
+{
+    return !deep_is_up(deep, who);
+}
+
+static bool has_loaded(struct deep *deep, unsigned who)
+{
+    return deep->nodes[who].has_loaded;
+}
+
+static bool is_replica(struct deep *deep, unsigned who)
+{
+    return look_primary_of(deep, who) != DEEP_NOBODY;
+}
+
+static unsigned draw_replica(struct deep *deep, unsigned primary, node_set except)
+{
+    unsigned replica = harm_draw_node(deep, look_replicas(deep, primary) & ~except);
+    ensure(replica != DEEP_NOBODY);
+    return replica;
+}
+
+static void aim_at(struct deep *deep, struct episode *episode, unsigned group)
+{
+    episode->group = group;
+    episode->slot = deep->ledger->slots[group];
+    episode->primary = look_owner(deep, episode->slot);
+    clients_focus(deep, group);
+}
+
+/* Turns to a shard without the leader, so that commits go on whatever happens to the shard. */
+static void avoid_leader(struct deep *deep, struct episode *episode)
+{
+    unsigned group = 0;
+    while (commits_shard(deep, group) & NODE_BIT(commits_leader(deep))) {
+        group++;
+        ensure(group < GROUP_COUNT);
+    }
+    aim_at(deep, episode, group);
+}
+
+static void pause_clients(struct deep *deep)
+{
+    clients_pause(deep, true);
+    deep_run(deep, 400); /* longer than their WAIT */
+}
+
+/* One write, which does not depend on what the clients know of the cluster. */
+static void write_at(struct deep *deep, const struct episode *episode, unsigned who)
+{
+    unsigned key = episode->group * KEYS_A_GROUP, number = ledger_sent(deep, key, false);
+    if (!operator_call(deep, who, "APPEND %s " TOKEN_FORMAT, deep->ledger->keys[key], number)) {
+        deep_violate(deep, "script stuck: n%u takes no write", who);
+        return;
+    }
+    size_t size = look_value(deep, who, deep->ledger->keys[key]).size;
+    ledger_acknowledged(deep, number, look_author(deep, who), size);
+}
+
+/* The audit insists on this write, since the replica has it too. */
+static void write_at_both(struct deep *deep, const struct episode *episode, unsigned primary,
+                          unsigned replica)
+{
+    write_at(deep, episode, primary);
+    deep_run(deep, 100);
+    ledger_protect(deep, NODE_BIT(primary) | NODE_BIT(replica));
+}
+
+static void cut_power(struct deep *deep, node_set nodes)
+{
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        if (!(nodes & NODE_BIT(who))) continue;
+        harm_apply(deep, HARM_POWER_OFF, who);
+        wires_drop_held(deep, who);
+    }
+}
+
+static bool has_rewritten(struct deep *deep, unsigned who)
+{
+    const char *info = operator_ask(deep, who, "INFO persistence");
+    return strstr(info, "aof_rewrite_in_progress:0") && strstr(info, "aof_rewrite_scheduled:0");
+}
+
+void script_rewrite_aof(struct deep *deep, unsigned who)
+{
+    await(deep, has_rewritten, who);
+    operator_ask(deep, who, "BGREWRITEAOF");
+    await(deep, has_rewritten, who);
+}
+
+static void find_increment(struct memory_disk *disk, char path[PATH_SIZE])
+{
+    struct bytes rest = memory_disk_content(disk, AOF_DIRECTORY "appendonly.aof.manifest");
+    path[0] = 0;
+    for (struct bytes line, name; bytes_next_part(&rest, '\n', &line);) {
+        if (!bytes_starts_with(line, BYTES("file "))) continue;
+        line = bytes_from(line, strlen("file "));
+        if (bytes_next_part(&line, ' ', &name))
+            snprintf(path, PATH_SIZE, AOF_DIRECTORY "%.*s", (int)name.size, name.data);
+    }
+    ensure(strstr(path, ".incr.") != NULL);
+}
+
+/* The last increment of the node's AOF. Borrowed until the disk changes. */
+static struct bytes increment_of(struct deep *deep, unsigned who)
+{
+    char path[PATH_SIZE];
+    find_increment(deep_disk(deep, who), path);
+    return memory_disk_content(deep_disk(deep, who), path);
+}
+
+/* A power cut leaves a random part of what was not synced. A script needs a certain part. */
+static void truncate_increment(struct deep *deep, unsigned who, size_t size)
+{
+    char path[PATH_SIZE];
+    find_increment(deep_disk(deep, who), path);
+    struct bytes content = increment_of(deep, who);
+    struct buffer kept = { 0 };
+    buffer_append(&kept, bytes_of(content.data, MIN(content.size, size)));
+    trace_note(deep, "n%u keeps %zu of the %zu bytes of %s", who, kept.size, content.size, path);
+    memory_disk_put(deep_disk(deep, who), path, buffer_bytes(&kept));
+    buffer_fini(&kept);
+}
+
+void script_tear_increment(struct deep *deep, unsigned who)
+{
+    struct bytes rest = increment_of(deep, who), first;
+    if (bytes_next_part(&rest, '\n', &first)) truncate_increment(deep, who, first.size + 1);
+}
+
+/* ---- restarts ---- */
+
+/* The only AOF with the last write names its epoch only in the base. It must still outrank the AOF
+ * of a replica that has missed a failover. */
+static void torn_increment(struct deep *deep, struct episode *episode)
+{
+    avoid_leader(deep, episode);
+    unsigned former = episode->primary, behind = draw_replica(deep, former, 0);
+    unsigned successor = draw_replica(deep, former, NODE_BIT(behind));
+    pause_clients(deep);
+    harm_apply(deep, HARM_KILL, behind);
+    operator_ask(deep, successor, "CLUSTER FAILOVER");
+    await(deep, look_is_attached, former);
+    write_at_both(deep, episode, successor, former);
+    script_rewrite_aof(deep, former);
+    cut_power(deep, NODE_BIT(former) | NODE_BIT(successor));
+    fault_lose_data_files(deep, successor);
+    script_tear_increment(deep, former);
+}
+
+/* A replica is promoted with just its snapshot, writes, and restarts while its own replica hangs.
+ */
+static void promoted_snapshot(struct deep *deep, struct episode *episode)
+{
+    avoid_leader(deep, episode);
+    unsigned former = episode->primary, successor = draw_replica(deep, former, 0);
+    pause_clients(deep);
+    harm_apply(deep, HARM_SHUTDOWN, successor);
+    await(deep, has_exited, successor);
+    /* Its first connect hangs, since a stream from the primary would move its offset. */
+    deep_cut(deep, NODE_BIT(former), NODE_BIT(successor), CUT_DATA);
+    deep_start(deep, successor);
+    deep_run(deep, 300);
+    deep_heal(deep);
+    operator_ask(deep, successor, "CLUSTER FAILOVER FORCE");
+    await(deep, look_is_attached, former);
+    write_at_both(deep, episode, successor, former);
+    deep_stop(deep, former, 2500);
+    harm_apply(deep, HARM_RESTART, successor);
+    deep_run(deep, 3000);
+}
+
+/* The primary loses its AOF before nodes.conf says that it has keys, and its replica hangs. */
+static void lost_first_record(struct deep *deep, struct episode *episode)
+{
+    avoid_leader(deep, episode);
+    unsigned primary = episode->primary, replica = draw_replica(deep, primary, 0);
+    deep->nodes[primary].delays_metadata = true;
+    write_at_both(deep, episode, primary, replica);
+    deep_stop(deep, replica, 5000);
+    harm_apply(deep, HARM_POWER_OFF, primary);
+    deep->nodes[primary].delays_metadata = false;
+    fault_lose_data_files(deep, primary);
+    deep_start(deep, primary);
+    deep_run(deep, 5000);
+}
+
+/* A replica's acknowledgements arrive after it has restarted empty. Then the primary dies, and the
+ * audit must not take the replica for a holder of what WAIT has confirmed. */
+static void late_wait(struct deep *deep, struct episode *episode)
+{
+    unsigned primary = episode->primary, replica = draw_replica(deep, primary, 0);
+    clients_hurry(deep, 400);
+    deep_run(deep, 200);
+    deep_cut(deep, NODE_BIT(replica), NODE_BIT(primary), CUT_DATA);
+    deep_run(deep, 100);
+    harm_apply(deep, HARM_KILL, replica);
+    deep_start(deep, replica);
+    await(deep, has_loaded, replica);
+    deep_cut(deep, NODE_BIT(primary), NODE_BIT(replica), CUT_DATA);
+    deep_mend(deep, NODE_BIT(replica));
+    deep_run(deep, 50);
+    harm_apply(deep, HARM_KILL, primary);
+    wires_drop_held(deep, primary);
+}
+
+/* ---- in-sync sets ---- */
+
+/* A shard is idle until a ping has moved its offset, and then loses power. */
+static void idle_blackout(struct deep *deep, struct episode *episode)
+{
+    pause_clients(deep);
+    operator_ask(deep, episode->primary, "CONFIG SET repl-ping-replica-period 1");
+    size_t sizes[DEEP_NODES_MAX];
+    for (unsigned who = 0; who < deep->node_count; who++) sizes[who] = increment_of(deep, who).size;
+    deep_run(deep, 12000); /* the first ping may still follow the default period */
+    /* A commit makes every node renew the record of its AOF in nodes.conf. */
+    operator_call(deep, episode->primary, "CONFIG SET cluster-accept-loss no");
+    deep_run(deep, 200);
+    cut_power(deep, look_members(deep));
+    for (unsigned who = 0; who < deep->node_count; who++) truncate_increment(deep, who, sizes[who]);
+}
+
+/* The primary stops cleanly with a write that its only replica, a member of the set, lacks. */
+static void stop_ahead_of_set(struct deep *deep, struct episode *episode)
+{
+    avoid_leader(deep, episode);
+    unsigned primary = episode->primary, replica = draw_replica(deep, primary, 0);
+    pause_clients(deep);
+    cut_between(deep, NODE_BIT(primary), NODE_BIT(replica), CUT_DATA);
+    write_at(deep, episode, primary);
+    deep_stop(deep, replica, STEP_MS);
+    operator_ask(deep, primary, "CONFIG SET shutdown-timeout 1");
+    harm_apply(deep, HARM_SHUTDOWN, primary);
+    await(deep, has_exited, primary);
+    wires_drop_held(deep, primary);
+    deep_run(deep, 20); /* two processes of one millisecond have no order */
+    cut_between(deep, NODE_BIT(primary), NODE_BIT(replica), CUT_BUS);
+    deep_start(deep, primary);
+    deep_run(deep, 500); /* it finds the voters */
+    deep_resume(deep, replica);
+    deep_heal(deep);
+    deep_run(deep, 1000);
+}
+
+/* After a power cut, the node with the newest copy reaches the voters later than the other. */
+static void newest_without_quorum(struct deep *deep, struct episode *episode)
+{
+    avoid_leader(deep, episode);
+    unsigned primary = episode->primary, replica = draw_replica(deep, primary, 0);
+    node_set shard = NODE_BIT(primary) | NODE_BIT(replica);
+    pause_clients(deep);
+    cut_between(deep, NODE_BIT(primary), NODE_BIT(replica), CUT_DATA);
+    write_at(deep, episode, primary);
+    ledger_protect(deep, NODE_BIT(primary));
+    cut_power(deep, shard);
+    deep_run(deep, 2 * deep->options.node_timeout_ms); /* the others give up the old links */
+    deep_heal(deep);
+    cut_between(deep, NODE_BIT(primary), ~shard, CUT_BUS);
+    deep_start(deep, primary);
+    deep_start(deep, replica);
+    deep_run(deep, deep->options.silence_timeout_ms / 2);
+}
+
+/* A replica that has left the set gets a write that the other one lacks. Then the shard loses
+ * power, and the primary its data. */
+static void newest_outside_set(struct deep *deep, struct episode *episode)
+{
+    avoid_leader(deep, episode);
+    unsigned primary = episode->primary, member = draw_replica(deep, primary, 0);
+    unsigned outsider = draw_replica(deep, primary, NODE_BIT(member));
+    cut_between(deep, NODE_BIT(primary), NODE_BIT(outsider), CUT_DATA);
+    for (time_ms ms = 0; ms < STEP_MS && copies_living(deep, episode->group) & NODE_BIT(outsider);
+         ms += 20)
+        deep_run(deep, 20);
+    pause_clients(deep);
+    deep_heal(deep);
+    deep_cut(deep, NODE_BIT(primary), ALL_NODES, CUT_BUS); /* so that the set stays as it is */
+    cut_between(deep, NODE_BIT(primary), NODE_BIT(member), CUT_DATA);
+    await(deep, look_is_attached, outsider);
+    write_at_both(deep, episode, primary, outsider);
+    deep_run(deep, 100);
+    cut_power(deep, look_shard(deep, primary));
+    fault_lose_data_files(deep, primary);
+    if (operator_heal(deep) && look_owner(deep, episode->slot) != outsider)
+        deep_violate(deep, "confirmed write lost: n%u has most, and is not promoted", outsider);
+}
+
+/* ---- failovers ---- */
+
+/* A deposed primary returns, and hears only its successor. That one dies, while the third node,
+ * which has its writes, stands only later. */
+static void deposed_returns(struct deep *deep, struct episode *episode)
+{
+    avoid_leader(deep, episode);
+    unsigned deposed = episode->primary, successor = draw_replica(deep, deposed, 0);
+    unsigned sibling = draw_replica(deep, deposed, NODE_BIT(successor));
+    pause_clients(deep);
+    /* Otherwise it would stand only if it had been a replica not long before. */
+    operator_ask(deep, deposed, "CONFIG SET cluster-replica-validity-factor 0");
+    harm_apply(deep, HARM_CUT, deposed);
+    operator_ask(deep, successor, "CLUSTER FAILOVER FORCE");
+    await(deep, look_is_primary, successor);
+    deep_run(deep, 2 * deep->options.node_timeout_ms);
+    write_at_both(deep, episode, successor, sibling);
+    memset(deep->cut, 0, sizeof(deep->cut));
+    cut_between(deep, NODE_BIT(deposed), ALL_NODES, CUT_DATA);
+    cut_between(deep, NODE_BIT(deposed), NODE_BIT(sibling), CUT_BUS);
+    deep_mend(deep, 0);
+    await(deep, is_replica, deposed);
+    deep_run(deep, 1000);
+    operator_ask(deep, sibling, "CONFIG SET cluster-replica-no-failover yes");
+    harm_apply(deep, HARM_KILL, successor);
+    wires_drop_held(deep, successor);
+    deep_run(deep, deep->options.node_timeout_ms + 1000);
+    operator_ask(deep, sibling, "CONFIG SET cluster-replica-no-failover no");
+    deep_run(deep, 1000);
+}
+
+static bool has_replica_in_view(struct deep *deep, unsigned who)
+{
+    return operator_ask(deep, who, "CLUSTER REPLICAS %.40s", ID_OF(deep, who))[1] == '1';
+}
+
+/* Changes only this node's view, and asks no other node. */
+static void claim_slot(struct deep *deep, unsigned who, unsigned slot)
+{
+    operator_ask(deep, who, "CLUSTER DELSLOTS %u", slot);
+    operator_ask(deep, who, "CLUSTER ADDSLOTS %u", slot);
+}
+
+/* The target of a first slot raises its epoch unheard, and its replica is elected in that same
+ * epoch. The target follows it, and only then does its old header arrive, on the other link. */
+static void old_header(struct deep *deep, struct episode *episode)
+{
+    unsigned slot = episode->slot + 1; /* it has no keys */
+    pause_clients(deep);
+    unsigned target = operator_start_node(deep);
+    operator_introduce(deep, target);
+    unsigned successor = operator_start_node(deep);
+    operator_introduce(deep, successor);
+    if (!operator_heal(deep) || !operator_replicate(deep, successor, target)) return;
+    if (!operator_heal(deep)) return;
+    /* A target that had the highest epoch would not raise it. */
+    operator_ask(deep, look_owner(deep, slot), "CLUSTER BUMPEPOCH");
+    operator_call(deep, target, "CLUSTER SETSLOT %u IMPORTING %.40s", slot,
+                  ID_OF(deep, look_owner(deep, slot)));
+    deep_run(deep, deep->options.node_timeout_ms);
+    operator_ask(deep, successor, "CONFIG SET cluster-allow-replica-migration no");
+    /* The claim goes out with a low epoch, and nobody can correct it. */
+    deep_cut(deep, ALL_NODES, NODE_BIT(target), CUT_BUS);
+    claim_slot(deep, target, slot);
+    deep_run(deep, 20);
+    harm_apply(deep, HARM_CUT_BUS, target);
+    operator_ask(deep, target, "CLUSTER BUMPEPOCH");
+    deep_mend(deep, NODE_BIT(successor));
+    deep_run(deep, 1500); /* the promises of the voters end, so the first attempt wins */
+    operator_ask(deep, successor, "CLUSTER FAILOVER FORCE");
+    await(deep, look_is_primary, successor);
+    claim_slot(deep, successor, slot);
+    await(deep, is_replica, target);
+    deep_run(deep, deep->options.node_timeout_ms); /* the successor gives up its own link */
+    memset(deep->cut, 0, sizeof(deep->cut));
+    deep_cut(deep, NODE_BIT(target), NODE_BIT(successor), CUT_DIALS);
+    cut_between(deep, NODE_BIT(target), ~NODE_BIT(successor), CUT_BUS);
+    deep_mend(deep, 0);
+    await(deep, has_replica_in_view, successor);
+    deep_heal(deep);
+    deep_run(deep, 100);
+    if (!look_is_primary(deep, successor))
+        deep_violate(deep, "no service: n%u has yielded to its predecessor", successor);
+    operator_call(deep, successor, "CLUSTER SETSLOT %u STABLE", slot);
+}
+
+/* Asks a replaced primary for two seconds, since it may begin to answer when a pause ends. */
+static void expect_no_reads(struct deep *deep, const struct episode *episode)
+{
+    const char *key = deep->ledger->keys[episode->group * KEYS_A_GROUP];
+    for (int left = 20; left > 0; left--) {
+        if (operator_ask(deep, episode->primary, "STRLEN %s", key)[0] == ':')
+            deep_violate(deep, "stale read: n%u serves beside its successor", episode->primary);
+        deep_run(deep, 100);
+    }
+}
+
+/* The request of the successor reaches the leader after the hand-over has timed out. The primary
+ * does not hear of the commit, and still runs, since it waits for a replica that lags. */
+static void late_hand_over(struct deep *deep, struct episode *episode)
+{
+    avoid_leader(deep, episode);
+    unsigned primary = episode->primary, lagging = draw_replica(deep, primary, 0);
+    unsigned successor = draw_replica(deep, primary, NODE_BIT(lagging));
+    pause_clients(deep);
+    cut_between(deep, NODE_BIT(primary), NODE_BIT(lagging), CUT_DATA);
+    operator_ask(deep, lagging, "CONFIG SET cluster-replica-no-failover yes");
+    write_at(deep, episode, primary);
+    deep_run(deep, deep->options.node_timeout_ms); /* for the next headers */
+    deep_cut(deep, NODE_BIT(successor), ALL_NODES, CUT_BUS);
+    harm_apply(deep, HARM_SHUTDOWN, primary);
+    deep_run(deep, 900);
+    deep_stop(deep, successor, 500); /* or it would cancel its request */
+    deep_run(deep, 200);
+    deep_cut(deep, ALL_NODES, NODE_BIT(primary), CUT_BUS);
+    deep_mend(deep, NODE_BIT(successor));
+    deep_cut(deep, NODE_BIT(successor), NODE_BIT(primary), CUT_BUS);
+    await(deep, look_is_primary, successor);
+    deep_run(deep, 200);
+    write_at(deep, episode, successor);
+    expect_no_reads(deep, episode);
+    operator_ask(deep, lagging, "CONFIG SET cluster-replica-no-failover no");
+}
+
+/* ---- the group ---- */
+
+static enum cluster_mode mode_of(struct deep *deep, unsigned who)
+{
+    struct group_view view;
+    cluster_group_view(deep->nodes[who].node->cluster, &view);
+    return view.mode;
+}
+
+static void cut_switching_primary(struct deep *deep, void *context)
+{
+    for (unsigned group = 0; group < GROUP_COUNT && commits_are_on(deep); group++) {
+        unsigned primary = commits_primary(deep, group);
+        if (primary == DEEP_NOBODY || mode_of(deep, primary) != MODE_PREPARING) continue;
+        deep->watch = NULL;
+        aim_at(deep, context, group);
+        harm_apply(deep, HARM_CUT, primary);
+        return;
+    }
+}
+
+static bool is_replaced(struct deep *deep, unsigned who)
+{
+    return (look_owners(deep) & look_shard(deep, who) & ~NODE_BIT(who)) != 0;
+}
+
+/* A primary of two shards agrees to consensus mode, and is cut off before it hears the outcome. */
+static void cut_during_switch(struct deep *deep, struct episode *episode)
+{
+    operator_set_consensus(deep, true);
+    run_watched(deep, cut_switching_primary, episode);
+    await(deep, is_replaced, episode->primary);
+    expect_no_reads(deep, episode);
+}
+
+static void cut_member_without_list(struct deep *deep, void *context)
+{
+    for (unsigned who = 0; who < deep->node_count && commits_are_on(deep); who++) {
+        const struct node *node = deep->nodes[who].node;
+        if (!share_awaits_founder(node) || share_is_founder(node)) continue;
+        deep->watch = NULL;
+        harm_apply(deep, HARM_CUT, who);
+        return;
+    }
+}
+
+/* A member of a second group does not get the list of shared settings in the founder's time, and
+ * administrators send it changes. */
+static void late_list(struct deep *deep, struct episode *episode)
+{
+    clients_pause(deep, true);
+    sharing_pause(deep, true);
+    operator_set_consensus(deep, false);
+    if (!operator_heal(deep)) return;
+    operator_set_consensus(deep, true);
+    run_watched(deep, cut_member_without_list, NULL);
+    deep_run(deep, 2500);
+    sharing_pause(deep, false);
+    deep_run(deep, 8000);
+}
+
+static bool is_in_classic_mode(struct deep *deep, unsigned who)
+{
+    return mode_of(deep, who) == MODE_CLASSIC;
+}
+
+/* Two of three voters act on a commit, and lose their stores. They do not hear each other, so only
+ * the third knows that no majority is left, and it stands for a rescue without that commit. */
+static void lost_commit(struct deep *deep, struct episode *episode)
+{
+    unsigned former = episode->primary, leader = commits_leader(deep);
+    unsigned successor = leader != former ? leader : draw_replica(deep, former, 0);
+    unsigned third = draw_replica(deep, former, NODE_BIT(successor));
+    ledger_excuse(deep, ALL_NODES);
+    harm_apply(deep, HARM_CUT_BUS, third);
+    operator_ask(deep, successor, "CLUSTER FAILOVER");
+    await(deep, is_replica, former);
+    deep_run(deep, 1500); /* nodes.conf is saved */
+    fault_lose_store(deep, former);
+    fault_lose_store(deep, successor);
+    wires_drop_held(deep, former);
+    wires_drop_held(deep, successor);
+    deep_heal(deep);
+    cut_between(deep, NODE_BIT(former), NODE_BIT(successor), CUT_BUS);
+    deep_start(deep, former);
+    deep_start(deep, successor);
+    if (!deep_await(deep, is_in_classic_mode, third, STEP_MS))
+        deep_violate(deep, "no recovery: n%u neither rescues nor abandons the group", third);
+}
+
+/* ---- the table ---- */
+
+#define CONSENSUS   .has_consensus = true
+#define SYNCHRONOUS CONSENSUS, .has_sync_clients = true, .sync_copies = 2
+#define SYNCED_AOF  .has_aof = true, .syncs_always = true
+#define LONG_LEASE  .node_timeout_ms = 6000, .silence_timeout_ms = 2800
+
+/* clang-format off */
+const struct script scripts[] = {
+    { { "torn-increment", torn_increment }, { CONSENSUS, .has_aof = true, .replicas = 2 } },
+    { { "torn-increment-of-source" }, .moves_in = true },
+    { { "promoted-snapshot", promoted_snapshot }, { CONSENSUS, .saves = true } },
+    { { "lost-first-record", lost_first_record, .needs = NEEDS_NO_KEYS },
+      { CONSENSUS, SYNCED_AOF } },
+    { { "late-wait", late_wait }, { CONSENSUS } },
+    { { "idle-blackout", idle_blackout }, { SYNCHRONOUS, SYNCED_AOF, .shards = 1 } },
+    { { "stop-ahead-of-set", stop_ahead_of_set }, { SYNCHRONOUS, .saves = true } },
+    { { "newest-without-quorum", newest_without_quorum }, { SYNCHRONOUS, SYNCED_AOF } },
+    { { "newest-outside-set", newest_outside_set },
+      { SYNCHRONOUS, SYNCED_AOF, LONG_LEASE, .replicas = 2 } },
+    { { "deposed-returns", deposed_returns }, { CONSENSUS, .replicas = 2 } },
+    { { "old-header", old_header }, { .node_timeout_ms = 6000, .silence_timeout_ms = 1000 } },
+    { { "late-hand-over", late_hand_over }, { CONSENSUS, LONG_LEASE, .replicas = 2 } },
+    { { "cut-during-switch", cut_during_switch }, { .shards = 2, .replicas = 2 } },
+    { { "late-list", late_list }, { CONSENSUS, .shares = true, .shards = 1, .replicas = 2 } },
+    { { "lost-commit", lost_commit }, { CONSENSUS, .has_aof = true, .shards = 1, .replicas = 2 } },
+    { { .name = NULL } },
+};
+/* clang-format on */
+
+const struct script *script_find(const char *name)
+{
+    for (const struct script *script = scripts; script->fault.name != NULL; script++)
+        if (strcmp(script->fault.name, name) == 0) return script;
+    return NULL;
+}
+
+struct deep_options script_options(const struct script *script, uint64_t seed,
+                                   enum deep_trace trace)
+{
+    struct deep_options options = script->options;
+    options.seed = seed;
+    options.trace = trace;
+    options.has_quick_disks = true;
+    if (options.shards == 0) options.shards = 3;
+    if (options.replicas == 0) options.replicas = 1;
+    if (options.node_timeout_ms == 0) {
+        options.node_timeout_ms = 3000;
+        options.silence_timeout_ms = 1400;
+    }
+    return options;
+}

@@ -1,0 +1,102 @@
+/* Recognizes rare situations from outside the nodes (situations.h). */
+#include "situations.h"
+
+#include "base/test_hooks.h"
+#include "cluster/group_view.h"
+#include "commits.h"
+#include "ledger.h"
+#include "look.h"
+#include "node/aof/aof.h"
+#include "node/core/state.h"
+
+#define RECORD_MS 1000 /* the records of the data in nodes.conf lag by up to so much */
+/* A hand-over times out this long before the stop ceases to wait for the cluster core. */
+#define PASS_ON_MS 2500
+
+static int64_t offset_of(const struct deep_node *shell)
+{
+    return backlog_lineage(shell->node->backlog)->offset;
+}
+
+void situations_note_load(struct deep *deep, unsigned who)
+{
+    struct deep_node *shell = &deep->nodes[who];
+    bool is_replica = shell->node->cluster != NULL && !look_is_primary(deep, who);
+    shell->past.replica_offset = is_replica ? offset_of(shell) : 0;
+    shell->past.unwritten_ms = 0;
+}
+
+void situations_observe(struct deep *deep, unsigned who)
+{
+    struct deep_node *shell = &deep->nodes[who];
+    const struct aof_status *aof = &shell->node->aof->status;
+    if (aof->safe_offset <= aof->loadable_offset) shell->past.synced_ms = deep->now_ms;
+    if (!shell->has_loaded || shell->past.replica_offset == 0 || look_is_primary(deep, who)) return;
+    shell->past.unwritten_ms = offset_of(shell) == shell->past.replica_offset ? deep->now_ms : 0;
+}
+
+/* The successor that the newest commit names while this node still acts as the primary, or
+ * DEEP_NOBODY. */
+static unsigned unheard_successor(struct deep *deep, unsigned who)
+{
+    if (!(look_owners(deep) & NODE_BIT(who))) return DEEP_NOBODY;
+    for (unsigned group = 0; group < GROUP_COUNT; group++)
+        if (commits_shard(deep, group) & NODE_BIT(who) && commits_primary(deep, group) != who)
+            return commits_primary(deep, group);
+    return DEEP_NOBODY;
+}
+
+static bool has_asked_for_hand_over(struct deep *deep, unsigned who)
+{
+    if (who == DEEP_NOBODY || !deep_is_up(deep, who)) return false;
+    struct group_view view;
+    cluster_group_view(deep->nodes[who].node->cluster, &view);
+    return view.paused_tenure != 0;
+}
+
+void situations_note_commit(struct deep *deep)
+{
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        const struct node *node = deep->nodes[who].node;
+        if (node == NULL || node->cluster == NULL) continue;
+        struct group_view view;
+        cluster_group_view(node->cluster, &view);
+        /* With one or two shards, a primary has needed no lease in classic mode. */
+        COVERAGE_MARK("switching-primary-replaced",
+                      view.mode == MODE_PREPARING && deep->options.shards <= 2 &&
+                          unheard_successor(deep, who) != DEEP_NOBODY);
+        bool has_timed_out =
+            node->is_stopping && deep->now_ms > node->stop.hand_over_by_ms - PASS_ON_MS;
+        COVERAGE_MARK("stopping-primary-replaced-late",
+                      has_timed_out && has_asked_for_hand_over(deep, unheard_successor(deep, who)));
+    }
+}
+
+static bool runs_alone_in_shard(struct deep *deep, unsigned who)
+{
+    node_set others = look_shard(deep, who) & ~NODE_BIT(who);
+    for (unsigned other = 0; other < deep->node_count; other++)
+        if (others & NODE_BIT(other) && deep_is_up(deep, other)) return false;
+    return true;
+}
+
+/* Annotations that needed no sync have ended the AOF for so long that nodes.conf could name their
+ * offset, and no other process of the shard is left. */
+void situations_note_power_cut(struct deep *deep, unsigned who)
+{
+    bool is_old = deep->now_ms - deep->nodes[who].past.synced_ms > RECORD_MS;
+    COVERAGE_MARK("blackout-after-annotations", deep->options.syncs_always && is_old &&
+                                                    deep->options.sync_copies > 0 &&
+                                                    runs_alone_in_shard(deep, who));
+}
+
+/* A replica was promoted with exactly its snapshot, and its first write is younger than the next
+ * regular record in nodes.conf. */
+void situations_note_end(struct deep *deep, unsigned who)
+{
+    const struct deep_node *shell = &deep->nodes[who];
+    if (!shell->has_loaded || shell->past.unwritten_ms == 0 || deep->options.has_aof) return;
+    COVERAGE_MARK("restart-after-first-write",
+                  deep->now_ms - shell->past.unwritten_ms < RECORD_MS &&
+                      look_is_primary(deep, who) && offset_of(shell) > shell->past.replica_offset);
+}

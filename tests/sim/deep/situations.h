@@ -1,0 +1,19 @@
+/* Coverage marks (tests/hooks/marks.h) for rare situations that no single node can recognize,
+ * because they span several nodes or the end of a process. These functions only look. */
+#ifndef EIR_TESTS_DEEP_SITUATIONS_H
+#define EIR_TESTS_DEEP_SITUATIONS_H
+
+#include "internal.h"
+
+/* Called when a process has loaded its files. */
+void situations_note_load(struct deep *deep, unsigned who);
+/* Called after each iteration of a node. */
+void situations_observe(struct deep *deep, unsigned who);
+/* Called after each new commit. */
+void situations_note_commit(struct deep *deep);
+/* Called before a running node loses power. */
+void situations_note_power_cut(struct deep *deep, unsigned who);
+/* Called before a process ends. */
+void situations_note_end(struct deep *deep, unsigned who);
+
+#endif
