@@ -34,13 +34,8 @@ deep_runs = {
     '--histories', '6'],
   'changes of the shape': ['--shape', '--histories', '10'],
   'shared settings': ['--shared', '--histories', '9'],
-  # The power fails after a failover, when the AOF ends with annotations that needed no sync.
-  'synchronous history 1798296884593': ['--sync', '--mode', 'consensus', '--seed', '1798296884593'],
-  # The primary stops cleanly while its only replica, which is in the set, waits for a full sync.
-  'synchronous history 1798296884579': ['--sync', '--mode', 'consensus', '--seed', '1798296884579'],
   'the way in': ['--way-in', '--histories', '20'],
   'from Redis': ['--from-redis', '--histories', '40'],
-  'a source and a torn AOF': ['--way-in', '--seed', '766'],
   'standalone client mode': ['--standalone', '--backup', '--histories', '12'],
   'pinned databases': ['--pinned', '--backup', '--histories', '12'],
   'pinned databases while the shape changes': ['--pinned', '--shape', '--histories', '4'],
@@ -51,17 +46,10 @@ deep_runs = {
     '1'],
   'restores': ['--restore', '--histories', '12'],
   'JSON documents': ['--documents', '--backup', '--histories', '12'],
-  'a founder that never shares': ['--shared', '--only', 'switch', '--seed', '31'],
   'lost voters and shards': ['--only', 'lost-voters,lost-shard', '--histories', '6'],
   'a successor that restarts': ['--only', 'successor-restarts', '--histories', '6'],
   'an heir that restarts': ['--only', 'heir-restarts', '--histories', '4'],
-  'a promotion that is lost with a sole voter': ['--only', 'lost-promotion', '--seed', '5'],
   'a move in an abandoned group': ['--only', 'move-in-doubt', '--point', '5', '--histories', '3'],
-  'a primary that is cut off during the switch': consensus + ['--shape', '--backup', '--seed',
-    '1798281725023'],
-  'a deposed primary returns as its successor dies': ['--seed', '92103387'],
-  'an old header of the target of a first slot reaches its successor': ['--seed', '316660223'],
-  'a replica is promoted from its snapshot, writes and restarts': ['--seed', '169639414'],
   'finds an endless wait': ['--outage', '--histories', '30', '--plant', 'old-snapshot-waits'],
   'finds a primary that is given up': ['--outage', '--histories', '30', '--plant',
     'restarted-replica-wins'],
@@ -76,24 +64,45 @@ deep_runs = {
     'no-minimum'],
   'finds a source that is not fenced': ['--only', 'forced-move', '--histories', '10', '--plant',
     'unstarted-source'],
-  # A sole voter whom nobody knew as such loses its store, so no rescue has its last commit.
-  'history 58113434': ['--seed', '58113434'],
-  'the best replica is shutting down when it is asked': ['--seed', '59211309'],
   'synchronous histories': ['--sync', '--histories', '10'],
   'synchronous histories without leases': ['--sync', '--only', 'stopped-clock,false-evidence',
     '--histories', '4'],
   'synchronous histories through power cuts': ['--sync', '--only', 'blackout', '--histories', '4'],
   'synchronous histories in standalone client mode': ['--sync', '--standalone', '--histories', '4'],
   'synchronous histories while the shape changes': ['--sync', '--shape', '--histories', '3'],
-  'an epoch in a torn AOF': ['--sync', '--seed', '193'],
-  'a newer copy that has no quorum yet': ['--sync', '--seed', '203'],
-  'an old FAIL of a former primary': ['--sync', '--mode', 'consensus', '--seed', '1798303528109'],
-  'a stopping primary whose hand-over commits late': ['--seed', '114667452'],
-  'WAIT counts a replica that has restarted since': ['--seed', '10065'],
-  'an empty node takes back a lost promotion': ['--seed', '12122'],
-  'a power loss takes the first record and the AOF': ['--seed', '12360'],
-  'a newer copy outside the set': ['--sync', '--mode', 'consensus', '--seed', '1798296884711'],
 }
+# Seeds that have once found a bug: the name, the options, the seed, and the coverage mark that the
+# history must reach (tests/hooks/marks.h). A seed that has drifted is replaced by a script below.
+pinned_seeds = [
+  ['a promotion that is lost with a sole voter', ['--only', 'lost-promotion'], '5',
+    'lost-promotion-taken-back'],
+  ['an old FAIL of a former primary', ['--sync'], '1798303528109', 'old-fail-of-new-primary'],
+  ['WAIT counts a replica that has restarted since', [], '10065', 'wait-counts-restarted-replica'],
+  ['an empty node takes back a lost promotion', [], '12122', 'empty-primary-awaits-former'],
+]
+foreach pinned : pinned_seeds
+  deep_runs += {pinned[0]: pinned[1] + ['--seed', pinned[2], '--reach', pinned[3]]}
+endforeach
+# The scripts of scripts.c, each with the coverage mark that it must reach.
+foreach script, mark : {
+    'torn-increment': 'aof-epoch-only-in-base',
+    'torn-increment-of-source': 'aof-epoch-only-in-base',
+    'promoted-snapshot': 'restart-after-first-write',
+    'lost-first-record': 'first-record-and-aof-lost',
+    'late-wait': 'wait-counts-restarted-replica',
+    'idle-blackout': 'blackout-after-annotations',
+    'stop-ahead-of-set': 'stopped-primary-has-more',
+    'newest-without-quorum': 'newer-copy-cannot-stand-yet',
+    'newest-outside-set': 'newer-copy-outside-set',
+    'deposed-returns': 'old-copy-awaits-unheard-sibling',
+    'old-header': 'old-header-of-first-target',
+    'late-hand-over': 'stopping-primary-replaced-late',
+    'cut-during-switch': 'switching-primary-replaced',
+    'late-list': 'list-later-than-founder',
+    'lost-commit': 'rescue-lacks-lost-commit',
+  }
+  deep_runs += {'script ' + script: ['--script', script, '--reach', mark]}
+endforeach
 # The plant, the kind of fault that finds it, and the first seed to try.
 foreach plant : [['asynchronous', 'cut', '1'], ['outsider-elected', 'outsider', '1'],
     ['member-by-node-id', 'outsider', '1'], ['ack-by-node-id', 'restored-successor', '42'],
