@@ -234,6 +234,9 @@ void check_promoted(struct sim *sim, struct sim_node *node, uint32_t old_primary
 void check_synced(struct sim *sim, const struct sim_node *node, const struct sim_node *source)
 {
     if (!source->data.was_emptied || source->is_classic || node->is_classic) return;
+    COVERAGE_MARK("forgotten-replica-syncs-from-empty",
+                  sim->checker.forgot_us != 0 && node->data.has_keys &&
+                      node->data.offset > source->data.offset);
     if (!node->data.has_synced || !node->data.has_keys || !sim->checker.lease_holds) return;
     if (node->data.offset <= source->data.offset) return;
     const char *mine = node->data.epoch.shard_id, *its = source->data.epoch.shard_id;

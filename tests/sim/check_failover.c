@@ -91,6 +91,7 @@ void check_died(struct sim *sim, struct sim_node *node, bool is_silent)
     while (owners[vacancy->slot] != 0) vacancy->slot++;
     ensure(vacancy->slot < SLOT_COUNT);
     vacancy->is_open = most_see_owner(sim, node, vacancy->slot);
+    COVERAGE_MARK("owner-dies-unannounced", !vacancy->is_open);
     vacancy->since_us = TIME_NEVER;
 }
 
@@ -140,6 +141,9 @@ static bool has_quorum(struct sim *sim, const struct sim_node *heir, const struc
 static bool can_be_filled(struct sim *sim, const struct sim_node *dead, unsigned owner)
 {
     time_us forgot_us = sim->checker.forgot_us;
+    COVERAGE_MARK("vacancy-outlasts-forget",
+                  forgot_us != 0 && sim->now_us - forgot_us < FORGOTTEN_US &&
+                      sim->now_us - dead->down_us > (HARD_MS + EVIDENCE_MS) * MS);
     if (forgot_us != 0 && sim->now_us - forgot_us < FORGOTTEN_US) return false;
     if (owner != NOBODY) {
         const struct sim_node *heir = &sim->nodes[owner];
@@ -169,6 +173,7 @@ static void look_at(struct sim *sim, struct sim_node *dead)
     unsigned owner = sim_owner_of(sim, vacancy->slot);
     bool is_filled = is_filled_by(sim, owner, vacancy->slot);
     if (dead->state != NODE_DOWN || is_filled) {
+        COVERAGE_MARK("successor-in-down-cluster", is_filled && !sim->nodes[owner].status.is_ok);
         vacancy->is_open = false;
         bool was_due = is_filled && vacancy->since_us != TIME_NEVER;
         sim->checker.replaced_by_evidence += was_due && vacancy->is_hard;

@@ -633,7 +633,9 @@ static void introduce_the_lonely(struct sim *sim)
     for (uint32_t i = 0; i < sim->member_count; i++) {
         struct sim_node *node = &sim->nodes[i];
         if (sim->options.by_formation && !node->was_reset) continue; /* it has its seeds */
-        if (node->core != NULL && cluster_peer_count(node->core) == 1) introduce(sim, i);
+        if (node->core == NULL || cluster_peer_count(node->core) > 1) continue;
+        COVERAGE_MARK("reset-node-is-introduced-again", node->was_reset);
+        introduce(sim, i);
     }
 }
 
@@ -670,6 +672,7 @@ static void help_valkey_replicas(struct sim *sim, uint32_t owner)
         if (best == NULL || node->data.offset > best->data.offset) best = node;
     }
     if (best == NULL) return;
+    COVERAGE_MARK("operator-forces-restarted-valkey-replica", true);
     node_refresh(sim, best);
     if (!best->status.manual_failover_runs) sim_failover(sim, best->index, FAILOVER_FORCE);
 }
@@ -682,7 +685,11 @@ static bool has_formed(struct sim *sim)
 static bool has_settled(struct sim *sim)
 {
     /* One that was told to stop while it stood still exits only now; supervisors restart it. */
-    for (uint32_t i = 0; i < sim->node_count; i++) restart_if_down(sim, i, RESTART_WITH_DATA);
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        COVERAGE_MARK("stop-outlasts-healing",
+                      sim->nodes[i].state == NODE_DOWN && sim->nodes[i].data.is_stopping);
+        restart_if_down(sim, i, RESTART_WITH_DATA);
+    }
     introduce_the_lonely(sim);
     invite_the_forgotten(sim);
     bool has_valkey = sim->options.classic > 0 || sim->group.valkey_us != 0;

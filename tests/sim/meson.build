@@ -40,7 +40,7 @@ sim_program = executable('sim', 'main.c',
   include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,
   dependencies: [hooks_deps['cluster'], base_dep])
 
-foreach name : ['failover', 'formation', 'members', 'owners', 'silence', 'world']
+foreach name : ['failover', 'formation', 'members', 'owners', 'regressions', 'silence', 'world']
   test('sim/' + name,
     executable('sim_' + name, 'test_' + name + '.c',
       include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,
@@ -191,6 +191,20 @@ pinned_seeds = [
   [['--no-consensus'], '5208', 'new-voter-forgets-pause'],
   # Two primaries of a shard have one config epoch, and both restart.
   [['--no-consensus'], '522', 'rival-with-lease-ends-collision'],
+  # An elected replica dies before most nodes know of its slots.
+  [['--no-consensus'], '529', 'owner-dies-unannounced'],
+  # The only copy is a Valkey replica that has restarted, so it waits for an operator.
+  [['--no-consensus'], '200913', 'operator-forces-restarted-valkey-replica'],
+  # The MEET of a replica that was reset is lost in a partition.
+  [['--no-consensus'], '200630', 'reset-node-is-introduced-again'],
+  # A dead primary has no successor yet, and a recent FORGET excuses the delay.
+  [['--no-consensus'], '510562', 'vacancy-outlasts-forget'],
+  # An owner that stays silent for its Valkey replica is due to renew its lease.
+  [['--no-consensus'], '1000016', 'mute-owner-skips-renewal'],
+  # An owner returns empty, and an absent replica has not followed it yet.
+  [['--no-consensus'], '2000235', 'absent-replica-shows-former-primary'],
+  # A frozen node that was told to stop exits only after the healing.
+  [['--no-consensus'], '609374', 'stop-outlasts-healing'],
   # A candidate with votes never returns, so its primary gets no lease.
   [['--outage'], '6385', 'operator-forgets-dead-candidate'],
   # A replica takes its rebooted primary for a duplicate.

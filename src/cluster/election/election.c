@@ -385,6 +385,9 @@ static void send_fail(struct cluster *cluster)
                   peer_is_failed(primary) && !failure_is_answered(primary) &&
                       !failure_is_news(cluster, primary) && position_exists(cluster) &&
                       !position_is_attached(cluster));
+    COVERAGE_MARK("candidate-hears-failed-primary",
+                  peer_is_failed(primary) && failure_is_answered(primary) &&
+                      primary->replica_count > 1);
     if (peer_is_failed(primary) && !failure_is_news(cluster, primary)) return;
     struct cluster_message *message = message_start(cluster, MESSAGE_FAIL);
     message->subject = primary->id;
@@ -645,6 +648,9 @@ void election_on_primary_back(struct cluster *cluster)
     bool is_manual = election->kind != ELECTION_FAILURE;
     /* A manual election goes on while its primary is still the same. */
     bool is_same = primary != NULL && node_id_equal(&primary->id, &election->primary);
+    COVERAGE_MARK("forced-candidate-changes-primary",
+                  election->kind == ELECTION_FORCED && primary != NULL && !is_same &&
+                      !peer_is_failed(primary));
     if (is_manual && is_same && !peer_is_failed(primary) &&
         cluster->now_ms < election->until_ms && peer_is_replica(cluster->me)) {
         return;
@@ -805,6 +811,9 @@ static void yield_to(struct cluster *cluster, const struct peer *sibling)
     ensure(election->state == ELECTION_WAITING);
     if (!sibling->is_eir || !may_stand(cluster, sibling) || !is_better(cluster, sibling)) return;
     if (!may_promises_bind(cluster)) return;
+    COVERAGE_MARK("sibling-yields-after-voter-restart",
+                  cluster->now_ms - cluster->me->primary->failed_ms >
+                      cluster->options.node_timeout_ms * 5 / 4);
     election->attempts++;
     time_ms due_ms = cluster->now_ms + ATTEMPT_MS + retry_rank_ms(cluster);
     if (due_ms > election->due_ms) move_to(cluster, ELECTION_WAITING, due_ms);
@@ -829,6 +838,8 @@ void election_on_header(struct cluster *cluster, struct peer *sender,
 
     /* While waiting for my turn: ranks may have changed. */
     unsigned rank = my_rank(cluster);
+    COVERAGE_MARK("rank-changes-with-primary",
+                  rank != election->rank_shown && !peer_is_owner(cluster->me->primary));
     if (rank == election->rank_shown || why_not(cluster, election->kind) != NULL) return;
     line_up(cluster);
 }

@@ -22,6 +22,10 @@ static bool is_first(const struct cluster *cluster, const struct peer *peer,
 {
     if (link == NULL || link->state != LINK_READY) return false;
     time_ms silent_ms = cluster->now_ms - link->received_ms;
+    COVERAGE_MARK("only-second-process-answers",
+                  link->incarnation == peer->incarnation &&
+                      silent_ms > cluster->options.node_timeout_ms &&
+                      cluster->now_ms - peer->data_received_ms <= cluster->options.node_timeout_ms);
     return link->incarnation == peer->incarnation && silent_ms <= cluster->options.node_timeout_ms;
 }
 

@@ -3,6 +3,7 @@
 
 static void meet_again(struct cluster *cluster, struct peer *peer)
 {
+    COVERAGE_MARK("fresh-node-meets-again", !(peer->flags & NODE_LIGHT_MODULE));
     ensure(peer->inbound == NULL);
     cluster_emit(cluster, EVENT_MEET_REPEATED, .node = event_peer(peer));
     peer->meet_sent_ms = cluster->now_ms;

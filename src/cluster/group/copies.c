@@ -200,6 +200,9 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
                              const struct copy *mine, struct copy *copy)
 {
     const struct recovery *recovery = &cluster->group->recovery;
+    COVERAGE_MARK("absent-replica-shows-former-primary",
+                  mine->is_primary && !mine->position.has_keys && !peer_is_heard(peer) &&
+                      peer_is_replica(peer) && peer->primary != cluster->me);
     if (copy->is_primary || !peer_is_heard(peer)) return;
     const struct position_report *report = position_report_find(cluster, peer);
     if (peer->primary != peer_shard_primary(cluster->me)) { /* it follows soon, or has left */

@@ -25,6 +25,7 @@ static void send_light(struct cluster *cluster, struct link *link,
 void renewal_ask(struct cluster *cluster, struct peer *peer)
 {
     peer->wants_renewal = false;
+    COVERAGE_MARK("mute-owner-skips-renewal", peer_is_connected(peer) && lineage_is_mute(cluster));
     if (!peer_is_connected(peer) || lineage_is_mute(cluster)) return;
     if (++cluster->ping_sequence == 0) cluster->ping_sequence = 1;
     peer->pings[1] = peer->pings[0];

@@ -1,0 +1,225 @@
+/* Scenarios of classic mode that random histories once found. Each builds its situation on purpose,
+ * and a coverage mark proves that it reaches the branch that was added for it. */
+#include "sim/group/story_test.h"
+
+#include "cluster/state/rules.h"
+#include "sim/history.h"
+
+#include <string.h>
+
+/* Unlike shape_in_classic, this world has the checkers of classic mode. */
+static struct sim *healthy_world(unsigned primaries, unsigned replicas, int seed)
+{
+    struct sim *sim = sim_create(&(struct sim_options){
+        .primaries = primaries, .replicas = replicas, .seed = (uint64_t)seed });
+    wait_for(sim, sim_is_healthy, 10000, PRIMARY(0));
+    sim_run(sim, 3000); /* replicas are in sync, links have carried packets */
+    sim_expect_no_violation(sim);
+    return sim;
+}
+
+static enum election_state election_of(struct sim *sim, sim_who who)
+{
+    return sim_core(sim, who)->election.state;
+}
+
+static bool is_ok(struct sim *sim, sim_who who)
+{
+    struct cluster_status status;
+    sim_status(sim, who, &status);
+    return status.is_ok;
+}
+
+static void thaw(struct sim *sim, sim_who who)
+{
+    sim_node(sim, who)->thaw_us = sim->now_us;
+    node_thaw(sim, sim_node(sim, who));
+}
+
+static void expect_in_no_trace(struct sim *sim, const char *text)
+{
+    for (unsigned i = 0; i < sim_node_count(sim); i++)
+        ck_assert_msg(strstr(sim_trace(sim, i), text) == NULL, "node %u says: %s", i, text);
+}
+
+/* --- the product --- */
+
+/* nodes.conf keeps no capabilities, and a fresh node ignores the flags of a formed cluster. */
+START_TEST(a_fresh_node_that_has_moved_meets_those_who_formed_without_it)
+{
+    struct sim *sim = sim_create(&(struct sim_options){
+        .primaries = 3, .replicas = 1, .spares = 1, .by_formation = true, .seed = (uint64_t)_i });
+    const unsigned fresh = 6;
+    sim_node(sim, fresh)->listens = false; /* no other node completes a handshake with it */
+    wait_for(sim, sim_is_healthy, 20000, PRIMARY(0));
+    sim_run(sim, 2000); /* it saves the nodes that it has met */
+    sim_crash(sim, fresh);
+    sim_run(sim, 5000);
+    ck_assert_int_lt(cluster_peer_find(sim_core(sim, 0), &sim_node(sim, fresh)->id), 0);
+    sim_readdress(sim, fresh);
+    sim_restart(sim, fresh, RESTART_WITH_DATA);
+    /* A seed may get an ordinary MEET, if its name is resolved before the link to it is up. */
+    for (unsigned i = 0; i < sim->seed_count; i++) cut_both_ways(sim, fresh, i);
+    expect_within(sim, sim_core(sim, fresh)->cluster_id == sim_core(sim, 0)->cluster_id, 5000);
+    expect_reached("fresh-node-meets-again");
+    sim_heal(sim);
+    expect_within(sim, is_ok(sim, fresh), 10000);
+    heal_and_finish(sim, sim_is_healthy);
+}
+END_TEST
+
+/* A restarted voter abstains for a node timeout, so the better replica cannot win meanwhile. */
+START_TEST(a_worse_replica_yields_for_as_long_as_a_voter_keeps_restarting)
+{
+    struct sim *sim = healthy_world(3, 2, _i);
+    const sim_who better = REPLICA(0, 0), worse = REPLICA(0, 1);
+    sim_keep_busy(sim, worse, 500);
+    sim_run(sim, 400);
+    sim_power_off(sim, PRIMARY(0));
+    expect_within(sim, election_of(sim, better) != ELECTION_IDLE, 5000);
+    ck_assert_uint_gt(sim_offset(sim, better), sim_offset(sim, worse));
+    for (int i = 0; i < 6; i++) {
+        sim_restart(sim, PRIMARY(1), RESTART_WITH_DATA);
+        expect_throughout(sim, election_of(sim, worse) != ELECTION_STANDING, 1000);
+    }
+    expect_reached("sibling-yields-after-voter-restart");
+    expect_within(sim, sim_is_primary(sim, better), 5000);
+    heal_and_finish(sim, sim_is_healthy);
+}
+END_TEST
+
+START_TEST(a_forced_election_ends_when_the_replica_follows_another_primary)
+{
+    struct sim *sim = healthy_world(3, 2, _i);
+    const sim_who forced = REPLICA(0, 0), winner = REPLICA(0, 1);
+    for (unsigned i = 0; i < sim_node_count(sim); i++)
+        if (i != sim_index(sim, forced)) sim_cut(sim, forced, i);
+    ck_assert(sim_failover(sim, forced, FAILOVER_FORCE));
+    ck_assert(sim_failover(sim, winner, FAILOVER_PLAIN));
+    expect_within(sim, sim_node(sim, forced)->data.follows == sim_index(sim, winner), 1000);
+    expect_reached("forced-candidate-changes-primary");
+    ck_assert_int_eq(election_of(sim, forced), ELECTION_IDLE);
+    sim_heal(sim);
+    expect_throughout(sim, sim_is_primary(sim, winner), 6000);
+    heal_and_finish(sim, sim_is_healthy);
+}
+END_TEST
+
+/* The former primary names its successor, but not the slots that the successor has won. */
+START_TEST(a_waiting_replica_does_not_stand_against_the_successor_that_its_primary_names)
+{
+    struct sim *sim = healthy_world(3, 2, _i);
+    const sim_who better = REPLICA(0, 0), worse = REPLICA(0, 1);
+    sim_keep_busy(sim, worse, 500);
+    sim_run(sim, 400);
+    sim_freeze(sim, PRIMARY(0), 10000);
+    expect_within(sim, election_of(sim, worse) != ELECTION_IDLE, 5000);
+    for (unsigned i = 1; i < sim_node_count(sim); i++) /* only the former primary can tell it */
+        if (i != sim_index(sim, worse)) sim_cut(sim, i, worse);
+    expect_within(sim, election_of(sim, worse) == ELECTION_WAITING, 1000);
+    expect_within(sim, sim_is_primary(sim, better), 1000);
+    sim_set_offset(sim, PRIMARY(0), 1); /* as a sibling it must not rank first */
+    thaw(sim, PRIMARY(0));
+    sim_run(sim, 200);
+    expect_reached("rank-changes-with-primary");
+    expect_in_no_trace(sim, "to replace primary node 3");
+    expect_in_no_trace(sim, "node 3 marked FAIL");
+    ck_assert_uint_eq(sim_node(sim, worse)->data.follows, sim_index(sim, better));
+    sim_heal(sim);
+    expect_throughout(sim, sim_is_primary(sim, better) && is_ok(sim, better), 3000);
+    heal_and_finish(sim, sim_is_healthy);
+}
+END_TEST
+
+/* Two candidates that told each other of the failure again would keep it alive for ever. */
+START_TEST(a_candidate_that_hears_its_primary_again_does_not_call_it_failed)
+{
+    struct sim *sim = healthy_world(3, 2, _i);
+    sim_freeze(sim, PRIMARY(0), 10000);
+    expect_within(sim, election_of(sim, REPLICA(0, 0)) != ELECTION_IDLE, 5000);
+    /* A restarted voter abstains, so no candidate wins before the primary is back. */
+    sim_restart(sim, PRIMARY(1), RESTART_WITH_DATA);
+    /* The candidates do not hear that the voters withdraw their reports. */
+    for (unsigned i = 0; i < 2; i++) {
+        sim_cut(sim, PRIMARY(1), REPLICA(0, i));
+        sim_cut(sim, PRIMARY(2), REPLICA(0, i));
+    }
+    sim_run(sim, 100);
+    thaw(sim, PRIMARY(0));
+    sim_run(sim, 100);
+    sim_mark(sim);
+    sim_run(sim, 6000);
+    expect_reached("candidate-hears-failed-primary");
+    expect_in_no_trace(sim, "Primary node 0 marked FAIL");
+    ck_assert(sim_may_write(sim, PRIMARY(0)));
+    heal_and_finish(sim, sim_is_healthy);
+}
+END_TEST
+
+/* The links of the former process stay open, and answers to renewals name no process. */
+START_TEST(a_primary_that_returns_from_a_power_loss_is_not_taken_for_a_duplicate)
+{
+    struct sim *sim = healthy_world(3, 0, _i);
+    sim_power_off(sim, PRIMARY(0));
+    sim_run(sim, 700); /* a voter sends on its own link meanwhile, and will connect anew */
+    sim_restart(sim, PRIMARY(0), RESTART_WITH_DATA);
+    expect_within(sim, sim_may_write(sim, PRIMARY(0)), 8000);
+    expect_reached("only-second-process-answers");
+    heal_and_finish(sim, sim_is_healthy);
+}
+END_TEST
+
+/* --- exceptions that the checkers make --- */
+
+START_TEST(a_primary_counts_as_replaced_although_another_shard_has_no_successor)
+{
+    struct sim *sim = healthy_world(5, 1, _i);
+    sim_crash(sim, REPLICA(1, 0));
+    sim_crash(sim, PRIMARY(1));
+    expect_within(sim, !is_ok(sim, REPLICA(0, 0)), 5000);
+    sim_crash(sim, PRIMARY(0));
+    expect_within(sim, sim_is_primary(sim, REPLICA(0, 0)), 1000);
+    expect_throughout(sim, !is_ok(sim, REPLICA(0, 0)), 6000);
+    expect_reached("successor-in-down-cluster");
+    heal_and_finish(sim, sim_is_healthy);
+}
+END_TEST
+
+/* Only a history excuses what follows from a FORGET, so the script is a history. */
+START_TEST(a_forgotten_replica_may_sync_from_a_primary_that_came_back_empty)
+{
+    struct history history = {
+        .options = { .primaries = 3, .replicas = 1, .node_timeout_ms = 2000, .seed = (uint64_t)_i },
+        .faults = { { .kind = FAULT_FORGET, .at_ms = 4000, .a = 0, .b = 3 },
+                    { .kind = FAULT_CRASH_EMPTY, .at_ms = 5000, .duration_ms = 10, .a = 0 } },
+        .fault_count = 2,
+        .active_ms = 8000,
+        .members_may_change = true,
+    };
+    struct verdict verdict;
+    history_run(&history, &verdict);
+    ck_assert_msg(verdict.is_kept, "%s", verdict.text);
+    expect_reached("forgotten-replica-syncs-from-empty");
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tcase = tcase_create("regressions");
+    tcase_add_loop_test(tcase, a_fresh_node_that_has_moved_meets_those_who_formed_without_it, 1, 4);
+    tcase_add_loop_test(tcase, a_worse_replica_yields_for_as_long_as_a_voter_keeps_restarting, 1,
+                        4);
+    tcase_add_loop_test(tcase, a_forced_election_ends_when_the_replica_follows_another_primary, 1,
+                        4);
+    tcase_add_loop_test(tcase, a_primary_counts_as_replaced_although_another_shard_has_no_successor,
+                        1, 4);
+    tcase_add_loop_test(tcase, a_forgotten_replica_may_sync_from_a_primary_that_came_back_empty, 1,
+                        4);
+    tcase_add_loop_test(
+        tcase, a_waiting_replica_does_not_stand_against_the_successor_that_its_primary_names, 1, 4);
+    tcase_add_loop_test(tcase, a_candidate_that_hears_its_primary_again_does_not_call_it_failed, 1,
+                        4);
+    tcase_add_loop_test(
+        tcase, a_primary_that_returns_from_a_power_loss_is_not_taken_for_a_duplicate, 1, 4);
+    return run_stories(tcase, "regressions");
+}
