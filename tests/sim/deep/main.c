@@ -101,7 +101,7 @@ struct run {
     uint64_t histories, episodes, failed, shared_changes;
     uint64_t restores, failed_restores;
     uint64_t reached; /* the histories that have reached the mark */
-    uint64_t digest; /* of all events of all histories: a refactoring must not change it */
+    uint64_t digest;  /* of all events of all histories: a refactoring must not change it */
     bool has_found_expected;
     struct ledger_counts counts;
     struct outage_counts outages;
