@@ -1,7 +1,6 @@
 /* The vector loops against the scalar ones, at every length and alignment.
  *
- * Inputs also end at a page that may not be read, since sanitizers do not run on every machine.
- * The file uses no test library, so that tools/builds can run it on an emulated processor. */
+ * Inputs also end at a page that may not be read, since sanitizers do not run on every machine. */
 #include "base/prng.h"
 #include "base/simd.h"
 #include "base/units.h"
