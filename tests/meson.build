@@ -30,6 +30,15 @@ if check_dep.found()
   subdir('sim')
   subdir('sim/deep')
   subdir('sim/consensus')
+  # Each run searches other seeds. A failure prints the options that repeat it.
+  foreach name, search : {
+    'sim/fresh-seeds': [sim_program, '--histories', '5000'],
+    'consensus/fresh-seeds': [consensus_program, '--histories', '20000'],
+    'deep fresh seeds': [deep_program, '--minutes', '10'],
+  }
+    test(name, find_program('sh'), args: ['-c', 'exec "$@" --seed "$(date +%s)000"', 'sh', search],
+      suite: ['sim', 'soak'], timeout: 3600)
+  endforeach
 endif
 subdir('bench')
 subdir('fuzz')
@@ -38,9 +47,13 @@ subdir('interop')
 subdir('differential')
 if not sanitized # these read the same files whatever is built
   subdir('tree')
-  test('builds/clang-and-image', find_program('../tools/builds'), suite: ['builds', 'soak', 'waits'],
-    args: ['--tools', meson.project_build_root(), 'clang', 'image'], depends: process_programs,
-    timeout: 7200)
+  test('builds/others', find_program('../tools/builds'), suite: ['builds', 'soak', 'waits'],
+    args: ['--tools', meson.project_build_root(), 'aarch64_server', 'clang', 'image', 'sanitizers'],
+    depends: process_programs, timeout: 14400)
   test('builds/release', find_program('packaging/release.sh'), suite: ['builds', 'soak', 'waits'],
     timeout: 7200)
+  foreach suite : ['bookworm', 'trixie']
+    test('builds/readme-' + suite, find_program('packaging/readme.sh'), args: suite,
+      suite: ['builds', 'soak', 'waits'], timeout: 7200)
+  endforeach
 endif

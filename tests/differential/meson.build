@@ -1,6 +1,6 @@
 # The same streams to Eir and to Valkey; skipped, visibly, without a peer.
 foreach protocol : ['2', '3']
-  foreach length, commands : {'short': '2000', 'long': '20000'}
+  foreach length, commands : {'short': '2000', 'long': '5000', 'soak': '20000'}
     test('differential/stream@0@-@1@'.format(protocol, length), python,
       args: [files('differential.py'), '--seed', '1', '--commands', commands, '--protocol', protocol],
       suite: ['interop', length], env: process_env, depends: process_programs, timeout: 600)

@@ -111,6 +111,17 @@ class Runs(unittest.TestCase):
         self.expect("--all", "--loop=epoll", passed=3)
         self.assertEqual(self.notes(), ["usual", "quiet", "long", "long", "usual", "quiet"])
 
+    def test_a_class_keeps_the_depth_of_each_of_its_marks(self):
+        self.add_program("@eirtest.long\n@eirtest.soak_except('test_a')\n"
+                         "class A(eirtest.TestCase):\n def test_a(self): note('long')\n"
+                         " def test_b(self): note('soak')\n"
+                         "class B(eirtest.TestCase):\n def test_c(self): pass\n"
+                         "eirtest.main()\n", "interop")
+        self.expect(passed=1)
+        self.expect("--all", passed=2)
+        self.expect("--soak", passed=3)
+        self.assertEqual(self.notes(), ["long", "long", "soak"])
+
     def test_all_adds_the_second_loop(self):
         self.add_cases("def test_a(self): note(os.environ.get('EIR_LOOP', 'auto'))")
         os.environ.pop("EIR_LOOP", None)
@@ -177,6 +188,11 @@ class Choice(unittest.TestCase):
             self.assertEqual(self.chosen(word), names, word)
         self.assertEqual(self.chosen("pair", "unit"), "pair bytes")
 
+    def test_some_are_left_out(self):
+        found = catalog.choose(self.tests, [], "usual", ["pair", "sim"])
+        self.assertEqual([test.name for test in found], ["unit/base/bytes"])
+        self.assertRaisesRegex(UsageError, "'pea'", catalog.choose, self.tests, [], "all", ["pea"])
+
     def test_a_word_that_fits_nothing_is_refused(self):
         self.assertRaisesRegex(UsageError, "'pear'", self.chosen, "unit", "pear")
 
@@ -185,6 +201,11 @@ class Choice(unittest.TestCase):
         known = {("usual", "unit/repl/pair"): 100, ("usual", "sim/short"): 70}
         self.assertEqual([test.title for test in durations.longest_first(tests, known)], [
             "sim/short", "unit/repl/pair (1 of 2)", "unit/repl/pair (2 of 2)", "unit/base/bytes"])
+
+    def test_a_new_test_of_real_processes_starts_early(self):
+        tests = [self.tests[0], made_up("integration/new", "test_new.py", "integration")]
+        ordered = durations.longest_first(tests, {("usual", "unit/repl/pair"): 30})
+        self.assertEqual(ordered[0].name, "integration/new")
 
 
 if __name__ == "__main__":

@@ -24,6 +24,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--loop", choices=["epoll", "io_uring"])
     parser.add_argument("--io-threads", type=int)
     parser.add_argument("--jobs", type=int)
+    parser.add_argument("--except", action="append", default=[], dest="left_out")
     parser.add_argument("--list", action="store_true")
     parser.add_argument("--record", action="store_true")
     # For tools/builds: an eir-server of another build, and another directory for the results.
@@ -49,13 +50,23 @@ def varied(tests: list[Test], variant: str, **settings: str | None) -> list[Test
 
 
 def quick_ones(tests: list[Test]) -> list[Test]:
-    slow = {name for _, name in durations.read()}
+    slow = {name for (_, name), seconds in durations.read().items()
+            if seconds >= durations.SECONDS_MIN}
     return [test for test in tests if "quick" in test.suites
             or test.suites[0] in catalog.QUICK_SUITES and test.name not in slow]
 
 
-def plan(tests: list[Test], options: argparse.Namespace) -> list[Test]:
-    tests = catalog.choose(tests, options.words, options.depth)
+def plan(known: list[Test], options: argparse.Namespace) -> list[Test]:
+    def at_depth(depth: str) -> list[Test]:
+        return catalog.choose(known, options.words, depth, options.left_out)
+
+    tests = at_depth(options.depth)
+    if options.depth == "all" and catalog.is_sanitized(options.build):
+        # There the long runs of simulators and fuzzers are five times slower, on the same code.
+        tests = ([test for test in tests if test.waits]
+                 + [test for test in at_depth("usual") if not test.waits])
+    if not tests:
+        raise UsageError("--except leaves no test")
     if options.quick:
         tests = quick_ones(tests)
     if not tests:
@@ -100,7 +111,7 @@ def main() -> int:
             print("Interrupted", file=sys.stderr)
             return 130
     if options.record:
-        durations.record(run.measured, {test.name for test in known})
+        durations.record(run.measured, known)
     lines, status = summary.summarize([results])
     print("\n" + "\n".join(lines))
     return status

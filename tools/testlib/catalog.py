@@ -4,6 +4,7 @@ import fnmatch
 import json
 import os
 import re
+from collections.abc import Sequence
 from typing import Any
 
 from . import ROOT, UsageError
@@ -113,11 +114,18 @@ def matching(tests: list[Test], word: str) -> list[Test]:
                 and word.startswith("test_") and "def " + word in text_of(test.sources[0])])
 
 
-def choose(tests: list[Test], words: list[str], depth: str) -> list[Test]:
+def choose(tests: list[Test], words: list[str], depth: str,
+           left_out: Sequence[str] = ()) -> list[Test]:
     """A word that fits only tests of a greater depth gets those."""
     def within_depth(found: list[Test]) -> list[Test]:
         return [test for test in found if not LEFT_OUT[depth].intersection(test.suites)]
 
+    unwanted = set()
+    for word in left_out:
+        found = matching(tests, word)
+        if not found or any(test.cases for test in found):
+            raise UsageError("no whole test fits '%s'; --list shows them" % word)
+        unwanted.update({test.name for test in found})
     chosen = {}
     for word in words:
         name, _, cases = word.partition(":")
@@ -128,4 +136,5 @@ def choose(tests: list[Test], words: list[str], depth: str) -> list[Test]:
         if not found:
             raise UsageError("no test fits '%s'; --list shows them" % word)
         chosen.update({test.title: test for test in within_depth(found) or found})
-    return list(chosen.values()) if words else within_depth(tests)
+    return [test for test in (chosen.values() if words else within_depth(tests))
+            if test.name not in unwanted]

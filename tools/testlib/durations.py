@@ -1,7 +1,8 @@
 """How long tests took, so that the longest start first, also in a fresh clone.
 
 The figures decide the order, into how many processes a file's cases are divided, and what is too
-slow for --quick. Stale ones cost time, and change no result.
+slow for --quick. Stale ones cost time, and change no result. A test of real processes always gets a
+figure, so one without it is new, and starts early in case it is long.
 """
 import dataclasses
 import math
@@ -23,13 +24,14 @@ def read() -> Durations:
     return {(depth, name): float(seconds) for seconds, depth, name in rows}
 
 
-def record(measured: Durations, names: set[str]) -> None:
-    """Keeps the figures of tests that have not run, if they are among the names."""
+def record(measured: Durations, known: list[Test]) -> None:
+    """Keeps the figures of known tests that have not run."""
+    seconds_min = {test.name: 0 if test.waits else SECONDS_MIN for test in known}
     with_old = {**read(), **measured}
     with open(PATH, "w", encoding="utf-8") as file:
         file.write(HEADING)
         for (depth, name), seconds in sorted(with_old.items()):
-            if seconds >= SECONDS_MIN and name in names:
+            if seconds >= seconds_min.get(name, math.inf):
                 file.write("%4.0f %s %s\n" % (seconds, depth, name))
 
 
@@ -42,7 +44,8 @@ def longest_first(tests: list[Test], durations: Durations) -> list[Test]:
     """A long file is divided, or the run would end with it alone."""
     timed = []
     for test in tests:
-        seconds = durations.get(key_of(test), 1)
+        guess = durations.get(("usual", test.name), PART_SECONDS if test.waits else 1)
+        seconds = max(durations.get(key_of(test), guess), 1)
         parts = math.ceil(seconds / PART_SECONDS) if test.has_cases and not test.cases else 1
         timed += [(seconds / parts, dataclasses.replace(test, part=part, parts=parts))
                   for part in range(parts)]
