@@ -75,12 +75,18 @@ class Valkey(WithOlder):
     old = VALKEY
 
 
+older = eirtest.soak_except("test_one_shard_gains_failover_by_the_upgrade",
+                            "test_consensus_is_off_while_one_member_is_older")
+
+
 @eirtest.needs_release(1)
+@older
 class First(WithRelease):
     old = RELEASED
 
 
 @eirtest.needs_release(2)
+@older
 class Second(WithRelease):
     old = SECOND_RELEASE
 
