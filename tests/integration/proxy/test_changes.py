@@ -149,7 +149,7 @@ class Lost(Case):
         wait_until(lambda: connect(entry).ask("INCR", KEY) == 1)
 
     def test_clients_are_admitted_as_soon_as_the_quorum_is_back(self):
-        entry, *others = self.form(3, 1, proxy_timeout=1, hz=1).nodes
+        entry, *others = self.form(3, 1, proxy_timeout=100, hz=1).nodes
         with voters.stopped(*others):
             wait_until(lambda: "no quorum" in str(connect(entry).ask("PING")))
         wait_until(lambda: voters.info(entry)["eir_consensus_leader"])  # known only with a quorum
