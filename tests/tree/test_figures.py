@@ -31,6 +31,12 @@ class Page(unittest.TestCase):
         self.assertEqual(main.PAGE.read_text(encoding="utf-8"), text,
                          "run tools/figures --from docs/figures.json --write")
 
+    def test_every_row_of_the_manual_is_measured(self):
+        text = main.PAGE.read_text(encoding="utf-8")
+        self.assertEqual([line for line in text.splitlines() if page.NOT_MEASURED in line], [],
+                         "run tools/figures --write")
+        self.assertEqual(json.loads(main.RESULTS.read_text())["failures"], {})
+
     def test_all_measurements_fit_into_ten_minutes(self):
         self.assertLess(sum(one.seconds for one in table.MEASUREMENTS), 600)
 
