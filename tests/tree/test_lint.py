@@ -98,14 +98,16 @@ class Lint(unittest.TestCase):
                     "src/a.h": "#define N 1\n", "build/compile_commands.json": json.dumps([row]),
                     ".clang-tidy": "Checks: clang-analyzer-core.*\n"})
         words = "--build", os.path.join(self.root, "build"), "analyzer"
-        self.assertEqual(self.lint(*words), (0, []))
+        self.assertEqual(self.lint(*words),
+                         (0, ["The analyzer has no base, and reads all new sources"]))
         self.assertEqual(len(os.listdir(os.path.join(self.root, "build/clang-tidy-clean"))), 1)
         self.write({"src/a.h": "#define N 0\n"})
         self.assertEqual([self.lint(*words)[0] for _ in range(2)], [1, 1])
 
     @unittest.skipUnless(shutil.which("clang-tidy"), "clang-tidy is not installed")
     def test_the_base_of_the_analyzer_moves_only_after_a_clean_run(self):
-        good, bad = "int f(int a) { return a; }\n", "int f(int a) { return a / 0; }\n"
+        good, bad = ('#include "b.h"\nint f(int a) { return a / N; }\n',
+                     "int f(int a) { return a / 0; }\n")
         rows = [{"directory": self.root, "file": path, "command": "cc -w -o a.o -c " + path}
                 for path in ("src/a.c", "src/b.c")]
 
@@ -120,10 +122,11 @@ class Lint(unittest.TestCase):
             with open(os.path.join(self.root, BASE), encoding="utf-8") as file:
                 return status, file.read()
         self.git("init")
-        first = commit({"src/a.c": bad, "src/b.c": good, LIST: "", BASE: "unknown",
-                        ".gitignore": "build", "build/compile_commands.json": json.dumps(rows),
+        first = commit({"src/a.c": bad, "src/b.c": good, "src/b.h": "#define N 1\n", LIST: "",
+                        BASE: "HEAD", ".gitignore": "build",
+                        "build/compile_commands.json": json.dumps(rows),
                         ".clang-tidy": "Checks: clang-analyzer-core.*\n"})
-        self.assertEqual(analyze("--record"), (1, "unknown"))
+        self.assertEqual(analyze("--record"), (1, "HEAD"))
         commit({BASE: first})
         self.assertEqual([analyze("--record"), analyze("--everywhere")], [(0, first), (1, first)])
         commit({"src/b.c": bad})
@@ -132,7 +135,9 @@ class Lint(unittest.TestCase):
         self.assertEqual(analyze("--record"), (0, first))  # HEAD still has the finding
         second = commit({})
         self.assertEqual([analyze(), analyze("--record")], [(0, first), (0, second)])
-        commit({".clang-tidy": "Checks: clang-analyzer-*\n"})
+        commit({"src/b.h": "#define N 0\n"})
+        self.assertEqual(analyze("--record"), (1, second))
+        commit({"src/b.h": "#define N 1\n", ".clang-tidy": "Checks: clang-analyzer-*\n"})
         self.assertEqual(analyze(), (1, second))
 
 
