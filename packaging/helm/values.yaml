@@ -13,7 +13,7 @@ commonLabels: {}
 image:
   # global.imageRegistry takes its place. That leaves a repository alone that begins with a host.
   registry: ""
-  # Required. No registry has the image yet: build packaging/container/Containerfile, and push it to yours.
+  # Required. No registry has the image yet: push that of a release to yours.
   repository: ""
   tag: ""
   # Such as sha256:0123..., beside the tag or instead of it.

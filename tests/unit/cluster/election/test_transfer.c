@@ -162,7 +162,7 @@ static void inflict(struct story *story, enum fault fault, int victim)
 }
 
 TEST_LOOP(a_fault_of_any_node_at_any_step_leaves_one_owner_that_has_the_keys, 0,
-          NODES *FAULTS *STEPS)
+          (NODES * FAULTS * STEPS))
 {
     int victim = _i % NODES;
     enum fault fault = (enum fault)(_i / NODES % FAULTS);
