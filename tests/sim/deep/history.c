@@ -309,6 +309,7 @@ void history_run(const struct history_plan *plan, struct history_result *result)
     struct deep_options options;
     struct episode episodes[EPISODES_MAX];
     size_t count = (plan->script != NULL ? take_script : draw_history)(plan, &options, episodes);
+    ensure(count > 0);
     bool stays_empty = options.restores || episodes[0].fault->needs & NEEDS_NO_KEYS;
 
     struct deep *deep = deep_create(&options);

@@ -258,7 +258,7 @@ static void idle_blackout(struct deep *deep, struct episode *episode)
 {
     pause_clients(deep);
     operator_ask(deep, episode->primary, "CONFIG SET repl-ping-replica-period 1");
-    size_t sizes[DEEP_NODES_MAX];
+    size_t sizes[DEEP_NODES_MAX] = { 0 };
     for (unsigned who = 0; who < deep->node_count; who++) sizes[who] = increment_of(deep, who).size;
     deep_run(deep, 12000); /* the first ping may still follow the default period */
     /* A commit makes every node renew the record of its AOF in nodes.conf. */
