@@ -99,14 +99,14 @@ class Lint(unittest.TestCase):
                     ".clang-tidy": "Checks: clang-analyzer-core.*\n"})
         words = "--build", os.path.join(self.root, "build"), "analyzer"
         self.assertEqual(self.lint(*words),
-                         (0, ["The analyzer has no base, and reads all new sources"]))
+                         (0, ["The analyzer uses no base, and reads all new sources"]))
         self.assertEqual(len(os.listdir(os.path.join(self.root, "build/clang-tidy-clean"))), 1)
         self.write({"src/a.h": "#define N 0\n"})
         self.assertEqual([self.lint(*words)[0] for _ in range(2)], [1, 1])
 
     @unittest.skipUnless(shutil.which("clang-tidy"), "clang-tidy is not installed")
     def test_the_base_of_the_analyzer_moves_only_after_a_clean_run(self):
-        good, bad = ('#include "b.h"\nint f(int a) { return a / N; }\n',
+        good, bad = ('#include "b.def"\nint f(int a) { return a / N; }\n',
                      "int f(int a) { return a / 0; }\n")
         rows = [{"directory": self.root, "file": path, "command": "cc -w -o a.o -c " + path}
                 for path in ("src/a.c", "src/b.c")]
@@ -122,7 +122,7 @@ class Lint(unittest.TestCase):
             with open(os.path.join(self.root, BASE), encoding="utf-8") as file:
                 return status, file.read()
         self.git("init")
-        first = commit({"src/a.c": bad, "src/b.c": good, "src/b.h": "#define N 1\n", LIST: "",
+        first = commit({"src/a.c": bad, "src/b.c": good, "src/b.def": "#define N 1\n", LIST: "",
                         BASE: "HEAD", ".gitignore": "build",
                         "build/compile_commands.json": json.dumps(rows),
                         ".clang-tidy": "Checks: clang-analyzer-core.*\n"})
@@ -135,9 +135,9 @@ class Lint(unittest.TestCase):
         self.assertEqual(analyze("--record"), (0, first))  # HEAD still has the finding
         second = commit({})
         self.assertEqual([analyze(), analyze("--record")], [(0, first), (0, second)])
-        commit({"src/b.h": "#define N 0\n"})
+        commit({"src/b.def": "#define N 0\n"})
         self.assertEqual(analyze("--record"), (1, second))
-        commit({"src/b.h": "#define N 1\n", ".clang-tidy": "Checks: clang-analyzer-*\n"})
+        commit({"src/b.def": "#define N 1\n", ".clang-tidy": "Checks: clang-analyzer-*\n"})
         self.assertEqual(analyze(), (1, second))
 
 
