@@ -31,7 +31,11 @@ class Limits(eirtest.TestCase):
             connection = socket.create_connection(("127.0.0.1", self.server.port), 30, (source, 0))
             self.addCleanup(connection.close)
             connection.sendall(b"PING\r\n")
-            return connection.recv(1) == b"+"
+            admitted.append(connection.recv(1) == b"+")
+            # A refused connection counts until the turn after its error was sent.
+            wait_until(lambda: self.stat("connected_clients", "clients") == 1 + sum(admitted))
+            return admitted[-1]
+        admitted = []
         wait_until(lambda: self.stat("connected_clients", "clients") == 1)
         self.assertIn("10.0.0.0/8", str(self.client.ask("CONFIG", "SET", "priority-subnets", "x")))
         self.client.call("CONFIG", "SET", "maxclients", 4, "maxclients-reserved", 2,
