@@ -42,6 +42,8 @@ base=$(debian_base "$suite") || skip "a bare system of $suite is missing"
 system=$(mktemp -d "${TMPDIR:-/tmp}/eir-system.XXXXXX")
 trap 'rm -rf --one-file-system "$system"' EXIT
 tar -xf "$base" -C "$system"
+# Debian's installer writes this file, and so does every container runtime. No package of Debian 12 does.
+printf '127.0.0.1 localhost\n::1 localhost\n' > "$system/etc/hosts"
 git clone --quiet "$root" "$system/eir"
 # All that it starts ends with it.
 unshare --mount --pid --fork --kill-child bash -ec "$(declare -f enter); enter \"\$@\"" bash "$system" "${@:2}"
