@@ -244,7 +244,8 @@ class Interruptions(TestCase):
     def keep_all(node):
         """It will come back with what it had when it was killed."""
         node.options["appendonly"] = "yes"
-        node.call("CONFIG", "SET", "appendonly", "yes")
+        # Under everysec, Valkey answers before it writes while a slow sync is under way.
+        node.call("CONFIG", "SET", "appendfsync", "no", "appendonly", "yes")
         wait_until(lambda: node.client().info("persistence")["aof_rewrite_in_progress"] == "0")
 
     def kill_target(self):
