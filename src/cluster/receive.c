@@ -48,6 +48,9 @@ static void apply_role(struct cluster *cluster, struct peer *sender,
     if (node_id_is_none(&message->primary_id)) {
         if (!peer_is_replica(sender)) return;
         emit_promotion(cluster, sender, message);
+        /* The epoch that it has shown so far was its primary's, and would tie with that one's. */
+        if (!IS_CLASSIC(cluster) && !sender->is_member)
+            sender->config_epoch = message->config_epoch;
         peer_set_primary(cluster, sender, NULL);
         return;
     }

@@ -22,12 +22,21 @@ static void describe(const struct cluster *cluster, const struct peer *peer, str
     entry->pong_received_s = wall_seconds(cluster, peer->pong_received_ms);
 }
 
+/* Valkey tells of no node that lacks an address, or both link and slots. Whoever has missed the
+ * FAIL of such a node would never get the reports to agree on it, and its shard would stay down. */
+static bool owes_report(const struct cluster *cluster, const struct peer *peer,
+                        const struct peer *receiver)
+{
+    if (receiver == NULL || !receiver->is_eir || IS_CLASSIC(cluster)) return false;
+    return !peer_is_healthy(peer) && ((peer->flags & NODE_NOADDR) || peer->replica_count > 0);
+}
+
 static bool is_worth_telling(const struct cluster *cluster, const struct peer *peer,
                              const struct peer *receiver)
 {
-    if (peer == cluster->me || peer == receiver) return false;
-    if (!peer_is_placed(peer) || peer_is_suspect(peer)) return false;
-    if (peer->outbound == NULL && peer->slot_count == 0) return false;
+    if (peer == cluster->me || peer == receiver || peer_is_suspect(peer)) return false;
+    bool is_of_use = peer_is_placed(peer) && (peer->outbound != NULL || peer->slot_count > 0);
+    if (!is_of_use && !owes_report(cluster, peer, receiver)) return false;
     return peer->gossip_round != cluster->gossip_round;
 }
 
@@ -105,7 +114,7 @@ static void add_gossip(struct cluster *cluster, const struct peer *receiver, uin
         uint32_t at = (cluster->suspect_next + i) % cluster->suspect_count;
         const struct peer *peer = cluster->suspects[at];
         ensure(peer_is_suspect(peer));
-        if (!peer_is_placed(peer)) continue;
+        if (!peer_is_placed(peer) && !owes_report(cluster, peer, receiver)) continue;
         ensure(message->gossip_count < room);
         describe(cluster, peer, &message->gossip[message->gossip_count++]);
     }

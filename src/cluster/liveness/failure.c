@@ -154,8 +154,8 @@ static struct cluster_message *fail_message(const struct cluster *cluster, const
     return message;
 }
 
-/* Gossip leaves out a node whose address another one has taken. A replica that was away when that
- * node was marked FAIL would never hear of it. */
+/* A replica that was away has missed the FAIL of its primary. If another node has taken that
+ * address, gossip tells a Valkey replica nothing of it. */
 void failure_tell_replica(struct cluster *cluster, struct peer *replica, uint16_t its_flags)
 {
     const struct peer *primary = replica->primary;

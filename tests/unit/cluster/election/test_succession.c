@@ -148,11 +148,48 @@ TEST_LOOP(a_replica_that_missed_the_failure_of_a_replaced_primary_is_told_of_it,
     toy_crash(toy, 0);
     buffer_clear(&toy->nodes[0].disk);
     toy->nodes[0].facts = (struct cluster_facts){ 0 };
-    toy_restart(toy, 0); /* another node at that address: nobody gossips about the old one */
+    toy_restart(toy, 0); /* another node at that address */
     toy_run(toy, 40000);
     toy->nodes[FIRST].is_cut = false;
     toy_set_offset(toy, FIRST, 1000);
     ck_assert_int_ge(toy_await(toy, FIRST, 0, 30000), 0);
+    toy_destroy(toy);
+}
+
+TEST_LOOP(a_voter_that_missed_the_failure_of_a_replaced_primary_agrees_on_it, 0, 3)
+{
+    struct toy *toy = toy_settled(5, 5, (uint64_t)_i);
+    struct node_id gone = toy_id(toy, 0);
+    toy->nodes[1].is_cut = true;
+    toy_crash(toy, 0);
+    buffer_clear(&toy->nodes[0].disk);
+    toy->nodes[0].facts = (struct cluster_facts){ 0 };
+    toy_restart(toy, 0);
+    toy_run(toy, 40000);
+    toy->nodes[1].is_cut = false;
+    toy_run(toy, 60000);
+    struct cluster_peer_view view;
+    ck_assert(toy_sees_id(toy, 1, &gone, &view));
+    ck_assert_uint_eq(view.flags & (NODE_FAIL | NODE_NOADDR), NODE_FAIL | NODE_NOADDR);
+    ck_assert(!toy_status(toy, 1).is_ok);
+    toy_destroy(toy);
+}
+
+/* With its primary's epoch, a claim of such a node would tie with that primary's for ever. */
+TEST(a_former_replica_does_not_keep_the_epoch_of_its_primary)
+{
+    struct toy *toy = toy_settled(6, 3, 0);
+    struct cluster_peer_view view;
+    toy_crash(toy, 0);
+    ck_assert_int_ge(toy_await(toy, FIRST, 0, 30000), 0);
+    toy_restart(toy, 0);
+    toy_run(toy, 20000);
+    ck_assert(follows(toy, 0, FIRST));
+    ck_assert_str_eq(toy_do(toy, 0, (struct cluster_order){ .type = ORDER_RESET }), "OK");
+    toy_run(toy, 20000);
+    ck_assert(toy_sees(toy, 1, 0, &view));
+    ck_assert(view.flags & NODE_PRIMARY);
+    ck_assert_uint_lt(view.config_epoch, toy_self(toy, FIRST).config_epoch);
     toy_destroy(toy);
 }
 
