@@ -256,6 +256,12 @@ static void keep_disturbed(struct sim *sim)
     for (uint32_t i = 0; i < sim->node_count; i++) {
         struct sim_node *node = &sim->nodes[i];
         bool is_bad = node->state == NODE_FROZEN || node->disk_fails || node->disk_stall_ms > 0;
+        /* A primary that leaves its shard to a Valkey replica wants to be taken for failed. */
+        bool is_mute = sim_is_mute(sim, i);
+        COVERAGE_MARK("primary-falls-mute-long-after-start",
+                      is_mute &&
+                          sim->now_us - node->disturbed_us > 3 * sim->options.node_timeout_ms * MS);
+        is_bad |= is_mute;
         is_bad |= sim->now_us < sim->lag.until_us + 100 * sim->lag.first_us + 1000 * MS;
         for (uint32_t j = 0; j < sim->node_count && !is_bad && sim->has_cuts; j++)
             is_bad = !net_reaches(sim, i, j) || !net_reaches(sim, j, i);

@@ -690,6 +690,21 @@ static void help_valkey_replicas(struct sim *sim, uint32_t owner)
     if (!best->status.manual_failover_runs) sim_failover(sim, best->index, FAILOVER_FORCE);
 }
 
+/* Too few primaries are left to elect a Valkey replica whose primary has lost its data. */
+static void promote_valkey_heir(struct sim *sim, struct sim_node *node)
+{
+    if (node->state != NODE_RUNNING || !node->is_classic || node->data.follows == NOBODY) return;
+    if (!sim_is_mute(sim, node->data.follows)) return;
+    unsigned answering = 0;
+    for (uint32_t i = 0; i < sim->member_count; i++)
+        answering += sim_is_primary(sim, i) && !sim_is_mute(sim, i);
+    if (answering > sim->options.primaries / 2) return;
+    COVERAGE_MARK("operator-promotes-valkey-replica", true);
+    COVERAGE_MARK("mute-primaries-leave-no-majority", sim->options.primaries >= 3);
+    sim->checker.lease_holds = false;
+    sim_failover(sim, node->index, FAILOVER_TAKEOVER);
+}
+
 static bool has_formed(struct sim *sim)
 {
     return sim_is_healthy(sim);
@@ -706,7 +721,10 @@ static bool has_settled(struct sim *sim)
     introduce_the_lonely(sim);
     invite_the_forgotten(sim);
     bool has_valkey = sim->options.classic > 0 || sim->group.valkey_us != 0;
-    for (uint32_t i = 0; i < sim->member_count && has_valkey; i++) help_valkey_replicas(sim, i);
+    for (uint32_t i = 0; i < sim->member_count && has_valkey; i++) {
+        help_valkey_replicas(sim, i);
+        promote_valkey_heir(sim, &sim->nodes[i]);
+    }
     if (sim->options.has_consensus) group_history_operate(sim);
     for (uint32_t i = 0; i < sim->node_count; i++) {
         if (sim->nodes[i].group.orders_pending == 0) continue;

@@ -246,6 +246,14 @@ pinned_seeds = [
   [['--outage'], '3203639', 'successor-of-set-member-is-absent'],
   # Two replicas wait for the link to a third, for as long as the heartbeat timeout.
   [[], '79205705', 'worse-replica-also-awaits-link'],
+  # A successor is stopped before the other process of the in-sync set has attached to it.
+  [[], '79602775', 'set-process-awaits-stopped-primary'],
+  # Both replicas lose their disks, and the rescue empties the set of a primary that still runs.
+  [[], '79602245', 'rescue-doubts-running-primary'],
+  # An empty primary falls mute only when its Valkey replica returns.
+  [[], '79608218', 'primary-falls-mute-long-after-start'],
+  # Two of four primaries are mute at once.
+  [[], '79607734', 'mute-primaries-leave-no-majority'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

@@ -150,6 +150,7 @@ unsigned sim_index(const struct sim *sim, sim_who who);
 const struct cluster *sim_core(struct sim *sim, sim_who who); /* NULL while down */
 void sim_status(struct sim *sim, sim_who who, struct cluster_status *status);
 bool sim_is_primary(struct sim *sim, sim_who who); /* alive, and a primary with slots */
+bool sim_is_mute(struct sim *sim, sim_who who);    /* so that a Valkey replica takes over */
 /* The live primary of a shard's slots, as it sees itself; UINT32_MAX when there is none. */
 unsigned sim_owner_of(struct sim *sim, unsigned slot);
 /* All live nodes see the same owner for each slot, and no two primaries share an epoch. */

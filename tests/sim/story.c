@@ -1,6 +1,8 @@
 /* What a test can do to the world, and read from it, by the names of nodes. */
 #include "sim/world.h"
 
+#include "cluster/state/rules.h"
+
 #include <stdio.h>
 
 unsigned sim_index(const struct sim *sim, sim_who who)
@@ -277,6 +279,12 @@ void sim_status(struct sim *sim, sim_who who, struct cluster_status *status)
     struct sim_node *node = sim_node(sim, who);
     ensure(node->core != NULL);
     cluster_status(node->core, status);
+}
+
+bool sim_is_mute(struct sim *sim, sim_who who)
+{
+    const struct cluster *core = sim_core(sim, who);
+    return core != NULL && core->shown.is_mute;
 }
 
 bool sim_is_primary(struct sim *sim, sim_who who)

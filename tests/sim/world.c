@@ -40,7 +40,7 @@ void sim_fail(struct sim *sim, const char *invariant, const char *format, ...)
     sim->invariant = invariant;
     sim->violation = buffer_take(&buffer, NULL);
     if (sim->options.is_verbose) printf("%s\n", sim->violation);
-    if (sim->options.is_verbose && sim->options.has_consensus) group_print_nodes(sim);
+    if (sim->options.is_verbose) group_print_nodes(sim);
 }
 
 void sim_hash(struct sim *sim, uint64_t word)

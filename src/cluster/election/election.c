@@ -517,9 +517,27 @@ const char *election_obstacle_to_request(const struct cluster *cluster, bool is_
     return must_wait ? "another replica has newer data" : NULL;
 }
 
+static bool has_equal_sibling(const struct cluster *cluster)
+{
+    struct position mine = position_of_me(cluster);
+    PEERS_EACH(cluster, peer)
+    {
+        if (!is_sibling(cluster, peer) || !may_stand(cluster, peer)) continue;
+        const struct position_report *report = position_report_find(cluster, peer);
+        if (report != NULL && position_compare(&report->position, &mine) >= 0) return true;
+    }
+    return false;
+}
+
 void election_request_promotion(struct cluster *cluster)
 {
-    if (cluster->election.state != ELECTION_REQUESTING) cluster->pong_to_shard = true;
+    if (cluster->election.state != ELECTION_REQUESTING) {
+        cluster->pong_to_shard = true;
+        /* A winner must save its role. If its disk hangs, it had better hang now, while a sibling
+         * can take over in its place and lose nothing. */
+        if (cluster->election.kind == ELECTION_FAILURE && has_equal_sibling(cluster))
+            cluster_save_now(cluster, SAVE_BEFORE_REPLY);
+    }
     cluster->election.attempts++;
     cluster->election.obstacle = "the voters did not commit the promotion";
     move_to(cluster, ELECTION_REQUESTING, cluster->now_ms + REVIEW_SLOW_MS);

@@ -324,13 +324,29 @@ static bool is_beyond(const struct recovery_case *shard, const struct copy *prim
     return (primary->is_complete || is_same_history) && compare(shard, primary, process) > 0;
 }
 
+/* The replicas hold an election. One that is behind a stopped primary stays out of it, as in row 7:
+ * being in the set says nothing of the other writes. */
+static struct recovery_verdict replace_absent(const struct recovery_case *shard,
+                                              const struct copy *primary,
+                                              const struct copy *process)
+{
+    if (!shard->is_behind_stop) return verdict_of(ROW_SET_PROCESS, RECOVERY_NONE, NULL);
+    bool has_bound =
+        shard->policy == LOSS_YES || (shard->policy == LOSS_AUTO && primary->has_crashed_load);
+    time_ms left_ms = has_bound ? left_of_minute_ms(shard, primary) : TIME_NEVER;
+    COVERAGE_MARK("set-process-awaits-stopped-primary", primary->presence == COPY_UNHEARD);
+    if (primary->presence != COPY_GONE && left_ms > 0) return await(ROW_OTHER, primary, left_ms);
+    struct recovery_verdict verdict = verdict_of(ROW_SET_PROCESS, RECOVERY_PROMOTES, process);
+    verdict.gives_up = primary->presence != COPY_GONE;
+    return verdict;
+}
+
 static struct recovery_verdict choose_beside_process(const struct recovery_case *shard,
                                                      const struct census *census,
                                                      const struct set_census *set)
 {
     const struct copy *primary = census->primary;
-    if (primary->presence != COPY_HEARD) /* the replicas hold an election */
-        return verdict_of(ROW_SET_PROCESS, RECOVERY_NONE, NULL);
+    if (primary->presence != COPY_HEARD) return replace_absent(shard, primary, set->process);
     time_ms left_ms = shard->silence_ms / 2 - shard->waited_ms;
     if (set->late != NULL && left_ms > 0) return await(ROW_SET_PROCESS, set->late, left_ms);
     if (!is_beyond(shard, primary, set->process))

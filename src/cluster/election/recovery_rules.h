@@ -53,6 +53,7 @@ struct recovery_case {
     bool has_quorum;     /* and it has marked a primary that is not heard as failed */
     bool keeps_files;    /* some node of the shard has an AOF or save points */
     bool misses_volume;  /* the primary is a named member that has lost its files */
+    bool is_behind_stop; /* the primary was stopped before this replica had caught up with it */
     time_ms waited_ms;   /* with a quorum, under a bound */
     time_ms deferred_ms; /* the part of that in which the best copy was to take over */
     time_ms quiet_ms;    /* since the number of heard nodes last rose */

@@ -116,6 +116,7 @@ static struct recovery_case make_case(const struct cluster *cluster, const struc
         .has_quorum = has_quorum(cluster) && !is_failure_open(cluster),
         .keeps_files = options->keeps_files || cluster->lineage.others_keep_files,
         .misses_volume = is_named && !has_files && lineage_is_ahead_of(cluster, &copies->position),
+        .is_behind_stop = cluster->positions.is_behind_stop,
         .node_timeout_ms = options->node_timeout_ms,
         .silence_ms = group_silence_ms(cluster),
         .TEST_FIELD(plant) = options->TEST_FIELD(plant),

@@ -40,7 +40,7 @@ struct positions {
     enum attachment attachment;
     bool has_facts;                  /* loading has finished, so the facts are valid */
     bool is_age_waived;              /* election_waive_age */
-    bool has_caught_up;              /* with a primary, at some time since the start */
+    bool has_caught_up;              /* with the present primary, at some time */
     bool is_behind_stop;             /* election_note_stop */
     bool is_recent;                  /* election_note_recent */
     struct position_report *reports; /* owned */

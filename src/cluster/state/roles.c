@@ -77,6 +77,7 @@ void role_follow(struct cluster *cluster, struct peer *primary, enum event_kind 
     bool hands_over =
         cluster->shown.is_paused && !cluster->shown.is_data_lost && peers_share_shard(primary, me);
     cluster->positions.handed_over_ms = hands_over ? cluster->now_ms : 0;
+    if (primary != me->primary) cluster->positions.has_caught_up = false;
     leave_primary(me);
     slots_unbind_all(cluster, me);
     if (!peers_share_shard(primary, me)) moves_clear(cluster); /* else the heir goes on with them */

@@ -379,17 +379,6 @@ static void consent_to_loss(struct sim *sim, struct sim_node *node)
         node->data.was_emptied = false;
 }
 
-/* Too few primaries are left to elect a Valkey replica whose primary has lost its data. */
-static void promote_valkey_heir(struct sim *sim, struct sim_node *node)
-{
-    if (!node->is_classic || sim->options.primaries >= 3 || node->data.follows == NOBODY) return;
-    const struct sim_node *primary = &sim->nodes[node->data.follows];
-    if (primary->core == NULL || !primary->core->shown.is_mute) return;
-    COVERAGE_MARK("operator-promotes-valkey-replica", true);
-    sim->checker.lease_holds = false;
-    sim_failover(sim, node->index, FAILOVER_TAKEOVER);
-}
-
 void group_history_operate(struct sim *sim)
 {
     if (sim->group.operated_us == 0) sim->group.operated_us = sim->now_us;
@@ -404,7 +393,6 @@ void group_history_operate(struct sim *sim)
         introduce(sim, node);
         close_open_slots(sim, node);
         consent_to_loss(sim, node);
-        promote_valkey_heir(sim, node);
         /* Only row 2 of the table of recovery waits while all nodes run, and only with names. */
         bool may_wait = sim->options.has_names || sim->members_may_change;
         if (may_wait && node->status.needs_operator && node->group.orders_pending == 0 &&

@@ -131,6 +131,27 @@ START_TEST(a_replica_that_is_still_catching_up_awaits_a_primary_that_was_stopped
 }
 END_TEST
 
+/* As a voter it remembers an offset from before its pause, which its own data reach. */
+START_TEST(a_replica_that_was_paused_does_not_vouch_for_itself)
+{
+    struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 1,
+                                                               .replicas = 2,
+                                                               .seed = 1,
+                                                               .node_timeout_ms = 15000,
+                                                               .silence_timeout_ms = 1000,
+                                                               .has_outage = true });
+    sim_freeze(sim, REPLICA(0, 0), 30000);
+    sim_run(sim, 29000);
+    sim_crash(sim, PRIMARY(0));
+    sim_crash(sim, REPLICA(0, 1));
+    sim_restart(sim, PRIMARY(0), RESTART_EMPTY);
+    expect_throughout(sim, !is_served(sim), 10000);
+    start_all_but(sim, PRIMARY(0));
+    expect_within(sim, sim_may_write(sim, REPLICA(0, 1)), HEALS_MS);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
 START_TEST(a_replica_that_lags_awaits_a_sibling_that_loads)
 {
     struct sim *sim = world_of(3, 2, PLANT_NONE);
@@ -169,6 +190,20 @@ START_TEST(a_replica_with_a_failing_disk_leaves_the_shard_to_its_sibling)
     (_i / 2 ? sim_crash : sim_stop)(sim, PRIMARY(0));
     /* The primary cannot know which replica will decline, and gives it a second. */
     expect_within(sim, sim_may_write(sim, healthy), _i / 2 ? 900 : 1900);
+    sim_destroy(sim);
+}
+END_TEST
+
+/* No alarm has told of it yet, since nothing was saved. */
+START_TEST(a_replica_whose_disk_hangs_unnoticed_leaves_the_shard_to_its_sibling)
+{
+    struct sim *sim = world_of(3, 2, PLANT_NONE);
+    const sim_who hanging = REPLICA(0, _i), healthy = REPLICA(0, 1 - _i);
+    sim_node(sim, PRIMARY(0))->data.paused_until_ms = TIME_NEVER; /* so that both have all */
+    sim_run(sim, 500);
+    sim_set_disk(sim, hanging, false, MINUTE_MS);
+    sim_crash(sim, PRIMARY(0));
+    expect_within(sim, sim_may_write(sim, healthy), 3000);
     sim_destroy(sim);
 }
 END_TEST
@@ -435,10 +470,13 @@ int main(void)
     tcase_add_loop_test(tcase, a_primary_that_was_stopped_after_all_others_is_awaited, 0, 2);
     tcase_add_loop_test(
         tcase, a_replica_that_is_still_catching_up_awaits_a_primary_that_was_stopped, 0, 2);
+    tcase_add_test(tcase, a_replica_that_was_paused_does_not_vouch_for_itself);
     tcase_add_loop_test(tcase, a_replica_that_lags_awaits_a_sibling_that_loads, 0, 2);
     tcase_add_loop_test(tcase, a_replica_with_a_failing_disk_leaves_the_shard_to_its_sibling, 0, 4);
     tcase_add_loop_test(
         tcase, a_replica_with_a_failing_disk_and_all_writes_does_not_wait_for_its_sibling, 0, 2);
+    tcase_add_loop_test(tcase, a_replica_whose_disk_hangs_unnoticed_leaves_the_shard_to_its_sibling,
+                        0, 2);
     tcase_add_test(tcase, a_primary_of_an_earlier_release_counts_as_stopped);
     tcase_add_test(tcase, a_lease_after_the_silence_shows_that_the_primary_has_not_failed);
     tcase_add_loop_test(tcase, a_copy_that_has_missed_too_much_replaces_no_failed_primary, 0, 2);

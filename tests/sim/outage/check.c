@@ -43,13 +43,27 @@ static time_ms overhead_ms(const struct outage *outage, const struct oracle_shar
     return sum_ms;
 }
 
+/* In classic mode a primary without a lease does not vote either. */
+static bool lacks_voters_with_lease(struct outage *outage)
+{
+    unsigned able = 0, barred = 0;
+    SHARDS_EACH(outage, shard)
+    {
+        const struct outage_node *primary = truth_find_node(outage, &shard->primary);
+        if (primary == NULL || !outage_node_runs(primary)) continue;
+        *(truth_awaits_candidate(outage, shard) ? &barred : &able) += 1;
+    }
+    return barred > 0 && able <= outage->shard_count / 2;
+}
+
 static void check_deadline(struct outage *outage, struct outage_shard *shard, bool has_quorum)
 {
     struct oracle_shard facts = truth_of_shard(outage, shard, false);
     struct oracle_answer due = oracle_ask(outage->settings, &facts);
     if (!has_quorum) due.wait_ms = TIME_NEVER;
     /* That primary gets no lease: docs/internals/guarantees.md names this price. */
-    if (facts.primary == ORACLE_HEARD && truth_awaits_candidate(outage, shard))
+    if (facts.primary == ORACLE_HEARD ? truth_awaits_candidate(outage, shard)
+                                      : lacks_voters_with_lease(outage))
         due.wait_ms = TIME_NEVER;
     if (shard->is_served || due.row != shard->due.row || due.wait_ms != shard->due.wait_ms) {
         char text[96];
@@ -103,6 +117,10 @@ static void note_allowed(struct outage *outage, struct outage_shard *shard, bool
     struct oracle_answer answer = oracle_ask(settings, &facts);
     /* A failure is timed from the primary's last message, with or without a quorum. */
     bool is_timed = has_quorum || facts.has_eligible || settings->accept_loss == LOSS_YES;
+    /* In classic mode a voter that hangs counts for the quorum until it is suspected. */
+    if (has_quorum) shard->quorum_ms = outage->now_ms;
+    is_timed |= !settings->has_consensus && shard->quorum_ms != 0 &&
+                outage->now_ms - shard->quorum_ms <= settings->node_timeout_ms;
     if (is_timed) shard->waited_ms += OUTAGE_POLL_MS;
     /* So is the minute of the last row. */
     shard->unserved_ms += OUTAGE_POLL_MS;

@@ -82,6 +82,7 @@ struct outage_shard {
     struct oracle_answer due;
     time_ms due_since_ms, overhead_ms;
     time_ms waited_ms; /* the most that a bound can have run */
+    time_ms quorum_ms; /* when it last waited with a quorum */
     time_ms unserved_ms;
 };
 

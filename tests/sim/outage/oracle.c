@@ -1,10 +1,15 @@
 /* Which row of the table of recovery a shard is in, and how long that row waits. */
 #include "sim/outage/oracle.h"
 
+#include "base/test_hooks.h"
+
 static enum outage_row row_of(const struct outage_settings *settings,
                               const struct oracle_shard *shard)
 {
-    if (shard->has_same_primary) return TABLE_SAME_PRIMARY;
+    /* A rescue empties the set, since the gone nodes may have confirmed writes by themselves. */
+    bool is_set_emptied = shard->in_sync.exists && !shard->in_sync.has_process;
+    COVERAGE_MARK("rescue-doubts-running-primary", shard->has_same_primary && is_set_emptied);
+    if (shard->has_same_primary && !is_set_emptied) return TABLE_SAME_PRIMARY;
     if (!shard->has_heard) return TABLE_OTHER;
     if (shard->in_sync.exists) return TABLE_IN_SYNC;
     if (!shard->has_unheard) return shard->has_copy ? TABLE_ALL_HEARD : TABLE_ALL_EMPTY;

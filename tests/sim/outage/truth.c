@@ -266,7 +266,11 @@ static void add_replica(struct outage *outage, const struct outage_node *node, b
     if (!node->copy.exists || !node->process.has_streamed) return;
     if (at_best) {
         facts->has_eligible = facts->is_best_eligible = true;
-        facts->has_up_to_date |= !truth_has_more(&shard->earlier[1], &node->copy);
+        /* Without heartbeats the voters know no offset, so after a crash any replica will do. */
+        const struct outage_node *primary = truth_find_node(outage, &shard->primary);
+        bool has_ended = primary != NULL && primary->core == NULL && !primary->is_powered_off;
+        facts->has_up_to_date |= !truth_has_more(&shard->earlier[1], &node->copy) ||
+                                 (has_ended && outage->settings->silence_timeout_ms == 0);
         return;
     }
     /* The stream may have been silent for a ping period, which the limit of the age includes. */
@@ -297,13 +301,24 @@ static void add_replica(struct outage *outage, const struct outage_node *node, b
         is_offset_known && (may_lag || node->copy.offset >= shard->served.offset);
 }
 
-static void add_in_sync(const struct outage *outage, const struct outage_node *node,
+/* It has not had the stream of a primary that was stopped, and that has its writes in files. */
+static bool is_behind_stop(struct outage *outage, const struct outage_node *node)
+{
+    const struct outage_shard *shard = node->shard;
+    const struct outage_node *primary = truth_find_node(outage, &shard->primary);
+    if (primary == NULL || primary->is_heard || !outage->settings->keeps_files) return false;
+    if (primary->stopped_incarnation < shard->last.incarnation) return false;
+    return node->process.tenure != shard->tenure || !node_id_equal(&primary->id, &shard->server_id);
+}
+
+static void add_in_sync(struct outage *outage, const struct outage_node *node, bool at_best,
                         struct oracle_shard *facts)
 {
     facts->in_sync.has_unheard |= !node->is_heard;
     if (!node->is_heard || !node->copy.exists) return;
     facts->in_sync.has_process |=
-        cluster_process(node->core).incarnation == node->in_sync_incarnation;
+        cluster_process(node->core).incarnation == node->in_sync_incarnation &&
+        (at_best || !is_behind_stop(outage, node));
     facts->in_sync.has_complete |=
         outage->settings->syncs_every_write && !(outage->actions & 1u << OUTAGE_START_EMPTY);
 }
@@ -329,7 +344,7 @@ struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_sh
         if (is_primary) facts.primary = node->is_heard ? ORACLE_HEARD : ORACLE_UNHEARD;
         if (is_primary && node->core == NULL && !node->is_powered_off)
             facts.primary = ORACLE_REFUSES;
-        if (node->in_sync_incarnation != 0) add_in_sync(outage, node, &facts);
+        if (node->in_sync_incarnation != 0) add_in_sync(outage, node, at_best, &facts);
         facts.has_unheard |= !node->is_heard;
         facts.has_loading |= !node->is_heard && outage_node_runs(node) &&
                              !knowledge_has_crashed_load(outage, node, at_best);
