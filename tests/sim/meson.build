@@ -254,6 +254,8 @@ pinned_seeds = [
   [[], '79608218', 'primary-falls-mute-long-after-start'],
   # Two of four primaries are mute at once.
   [[], '79607734', 'mute-primaries-leave-no-majority'],
+  # CLUSTER BUMPEPOCH reaches a replica that waits for its votes.
+  [[], '80111702', 'candidate-bumps-epoch'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

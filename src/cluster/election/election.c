@@ -785,6 +785,11 @@ void election_on_vote(struct cluster *cluster, struct peer *voter,
     if (election->state != ELECTION_STANDING || !peer_is_voter(voter)) return;
     /* A vote shows the epoch that it was cast in: an older attempt's counts no more. */
     if (message->current_epoch < election->epoch) return;
+    COVERAGE_MARK("candidate-bumps-epoch", cluster->me->config_epoch > election->epoch);
+    if (cluster->me->config_epoch > election->epoch) { /* CLUSTER BUMPEPOCH */
+        wait_for_retry(cluster, RETRY_LOW_MS, "this node's config epoch was raised meanwhile");
+        return;
+    }
     voter->election.vote_epoch = election->epoch; /* by id: twice is once */
     unsigned votes = votes_counted(cluster);
     if (votes >= lease_quorum(cluster)) win(cluster, votes);
