@@ -18,6 +18,21 @@ static void drop_stuck_link(struct cluster *cluster, struct peer *peer)
     peer->reconnect_ms = cluster->now_ms;
 }
 
+/* If a long command has kept this node from looking in time, the answer may wait in a socket. The
+ * peer gets one tick for that, and no second one, or a node that is always busy would suspect
+ * nobody. */
+static void on_node_timeout(struct cluster *cluster, struct peer *peer)
+{
+    time_ms due_ms = node_timeout_due_ms(cluster, peer);
+    bool is_late = cluster->now_ms - due_ms > TICK_MS && due_ms != peer->respite_ms;
+    COVERAGE_MARK("busy-node-misses-timeout",
+                  is_late && cluster->now_ms - due_ms > cluster->options.node_timeout_ms);
+    if (is_late && !IS_CLASSIC(cluster))
+        peer->respite_ms = cluster->now_ms + TICK_MS;
+    else
+        failure_on_silence(cluster, peer);
+}
+
 void heartbeat_on_due(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer != cluster->me);
@@ -27,7 +42,7 @@ void heartbeat_on_due(struct cluster *cluster, struct peer *peer)
         peer_forget(cluster, peer);
         return;
     }
-    if (heartbeat_is_due(cluster, peer, DUE_SILENT)) failure_on_silence(cluster, peer);
+    if (heartbeat_is_due(cluster, peer, DUE_SILENT)) on_node_timeout(cluster, peer);
     if (heartbeat_is_due(cluster, peer, DUE_REVIEW)) failure_review(cluster, peer);
     if (heartbeat_is_due(cluster, peer, DUE_TELL)) failure_tell(cluster, peer);
     if (heartbeat_is_due(cluster, peer, DUE_STUCK)) drop_stuck_link(cluster, peer);

@@ -72,7 +72,7 @@ time_ms node_timeout_due_ms(const struct cluster *cluster, const struct peer *pe
     if (peer->ping_sent_ms != 0)
         since_ms = MIN(since_ms, MAX(peer->ping_sent_ms, peer->data_received_ms));
     if (since_ms == TIME_NEVER || !peer_is_healthy(peer) || is_placeholder(peer)) return TIME_NEVER;
-    return since_ms + cluster->options.node_timeout_ms + 1;
+    return MAX(since_ms + cluster->options.node_timeout_ms + 1, peer->respite_ms);
 }
 
 /* A node that never connects to me may have forgotten me, or never heard of me: then my first word

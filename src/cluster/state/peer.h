@@ -118,6 +118,7 @@ struct peer {
     uint32_t gossip_round;  /* the last packet that names it (gossip.c) */
     uint32_t ping_early_ms; /* a little chance, so that pings do not come in bursts */
     time_ms ping_sent_ms;   /* the still unanswered PING; 0: none */
+    time_ms respite_ms;     /* its node timeout was last put off to this: gossip/ping.c */
     time_ms pong_received_ms; /* gossip may move it ahead */
     struct failure_report *reports; /* owned; in order of the reporters' addresses */
     uint16_t report_count;
