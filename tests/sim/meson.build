@@ -207,8 +207,6 @@ pinned_seeds = [
   [['--consensus'], '40593747', 'only-primary-returns-from-downgrade'],
   # A primary that is cut off gets BUMPEPOCH in classic mode.
   [['--consensus'], '260774900', 'cut-off-primary-bumps-epoch'],
-  # A switch that is cancelled has held back both replicas.
-  [['--consensus'], '580490595', 'blocked-replica-waits-for-rank'],
   # The only copy was down when the group was founded.
   [['--consensus'], '6897', 'absent-replica-is-no-member'],
   # New voters have last seen a cut-off primary while it was paused.

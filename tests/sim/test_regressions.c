@@ -175,6 +175,28 @@ START_TEST(a_replica_gets_no_votes_against_a_new_primary_that_only_it_takes_for_
 }
 END_TEST
 
+/* Both wait for a quorum, and see it return in the same moment. Each in turn has less. */
+START_TEST(replicas_that_were_blocked_stand_by_rank_again)
+{
+    struct sim *sim = healthy_world(3, 2, 1);
+    const sim_who best = REPLICA(0, _i), other = REPLICA(0, 1 - _i);
+    sim_node(sim, other)->group.gets_no_writes = true;
+    sim_run(sim, 500);
+    ck_assert_uint_lt(sim_offset(sim, other), sim_offset(sim, best));
+    sim_freeze(sim, best, 3500);
+    sim_freeze(sim, other, 3500);
+    sim_crash(sim, PRIMARY(0));
+    sim_run(sim, 3000);
+    sim_crash(sim, PRIMARY(1));
+    sim_run(sim, 3000);
+    sim_restart(sim, PRIMARY(1), RESTART_WITH_DATA);
+    expect_within(sim, sim_may_write(sim, best), 8000);
+    expect_reached("blocked-replica-waits-for-rank");
+    sim_node(sim, other)->group.gets_no_writes = false;
+    heal_and_finish(sim, sim_is_healthy);
+}
+END_TEST
+
 /* The links of the former process stay open until something is sent on each. */
 START_TEST(a_primary_that_returns_from_a_power_loss_is_not_taken_for_a_duplicate)
 {
@@ -255,6 +277,7 @@ int main(void)
         tcase, a_primary_that_returns_from_a_power_loss_is_not_taken_for_a_duplicate, 1, 4);
     tcase_add_loop_test(
         tcase, a_primary_that_returns_on_another_machine_is_not_taken_for_a_duplicate, 1, 4);
+    tcase_add_loop_test(tcase, replicas_that_were_blocked_stand_by_rank_again, 0, 2);
     tcase_add_test(tcase,
                    a_replica_gets_no_votes_against_a_new_primary_that_only_it_takes_for_failed);
     return run_stories(tcase, "regressions");
