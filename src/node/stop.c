@@ -233,6 +233,7 @@ static void save_failed(struct node *node, time_ms took_ms)
                     "sender of the signal may kill the process soon. SHUTDOWN ABORT resumes "
                     "service, SHUTDOWN NOSAVE exits without saving.");
     answer_sessions(node);
+    stop->holds_stream = false;
     stop->save_again_ms = node->clock.now_ms + SAVE_AGAIN_MS + 2 * took_ms;
     stop->is_unsaved = true;
     engine_set_misconf(node->engine, MISCONF_SHUTDOWN, UNSAVED_TEXT, false);
@@ -254,14 +255,17 @@ static bool stop_save(struct node *node)
 }
 
 /* False: not yet. A log that cannot be written is as bad as a save that fails, unless a save keeps
- * the data in its place. A replica's stream never rests: its last records go with aof_finish. */
+ * the data in its place. A replica lets its stream rest meanwhile: only with all of it synced can it
+ * vouch for its files. */
 static bool stop_flush_log(struct node *node)
 {
-    const struct stop *stop = &node->stop;
+    struct stop *stop = &node->stop;
     if (!stop->is_forced && !aof_check_files(node)) return false;
     bool needs_base = node->aof->state == AOF_NEEDS_BASE;
     if (needs_base && (stop->is_forced || !node_keyspace_is_consistent(node))) return true;
-    if (node_is_replica(node) && (!needs_base || node->clock.now_ms >= stop->by_ms)) return true;
+    bool is_late = node->clock.now_ms >= stop->by_ms;
+    if (node_is_replica(node) && is_late && (needs_base || stop->is_forced)) return true;
+    stop->holds_stream = node_is_replica(node) && !needs_base;
     enum aof_flushing flushing = aof_flush(node);
     if (flushing != AOF_FLUSH_FAILED) return flushing == AOF_FLUSHED;
     log_warning("Failed to write the last changes to the AOF.");

@@ -31,6 +31,7 @@ struct stop {
     time_ms by_ms;            /* the wait for replicas ends then */
     bool is_waiting;          /* the wait for replicas has been logged */
     bool has_logged_replicas; /* the number of replicas in sync has been logged */
+    bool holds_stream;        /* a replica applies nothing more, so that its AOF can be synced */
     bool is_unsaved;          /* the final save failed, and writes are refused */
     time_ms save_again_ms;    /* when that save is retried */
 };

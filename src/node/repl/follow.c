@@ -329,6 +329,7 @@ static unsigned apply_runs(struct node *node, unsigned most)
  * be in them before the election, or it is lost. */
 static bool is_paused(const struct node *node)
 {
+    if (node->stop.holds_stream) return true;
     if (wait_until_ms(node->engine, WAIT_CLIENT_PAUSE) <= node->clock.now_ms) return false;
     struct replica_view view;
     replica_look(node->replica, &view);

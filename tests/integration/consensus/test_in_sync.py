@@ -76,6 +76,17 @@ class AllRestart(voters.VotersCase):
     def test_a_stop_heals_by_itself_with_a_snapshot(self):
         self.expect_healing(stop_all, save="3600 1")
 
+    def test_a_replica_that_is_stopped_just_after_a_write_vouches_for_its_files(self):
+        cluster = self.start(appendonly="yes", appendfsync="everysec")
+        primary = cluster.primary_of(0)
+        leaving, staying = (node for node in cluster.nodes if node is not primary)
+        leaving.stop()
+        self.assertEqual(increment_at([primary]), 2)
+        staying.stop()  # the set cannot spare it
+        primary.kill()
+        cluster.start()
+        self.assertEqual(increment(cluster), 3)
+
     def expect_consent_after_a_crash(self, cluster, spoil=lambda node: None):
         voters.kill_all(cluster)
         for node in cluster.nodes:
