@@ -152,6 +152,7 @@ void data_facts(const struct sim *sim, const struct sim_node *node, struct clust
     facts->lost_lineage = data->lost_lineage;
     facts->has_data_files = data->has_keys;
     facts->is_stopping = data->is_stopping;
+    facts->has_disk_error = node->group.stalled_us != 0;
     facts->disk_alarms = stall_alarms(sim, node);
     facts->wants_successor = node->group.wants_successor;
     memcpy(facts->replication_id, data->replid.hex, sizeof(facts->replication_id));
@@ -175,8 +176,13 @@ void data_facts(const struct sim *sim, const struct sim_node *node, struct clust
 static struct sim_node *data_source(struct sim *sim, struct sim_node *node)
 {
     struct sim_data *data = &node->data;
-    if (data->follows == NOBODY && data->follows_ip < sim->ip_count)
-        data->follows = sim->node_of_ip[data->follows_ip];
+    uint32_t there = data->follows_ip < sim->ip_count ? sim->node_of_ip[data->follows_ip] : NOBODY;
+    /* Another node had the address when this one began to connect, and now its primary has. */
+    bool has_changed_hands = data->stream == STREAM_WAITING && there != NOBODY &&
+                             data->follows != NOBODY && there != data->follows &&
+                             node_id_equal(&sim->nodes[there].id, &data->primary_id);
+    COVERAGE_MARK("primary-regains-its-address", has_changed_hands);
+    if (data->follows == NOBODY || has_changed_hands) data->follows = there;
     if (data->follows == NOBODY || data->follows == node->index) return NULL;
     struct sim_node *source = &sim->nodes[data->follows];
     if (source->state == NODE_DOWN || source->ip_number != data->follows_ip) return NULL;

@@ -256,6 +256,8 @@ pinned_seeds = [
   [[], '80111702', 'candidate-bumps-epoch'],
   # A long command ends, and an old report of a failure is read before the answer to a PING.
   [[], '80200217', 'busy-node-misses-timeout'],
+  # A replica starts while a node that is down still has its primary's address.
+  [[], '80300115', 'primary-regains-its-address'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

@@ -957,9 +957,7 @@ void election_note_recent(struct cluster *cluster, bool is_recent)
 
 void election_note_stop(struct cluster *cluster, bool is_stopped)
 {
-    struct positions *positions = &cluster->positions;
-    positions->is_behind_stop =
-        is_stopped && !positions->has_caught_up && positions->handed_over_ms == 0;
+    cluster->positions.is_behind_stop = is_stopped && !position_has_caught_up(cluster);
 }
 
 void election_hold_back(struct cluster *cluster)

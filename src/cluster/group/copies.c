@@ -180,6 +180,12 @@ void group_on_position(struct cluster *cluster, struct peer *sender,
         lineage_doubt(cluster);
 }
 
+bool copies_is_stopped(const struct peer *primary)
+{
+    const struct member_watch *watch = &primary->group.watch;
+    return watch->tenure != 0 && watch->report.state == TENURE_STOPPED;
+}
+
 /* Where heartbeats are much faster than the node timeout, the voters wait for the latter only if
  * no replica is up to date. Elsewhere only the primary's last header can show that. */
 static bool is_up_to_date(const struct cluster *cluster, const struct position *position)
@@ -188,6 +194,9 @@ static bool is_up_to_date(const struct cluster *cluster, const struct position *
     uint64_t needed = cluster->group->recovery.needed_offset;
     if (primary == NULL) return needed > 0 && position->is_attached && position->offset >= needed;
     if (primary->crashed_load_ms != 0 && !primary->failed_hard) return false;
+    /* Its last header has its last offset, and no voter has judged this replica yet. */
+    if (copies_is_stopped(primary) && !peer_is_failed(primary))
+        return position->offset >= primary->offset;
     time_ms timeout_ms = cluster->options.node_timeout_ms;
     if (primary->failed_hard || primary->failed_ms - primary->data_received_ms < timeout_ms)
         return true;
@@ -268,8 +277,7 @@ void copies_note_age(struct cluster *cluster)
     const struct peer *primary = cluster->me->primary;
     election_note_recent(cluster, is_recent(cluster, cluster->me));
     election_note_stop(cluster, primary != NULL && primary->election.files == FILES_KEPT &&
-                                    primary->group.watch.tenure != 0 &&
-                                    primary->group.watch.report.state == TENURE_STOPPED);
+                                    copies_is_stopped(primary));
 }
 
 /* --- both --- */
@@ -297,6 +305,9 @@ static struct copy describe(const struct cluster *cluster, const struct peer *pe
     if (copy.presence == COPY_UNHEARD && copies_is_gone(cluster, peer)) copy.presence = COPY_GONE;
     copy.has_left_address = peer->evidence.refused_first_ms != 0 || (peer->flags & NODE_NOADDR);
     copy.is_up_to_date = is_up_to_date(cluster, &copy.position);
+    /* A process of the set also stands if it has never had this primary's stream. */
+    if (has_set && peer == cluster->me && !copy.is_primary)
+        copy.is_up_to_date &= position_has_caught_up(cluster);
     copy.is_below_minimum =
         peer_is_replica(cluster->me) && is_below_minimum(cluster, &copy.position);
     return copy;

@@ -20,6 +20,7 @@ static bool lacks_primary(const struct cluster *cluster)
         if (shard == NULL) return false;
         if (primary == cluster->me) return !group_is_started(cluster);
         if (shard->state != SHARD_SERVING || peer_is_failed(primary)) return true;
+        if (copies_is_stopped(primary) && !peer_is_heard(primary)) return true;
         return primary->incarnation != 0 && primary->incarnation != shard->primary.incarnation;
     }
     if (primary == cluster->me) return cluster->shown.is_data_lost;

@@ -15,6 +15,7 @@ void copies_on_report(struct cluster *cluster, const struct peer *sender,
                       const struct group_message *message); /* GROUP_COPY */
 void copies_note_files(struct cluster *cluster);
 void copies_note_age(struct cluster *cluster); /* tells the election what is known of this copy */
+bool copies_is_stopped(const struct peer *primary); /* it has said so in its last tenure */
 /* It is forgotten or succeeded. That another node has its address does not count. */
 bool copies_is_gone(const struct cluster *cluster, const struct peer *peer);
 

@@ -127,6 +127,11 @@ void position_reports_clear(struct cluster *cluster)
 
 /* --- my own data --- */
 
+bool position_has_caught_up(const struct cluster *cluster)
+{
+    return cluster->positions.has_caught_up || cluster->positions.handed_over_ms != 0;
+}
+
 void position_on_facts(struct cluster *cluster)
 {
     struct positions *positions = &cluster->positions;

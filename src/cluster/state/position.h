@@ -86,6 +86,8 @@ void position_report_put(struct cluster *cluster, struct peer *peer,
 void position_report_remove(struct cluster *cluster, const struct peer *peer);
 void position_reports_clear(struct cluster *cluster);
 
+/* Whether this replica has at some time had all that its present primary had. */
+bool position_has_caught_up(const struct cluster *cluster);
 void position_on_facts(struct cluster *cluster);
 
 #endif

@@ -194,6 +194,19 @@ START_TEST(a_replica_with_a_failing_disk_leaves_the_shard_to_its_sibling)
 }
 END_TEST
 
+START_TEST(a_replica_whose_disk_has_only_just_failed_comes_last_too)
+{
+    struct sim *sim = world_of(3, 2, PLANT_NONE);
+    sim_node(sim, PRIMARY(0))->data.paused_until_ms = TIME_NEVER; /* so that both have all */
+    sim_run(sim, 500);
+    sim_node(sim, REPLICA(0, _i))->group.stalled_us = sim->now_us;
+    sim_run(sim, 200);
+    sim_crash(sim, PRIMARY(0));
+    expect_within(sim, sim_may_write(sim, REPLICA(0, 1 - _i)), 500);
+    sim_destroy(sim);
+}
+END_TEST
+
 /* No alarm has told of it yet, since nothing was saved. */
 START_TEST(a_replica_whose_disk_hangs_unnoticed_leaves_the_shard_to_its_sibling)
 {
@@ -477,6 +490,7 @@ int main(void)
         tcase, a_replica_with_a_failing_disk_and_all_writes_does_not_wait_for_its_sibling, 0, 2);
     tcase_add_loop_test(tcase, a_replica_whose_disk_hangs_unnoticed_leaves_the_shard_to_its_sibling,
                         0, 2);
+    tcase_add_loop_test(tcase, a_replica_whose_disk_has_only_just_failed_comes_last_too, 0, 2);
     tcase_add_test(tcase, a_primary_of_an_earlier_release_counts_as_stopped);
     tcase_add_test(tcase, a_lease_after_the_silence_shows_that_the_primary_has_not_failed);
     tcase_add_loop_test(tcase, a_copy_that_has_missed_too_much_replaces_no_failed_primary, 0, 2);

@@ -3,6 +3,7 @@
 
 #include "cluster/group/group.h"
 #include "cluster/group/state.h"
+#include "cluster/loss_view.h"
 
 #define ALL_NODES UINT64_MAX
 
@@ -116,6 +117,36 @@ START_TEST(takeover_without_a_quorum_is_refused)
                    "NOQUORUM");
     ck_assert_uint_eq(view_of(sim, 1).mode, MODE_CONSENSUS);
     heal_and_finish(sim, has_all_copies);
+}
+END_TEST
+
+/* Node 1 takes over and writes, and node 2 has never had its stream. Node 1 is then stopped, and an
+ * operator does not even wait for FAIL; or it crashes. */
+START_TEST(a_member_that_replaces_a_primary_without_having_had_its_stream_records_the_loss)
+{
+    struct sim *sim = world_with_copies((struct sim_options){ .primaries = 1,
+                                                              .replicas = 2,
+                                                              .witnesses = 2,
+                                                              .sync_copies = 2,
+                                                              .files = SIM_FILES_AOF,
+                                                              .has_outage = true,
+                                                              .node_timeout_ms = 15000,
+                                                              .silence_timeout_ms = 2000 });
+    sim_node(sim, 2)->group.gets_no_writes = true;
+    sim_failover(sim, 1, FAILOVER_PLAIN);
+    expect_within(sim, sim_may_write(sim, 1), 400);
+    sim_run(sim, 50);
+    sim_crash(sim, 0);
+    (_i ? sim_crash : sim_stop)(sim, 1);
+    if (_i == 0) {
+        expect_within(sim, sim_core(sim, 1) == NULL, 12000);
+        expect_throughout(sim, writer_of(sim, 0) == NOBODY, 1000);
+        ck_assert_int_eq(sim_core(sim, 2)->group->recovery.wait.reason, RECOVERY_AWAITS_NODE);
+        sim_failover(sim, 2, FAILOVER_TAKEOVER);
+    }
+    expect_within(sim, sim_may_write(sim, 2), 20000);
+    ck_assert_uint_eq(cluster_loss_count(sim_core(sim, 2)), 1);
+    sim_destroy(sim);
 }
 END_TEST
 
@@ -619,6 +650,9 @@ int main(void)
     tcase_add_test(tcase, a_recovery_needs_no_member_that_may_stand);
     tcase_add_test(tcase, a_replica_forgets_the_primary_that_a_recovery_waits_for);
     tcase_add_test(tcase, the_only_complete_copy_replaces_a_restarted_primary_despite_no_failover);
+    tcase_add_loop_test(
+        tcase, a_member_that_replaces_a_primary_without_having_had_its_stream_records_the_loss, 0,
+        2);
     tcase_add_test(tcase, a_member_stands_however_old_its_data_are);
     tcase_add_test(tcase, after_a_rescue_a_shard_that_has_lost_nodes_waits_for_consent);
     tcase_add_loop_test(tcase, after_a_rescue_only_the_replica_that_remains_takes_consent, 0, 2);
