@@ -176,9 +176,15 @@ static void note_stakes(struct recovery *recovery, const struct recovery_case *s
         recovery->is_behind |=
             copy->presence == COPY_HEARD && recovery_may_have_more(copy, shard->copies);
         recovery->lacks_report |= copy->presence == COPY_LOADING;
-        if (recovery_may_have_more(copy, winner) &&
-            recovery->given_up_count < COUNT_OF(recovery->given_up))
-            recovery->given_up[recovery->given_up_count++] = copy->id;
+        if (!recovery_may_have_more(copy, winner)) continue;
+        struct node_id id = copy->id;
+        /* Reports name the first node, and the last primary is likely to have most. */
+        if (copy->is_primary && recovery->given_up_count > 0) {
+            id = recovery->given_up[0];
+            recovery->given_up[0] = copy->id;
+        }
+        if (recovery->given_up_count < COUNT_OF(recovery->given_up))
+            recovery->given_up[recovery->given_up_count++] = id;
     }
 }
 
@@ -253,6 +259,16 @@ void recovery_take_over(struct cluster *cluster)
     cluster->group->consent_until_ms = cluster->now_ms + ORDER_TIMEOUT_MS;
     cluster->group->consent_tenure = group_my_shard(cluster)->primary.version;
     group_review_soon(cluster);
+}
+
+/* An operator need not wait until a recovery has begun and has noted what is at stake. */
+static void note_early_takeover(struct cluster *cluster, const struct peer *primary)
+{
+    struct recovery *recovery = &cluster->group->recovery;
+    if (recovery->since_ms != 0 || primary == cluster->me) return;
+    recovery->is_loss = !peer_is_in_sync(cluster, cluster->me) || !position_has_caught_up(cluster);
+    recovery->given_up[0] = primary->id;
+    recovery->given_up_count = 1;
 }
 
 static void accept_loss(struct cluster *cluster, const char *cause)
@@ -367,10 +383,12 @@ void recovery_review(struct cluster *cluster)
     bool has_successor = shard != NULL && !node_id_is_none(&shard->successor.node);
     group->recovery.is_wanted = false;
     if (lacks_primary(cluster) && !has_successor) decide(cluster);
-    if (!lacks_primary(cluster)) finish(cluster);
+    /* What is at stake must outlast the fence of a successor. */
+    if (!lacks_primary(cluster) && !has_successor) finish(cluster);
     if (peer_shard_primary(cluster->me) == primary) group->recovery.primary = primary->id;
     if (cluster->now_ms >= group->consent_until_ms || has_successor) return;
     group->recovery.is_loss |= group->recovery.is_waiting;
+    note_early_takeover(cluster, primary);
     want(cluster, PROMOTION_TAKEOVER);
 }
 

@@ -368,7 +368,7 @@ static void aof_add_facts(const struct node *node, struct cluster_facts *facts,
     (void)told;
     facts->lacks_aof = !aof->was_read;
     facts->has_torn_aof = aof->was_torn;
-    facts->has_disk_error = aof->state != AOF_OFF && aof->status.err != ERR_NONE;
+    facts->has_disk_error = aof->failure != NULL;
     if (aof->state == AOF_ON) facts->aof_offset = (uint64_t)MAX(aof->status.loadable_offset, 0);
 }
 

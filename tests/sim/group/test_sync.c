@@ -107,6 +107,20 @@ START_TEST(only_takeover_promotes_an_outsider)
 }
 END_TEST
 
+START_TEST(an_outsider_that_takes_over_before_any_fail_records_the_loss)
+{
+    struct sim *sim = one_shard(2, 0, 0);
+    leave_out(sim, 2);
+    sim_failover(sim, 2, FAILOVER_TAKEOVER);
+    expect_done(sim, 2);
+    sim_run(sim, 200);
+    struct node_id former = sim_id(sim, 0);
+    ck_assert_uint_eq(cluster_loss_count(sim_core(sim, 2)), 1);
+    ck_assert(node_id_equal(&cluster_loss_at(sim_core(sim, 2), 0)->given_up[0], &former));
+    sim_destroy(sim);
+}
+END_TEST
+
 START_TEST(takeover_without_a_quorum_is_refused)
 {
     struct sim *sim = one_shard(2, 0, 0);
@@ -653,6 +667,7 @@ int main(void)
     tcase_add_loop_test(
         tcase, a_member_that_replaces_a_primary_without_having_had_its_stream_records_the_loss, 0,
         2);
+    tcase_add_test(tcase, an_outsider_that_takes_over_before_any_fail_records_the_loss);
     tcase_add_test(tcase, a_member_stands_however_old_its_data_are);
     tcase_add_test(tcase, after_a_rescue_a_shard_that_has_lost_nodes_waits_for_consent);
     tcase_add_loop_test(tcase, after_a_rescue_only_the_replica_that_remains_takes_consent, 0, 2);
