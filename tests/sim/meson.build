@@ -258,6 +258,8 @@ pinned_seeds = [
   [[], '80200217', 'busy-node-misses-timeout'],
   # A replica starts while a node that is down still has its primary's address.
   [[], '80300115', 'primary-regains-its-address'],
+  # The target of a move is replaced by Valkey in the moment of the commit.
+  [[], '80407933', 'operator-completes-move-to-downgraded-node'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

@@ -267,6 +267,10 @@ static void assign_free_slots(struct sim *sim)
         if (node == NULL || node->state != NODE_RUNNING || node->group.mode != MODE_CLASSIC)
             continue;
         COVERAGE_MARK("operator-adds-dropped-slot", cluster_slot_owners(node->core)[slot] < 0);
+        /* A target that became Valkey before it had saved a move still names the source. */
+        bool names_source = cluster_slot_owners(node->core)[slot] > 0;
+        COVERAGE_MARK("operator-completes-move-to-downgraded-node", names_source);
+        if (names_source) sim_order_slot(sim, node->index, ORDER_DEL_SLOTS, slot);
         sim_order_slot(sim, node->index, ORDER_ADD_SLOTS, slot);
     }
 }
