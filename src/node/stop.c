@@ -255,8 +255,8 @@ static bool stop_save(struct node *node)
 }
 
 /* False: not yet. A log that cannot be written is as bad as a save that fails, unless a save keeps
- * the data in its place. A replica lets its stream rest meanwhile: only with all of it synced can it
- * vouch for its files. */
+ * the data in its place. A replica lets its stream rest meanwhile: only with all of it synced can
+ * it vouch for its files. */
 static bool stop_flush_log(struct node *node)
 {
     struct stop *stop = &node->stop;

@@ -260,6 +260,10 @@ pinned_seeds = [
   [[], '80300115', 'primary-regains-its-address'],
   # The target of a move is replaced by Valkey in the moment of the commit.
   [[], '80407933', 'operator-completes-move-to-downgraded-node'],
+  # A successor dies before its first write, and the paused primary has followed it meanwhile.
+  [[], '80501539', 'last-writer-is-deposed'],
+  # With cluster-accept-loss no, a primary returns from a power loss with what its replica has.
+  [[], '80506255', 'restarted-primary-equals-running-replica'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

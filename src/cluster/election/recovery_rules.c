@@ -181,7 +181,11 @@ static time_ms find_left_ms(const struct recovery_case *shard, const struct cens
                                               : TIME_NEVER;
     if (row == ROW_RECENT_COPY || row == ROW_OLD_COPY) {
         if (census->absent->presence == COPY_LOADING) return TIME_NEVER;
-        if (shard->policy == LOSS_NO && !census->best->is_eligible) return TIME_NEVER;
+        /* The best copy has no less than a replica that would replace an absent primary. */
+        COVERAGE_MARK("restarted-primary-equals-running-replica", shard->policy == LOSS_NO &&
+                                                                      census->eligible != NULL &&
+                                                                      census->best->is_primary);
+        if (shard->policy == LOSS_NO && census->eligible == NULL) return TIME_NEVER;
         if (HAS_PLANT(shard,
                       row == ROW_OLD_COPY ? PLANT_OLD_SNAPSHOT_WAITS : PLANT_POWER_LOSS_WAITS))
             return TIME_NEVER;

@@ -12,6 +12,8 @@
  * leader has died. After anything else, links and elections get some time-outs more. */
 #include "sim/world.h"
 
+#include "cluster/state/rules.h"
+
 #define HARD_MS       1200
 #define DRIFT_PERCENT 6
 #define NODES_MAX     64
@@ -81,7 +83,15 @@ static bool is_fit(const struct sim *sim, const struct sim_node *node, unsigned 
 {
     const struct writer_record *writer = &sim->group.writers[sample];
     if (!writer->is_set) return false;
-    if (writer->node == node->index) return writer->process == node->process;
+    if (writer->node == node->index) {
+        /* Unless it has handed over, it cannot know that its successor has written nothing. */
+        bool is_deposed = node->data.follows_ip != NOBODY && node->data.active_ms == 0 &&
+                          node->core->positions.handed_over_ms == 0;
+        COVERAGE_MARK("last-writer-is-deposed", is_deposed &&
+                                                    sim->now_us - writer->at_us > 10000 * MS &&
+                                                    writer->process == node->process);
+        return writer->process == node->process && !is_deposed;
+    }
     if (node->group.gets_no_writes) return false;
     const struct sim_data *data = &node->data;
     return data->follows == writer->node && data->source_process == writer->process &&
