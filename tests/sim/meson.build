@@ -264,6 +264,8 @@ pinned_seeds = [
   [[], '80501539', 'last-writer-is-deposed'],
   # With cluster-accept-loss no, a primary returns from a power loss with what its replica has.
   [[], '80506255', 'restarted-primary-equals-running-replica'],
+  # Two primaries run as Valkey for a moment, and then reach only each other.
+  [[], '80601499', 'two-primaries-forget-group'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

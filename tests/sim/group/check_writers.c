@@ -37,12 +37,28 @@ static bool are_of_one_group(const struct writer_record *a, const struct writer_
     return a->group_number != 0 && a->group_number == b->group_number;
 }
 
+/* Valkey drops the group from nodes.conf. Two primaries that have both run as Valkey give each
+ * other classic leases until they are admitted again: docs/upgrade.md says to downgrade none. */
+static void note_forgetful(struct sim *sim, struct sim_node *node)
+{
+    for (uint32_t i = 0; i < sim->node_count && node->group.has_lost_group; i++) {
+        const struct sim_node *other = &sim->nodes[i];
+        if (other != node && other->group.has_lost_group && other->status.is_primary)
+            node->group.forgetful_us = sim->now_us;
+    }
+}
+
 static bool is_promised(const struct sim *sim, const struct writer_record *a,
                         const struct writer_record *b)
 {
     const struct group_world *world = &sim->group;
     if (world->was_rolled_back) return false;
     if (are_of_one_group(a, b)) return true;
+    time_us forgetful_us = sim->nodes[a->node].group.forgetful_us;
+    bool is_forgetful = a->group_number == 0 && b->group_number != 0 && forgetful_us != 0 &&
+                        sim->now_us - forgetful_us < sim->options.node_timeout_ms * MS;
+    COVERAGE_MARK("two-primaries-forget-group", is_forgetful);
+    if (is_forgetful) return false;
     bool has_valkey = world->valkey_us != 0 && sim->now_us - world->valkey_us < VALKEY_LASTS_US;
     return sim->checker.lease_holds && !has_valkey;
 }
@@ -81,6 +97,7 @@ static void check_slot(struct sim *sim, unsigned sample, const struct writer_rec
 
 void check_writer(struct sim *sim, struct sim_node *node)
 {
+    note_forgetful(sim, node);
     if (node->is_foreign || !data_may_write(sim, node)) return;
     struct writer_record right = right_of(sim, node);
     for (unsigned sample = 0; sample < SAMPLE_SLOTS; sample++)

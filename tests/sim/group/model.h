@@ -46,6 +46,7 @@ struct group_node {
     uint64_t store_id;    /* the last one that it has shown */
     bool lacks_file;      /* it has lost its store, and no new one has reached the disk */
     bool has_lost_group;  /* since a downgrade, its nodes.conf has not named a group */
+    time_us forgetful_us; /* when that last held of this node and of another primary */
 };
 
 /* A replica's last acknowledgement. It may arrive after its process has died. */
