@@ -96,7 +96,7 @@ void ledger_acknowledged(struct deep *deep, unsigned number, struct author autho
 static bool is_missing_at_any(struct deep *deep, const struct write *write, node_set nodes)
 {
     for (unsigned who = 0; who < deep->node_count; who++)
-        if (nodes & NODE_BIT(who) &&
+        if (nodes & NODE_BIT(who) && deep->nodes[who].node != NULL &&
             look_value(deep, who, deep->ledger->keys[write->key]).size < write->end)
             return true;
     return false;

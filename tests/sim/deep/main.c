@@ -529,6 +529,9 @@ int main(int count, char **words)
     }
     if (run.minutes > 0 && !run.has_seed) run.plan.seed = (uint64_t)clock_wall_ms();
     signal(SIGABRT, on_crash);
+#ifndef __SANITIZE_ADDRESS__ /* which reports it better, and then aborts or exits */
+    signal(SIGSEGV, on_crash);
+#endif
     run_seeds(&run);
     printf("digest %016llx\n", (unsigned long long)run.digest);
     print_totals(&run);
