@@ -220,6 +220,22 @@ static bool may_load_again(const struct cluster *cluster, const struct peer *pee
            cluster->now_ms - loading_ms < cluster->options.node_timeout_ms;
 }
 
+/* A node of the shard that has another primary, or none, either follows in a moment or has left.
+ * It learns from the voters whom to follow, so that moment begins only with a quorum. */
+static bool has_left_shard(const struct cluster *cluster, const struct peer *peer,
+                           const struct copy *mine)
+{
+    const struct recovery *recovery = &cluster->group->recovery;
+    time_ms due_ms = cluster->now_ms - 2 * RECOVERY_GRACE_MS;
+    if (peer->outbound->created_ms > due_ms) return false;
+    COVERAGE_MARK("empty-primary-awaits-former",
+                  mine->is_primary && !mine->position.has_keys && recovery->since_ms > due_ms);
+    if (recovery->since_ms > due_ms) return false;
+    COVERAGE_MARK("former-primary-awaits-quorum",
+                  mine->is_primary && recovery->no_quorum_ms > due_ms);
+    return recovery->no_quorum_ms <= due_ms;
+}
+
 static void describe_replica(const struct cluster *cluster, const struct peer *peer,
                              const struct copy *mine, struct copy *copy)
 {
@@ -231,14 +247,8 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
     if (may_load_again(cluster, peer)) copy->presence = COPY_LOADING;
     if (!peer_is_heard(peer)) return;
     const struct position_report *report = position_report_find(cluster, peer);
-    if (peer->primary != peer_shard_primary(cluster->me)) { /* it follows soon, or has left */
-        time_ms heard_for_ms =
-            cluster->now_ms - MAX(peer->outbound->created_ms, recovery->since_ms);
-        COVERAGE_MARK("empty-primary-awaits-former",
-                      mine->is_primary && !mine->position.has_keys &&
-                          cluster->now_ms - peer->outbound->created_ms >= 2 * RECOVERY_GRACE_MS &&
-                          heard_for_ms < 2 * RECOVERY_GRACE_MS);
-        if (heard_for_ms >= 2 * RECOVERY_GRACE_MS) copy->presence = COPY_GONE;
+    if (peer->primary != peer_shard_primary(cluster->me)) {
+        if (has_left_shard(cluster, peer, mine)) copy->presence = COPY_GONE;
     } else if (report == NULL && position_is_spoken_by(peer)) {
         if (mine->is_primary && !(peer->eir_capabilities & EIR_CAN_RECOVERY))
             copy->presence = COPY_LOADING; /* it answers PINGs meanwhile, and no questions */

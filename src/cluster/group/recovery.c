@@ -333,6 +333,7 @@ static void decide(struct cluster *cluster)
 {
     struct recovery *recovery = &cluster->group->recovery;
     if (recovery->since_ms == 0) recovery->since_ms = cluster->now_ms;
+    if (!has_quorum(cluster)) recovery->no_quorum_ms = cluster->now_ms;
     copies_note_age(cluster);
     size_t count;
     struct copy *copies = copies_create(cluster, &count);

@@ -153,6 +153,7 @@ struct recovery {
     struct recovery_wait wait;
     time_ms since_ms; /* 0: the shard has a primary */
     time_ms decided_ms, told_ms, log_ms;
+    time_ms no_quorum_ms; /* when this node last lacked a quorum */
     time_ms waited_ms;
     unsigned heard_count_max;
     time_ms heard_ms; /* when that last rose */

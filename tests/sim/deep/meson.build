@@ -81,6 +81,8 @@ pinned_seeds = [
   ['WAIT counts a replica that has restarted since', [], '10065', 'wait-counts-restarted-replica'],
   ['an empty node takes back a lost promotion', ['--only', 'lost-promotion'], '57',
     'empty-primary-awaits-former'],
+  ['a former primary has more, and no quorum tells it to follow', [], '1798600001600',
+    'former-primary-awaits-quorum'],
 ]
 foreach pinned : pinned_seeds
   deep_runs += {pinned[0]: pinned[1] + ['--seed', pinned[2], '--reach', pinned[3]]}
