@@ -30,6 +30,12 @@ def wait_known_loss(nodes):
                       30, "a node knows of the loss")
 
 
+def sees_replicas(node, replicas):
+    with node.client() as client:
+        seen = {row["id"] for row in eirtest.cluster_nodes(client) if "slave" in row["flags"]}
+    return set(map(voters.id_of, replicas)) <= seen
+
+
 class Rescue(NamesCase):
     def expect_rescue(self, cluster):
         self.expect_healed(cluster)
@@ -70,6 +76,8 @@ class KnownLoss(NamesCase):
         for node in shard:
             node.options["cluster-accept-loss"] = "yes"  # the files of a minority do not count
         restart_without_disks(shard)
+        # A node takes its verdict back for a moment when another joins, which might have the data.
+        wait_until(lambda: all(sees_replicas(node, shard) for node in shard), 30, "both join")
         node = wait_known_loss(shard)
         self.assertIn("CLUSTERDOWN " + LOST, str(node.client().ask("SET", voters.KEY, "early")))
         self.assertIn("The data of slots 0-5460 are lost", node.log())
