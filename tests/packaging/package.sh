@@ -192,6 +192,7 @@ is 'a later installation outlives the purge' '/etc/eir/eir.conf /var/lib/eir/kep
     sh -c 'ls /etc/eir/eir.conf /var/lib/eir/kept | xargs'
 rm /usr/bin/eir-server
 dpkg --install /tmp/eir.deb > /dev/null
+echo VALKEYCLI_AUTH=secret > /etc/default/eir-backup
 SHELL
 
 fetch purge eir
