@@ -23,6 +23,13 @@ static bool has_exited(struct deep *deep, unsigned who)
     return !deep_is_up(deep, who);
 }
 
+/* A late start that an earlier episode has scheduled may follow the exit within one poll. */
+static void await_exit(struct deep *deep, unsigned who, uint32_t incarnation)
+{
+    if (!deep_await(deep, has_exited, who, HEAL_MS) && deep->nodes[who].incarnation == incarnation)
+        deep_violate(deep, "no shutdown: n%u does not exit", who);
+}
+
 static bool is_ready(struct deep *deep, unsigned who)
 {
     return deep_is_up(deep, who) && node_why_not_ready(deep->nodes[who].node) == NULL;
@@ -42,9 +49,10 @@ void fault_rolling_restart(struct deep *deep, struct episode *episode)
         unsigned who = harm_draw_node(deep, left);
         left &= ~NODE_BIT(who);
         trace_note(deep, "n%u is restarted", who);
+        uint32_t incarnation = deep->nodes[who].incarnation;
         deep_terminate(deep, who);
-        if (!deep_await(deep, has_exited, who, HEAL_MS))
-            deep_violate(deep, "no shutdown: n%u does not exit", who);
+        await_exit(deep, who, incarnation);
+        if (deep_is_up(deep, who)) continue;
         if (wipes) commits_note_lost_store(deep, who);
         if (wipes) deep_wipe_disk(deep, who);
         deep_run(deep, harm_draw_duration(deep) / 4);
@@ -69,9 +77,9 @@ void fault_maintenance(struct deep *deep, struct episode *episode)
         if (change >= 2) {
             fault_begin_move(deep, episode, fault_draw_target(deep, episode));
         } else if (look_replicas(deep, owner) != 0) {
+            uint32_t incarnation = deep->nodes[owner].incarnation;
             harm_apply(deep, change == 0 ? HARM_FAILOVER : HARM_SHUTDOWN, owner);
-            if (change == 1 && !deep_await(deep, has_exited, owner, HEAL_MS))
-                deep_violate(deep, "no shutdown: n%u does not exit", owner);
+            if (change == 1) await_exit(deep, owner, incarnation);
         }
         deep_run(deep, 500);
         deep->lag_ms = 0;
