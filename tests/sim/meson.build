@@ -195,8 +195,6 @@ pinned_seeds = [
   [['--consensus'], '40233471', 'member-knows-only-a-spare'],
   # There is one shard, and only a Valkey replica has the data.
   [['--consensus'], '30702897', 'operator-promotes-valkey-replica'],
-  # The Valkey replica for which a primary stays silent is upgraded.
-  [['--consensus'], '9471785', 'mute-primary-hears-upgrade'],
   # A successor is downgraded before it has saved its promotion.
   [['--consensus'], '73314095', 'downgraded-successor-shows-no-slots'],
   # Both nodes lose their disks.
@@ -266,6 +264,8 @@ pinned_seeds = [
   [[], '80506255', 'restarted-primary-equals-running-replica'],
   # Two primaries run as Valkey for a moment, and then reach only each other.
   [[], '80601499', 'two-primaries-forget-group'],
+  # The only replica becomes Valkey while its primary is down. The witness needs that one's vote.
+  [[], '80804299', 'primary-of-group-awaits-valkey'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

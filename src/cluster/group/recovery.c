@@ -241,8 +241,11 @@ static void act_as_primary(struct cluster *cluster, const struct recovery_case *
     struct peer *peer = verdict->node != NULL ? peers_find(cluster, &verdict->node->id) : NULL;
     bool is_valkey = peer != NULL && peer != cluster->me && !peer->is_eir && !peer_is_failed(peer);
     bool promotes = verdict->reason == RECOVERY_PROMOTES, was_mute = cluster->shown.is_mute;
-    /* A Valkey replica takes over only from a failed primary. It drops its links meanwhile. */
-    cluster->shown.is_mute = is_valkey && (promotes || was_mute);
+    /* A Valkey replica takes over only from a failed primary. It drops its links meanwhile. But no
+     * group promotes such a replica, and the voters may need this node to end theirs. */
+    bool is_in_group = group_is_active(cluster->group);
+    COVERAGE_MARK("primary-of-group-awaits-valkey", is_valkey && promotes && is_in_group);
+    cluster->shown.is_mute = is_valkey && (promotes || was_mute) && !is_in_group;
     COVERAGE_MARK("mute-primary-hears-upgrade",
                   was_mute && peer != NULL && peer != cluster->me && peer->is_eir);
     if (cluster->shown.is_mute && !was_mute) cluster_emit(cluster, EVENT_RESTART_AWAITS_VALKEY);
