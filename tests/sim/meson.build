@@ -266,6 +266,8 @@ pinned_seeds = [
   [[], '80601499', 'two-primaries-forget-group'],
   # The only replica becomes Valkey while its primary is down. The witness needs that one's vote.
   [[], '80804299', 'primary-of-group-awaits-valkey'],
+  # One of two classic voters has no lease, and a restarted primary has less than its replica.
+  [[], '80814835', 'better-replica-lacks-voters'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

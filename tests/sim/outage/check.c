@@ -7,6 +7,8 @@
  *   three-voters        three members have a sole voter only after a graceful stop, in one shard */
 #include "sim/outage/internal.h"
 
+#include "base/test_hooks.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -56,14 +58,30 @@ static bool lacks_voters_with_lease(struct outage *outage)
     return barred > 0 && able <= outage->shard_count / 2;
 }
 
+/* The primary is absent, or has restarted with less than a replica. */
+static bool needs_election(struct outage *outage, const struct outage_shard *shard)
+{
+    const struct outage_node *primary = truth_find_node(outage, &shard->primary);
+    if (primary == NULL || !primary->is_heard) return true;
+    NODES_EACH(outage, node)
+    {
+        if (node->shard != shard || !node->is_heard) continue;
+        if (!truth_has_more(&node->copy, &primary->copy)) continue;
+        COVERAGE_MARK("better-replica-lacks-voters", lacks_voters_with_lease(outage));
+        return true;
+    }
+    return false;
+}
+
 static void check_deadline(struct outage *outage, struct outage_shard *shard, bool has_quorum)
 {
     struct oracle_shard facts = truth_of_shard(outage, shard, false);
     struct oracle_answer due = oracle_ask(outage->settings, &facts);
     if (!has_quorum) due.wait_ms = TIME_NEVER;
     /* That primary gets no lease: docs/internals/guarantees.md names this price. */
-    if (facts.primary == ORACLE_HEARD ? truth_awaits_candidate(outage, shard)
-                                      : lacks_voters_with_lease(outage))
+    bool lacks_voters = needs_election(outage, shard) && lacks_voters_with_lease(outage);
+    if (lacks_voters && facts.primary == ORACLE_HEARD) shard->unelected_ms += OUTAGE_POLL_MS;
+    if (lacks_voters || (facts.primary == ORACLE_HEARD && truth_awaits_candidate(outage, shard)))
         due.wait_ms = TIME_NEVER;
     if (shard->is_served || due.row != shard->due.row || due.wait_ms != shard->due.wait_ms) {
         char text[96];
@@ -156,6 +174,9 @@ static bool was_heard_in_time(struct outage *outage, const struct outage_node *n
             other->doubted_until_ms > MAX(other->heard_ms, winner->process.allowed_ms);
         if (other->is_heard && was_ignored && winner->process.tenure != 0) return false;
     }
+    /* A restarted primary asks a better replica to take over for a minute, not for ever. */
+    if (winner->shard->unelected_ms >= ORACLE_MINUTE_MS && !winner->process.was_replica)
+        return false;
     bool was_awaited = winner->process.allowed_row == TABLE_ALL_HEARD;
     time_ms heard_ms = node->heard_ms;
     if (node->was_struck && !was_awaited)
@@ -221,7 +242,7 @@ static void check_shard(struct outage *outage, struct outage_shard *shard)
     shard->is_served = server != NULL;
     if (server == NULL) return;
     truth_note_service(outage, server);
-    shard->waited_ms = shard->unserved_ms = 0;
+    shard->waited_ms = shard->unserved_ms = shard->unelected_ms = 0;
     NODES_EACH(outage, node)
     {
         if (node->shard == shard) node->process.allowed_ms = node->process.unheard = 0;

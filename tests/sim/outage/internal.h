@@ -84,6 +84,7 @@ struct outage_shard {
     time_ms waited_ms; /* the most that a bound can have run */
     time_ms quorum_ms; /* when it last waited with a quorum */
     time_ms unserved_ms;
+    time_ms unelected_ms; /* the part of that in which no voters could elect a better replica */
 };
 
 struct outage {
