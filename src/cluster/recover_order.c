@@ -19,9 +19,10 @@ static void record_loss(struct cluster *cluster, struct peer *primary, bool has_
 {
     struct node_id absent[LOSS_NODES_MAX];
     size_t count = 0;
+    if (is_absent(cluster, primary)) absent[count++] = primary->id; /* reports name the first */
     PEERS_EACH(cluster, peer)
     {
-        bool is_in_shard = peer == primary || peers_share_shard(peer, primary);
+        bool is_in_shard = peer != primary && peers_share_shard(peer, primary);
         if (is_in_shard && is_absent(cluster, peer) && count < COUNT_OF(absent))
             absent[count++] = peer->id;
     }

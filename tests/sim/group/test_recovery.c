@@ -194,6 +194,26 @@ START_TEST(a_replica_with_a_failing_disk_leaves_the_shard_to_its_sibling)
 }
 END_TEST
 
+/* Reports name the first node of the record. */
+START_TEST(cluster_recover_records_the_last_primary_first)
+{
+    struct sim *sim = shape_in_classic(1, 2, 1);
+    const sim_who last = REPLICA(0, _i), survivor = REPLICA(0, 1 - _i);
+    ck_assert(sim_failover(sim, last, FAILOVER_PLAIN));
+    expect_within(sim, sim_may_write(sim, last), 5000);
+    sim_run(sim, 3000);
+    struct cluster_order order = { .type = ORDER_RECOVER, .id = sim_id(sim, last) };
+    sim_crash(sim, PRIMARY(0));
+    sim_crash(sim, last);
+    sim_run(sim, 3000);
+    ck_assert(sim_order(sim, survivor, &order, NULL));
+    const struct loss_record *record = cluster_loss_at(sim_core(sim, survivor), 0);
+    ck_assert_uint_eq(record->given_up_count, 2);
+    ck_assert(node_id_equal(&record->given_up[0], &order.id));
+    sim_destroy(sim);
+}
+END_TEST
+
 START_TEST(a_replica_whose_disk_has_only_just_failed_comes_last_too)
 {
     struct sim *sim = world_of(3, 2, PLANT_NONE);
@@ -491,6 +511,7 @@ int main(void)
     tcase_add_loop_test(tcase, a_replica_whose_disk_hangs_unnoticed_leaves_the_shard_to_its_sibling,
                         0, 2);
     tcase_add_loop_test(tcase, a_replica_whose_disk_has_only_just_failed_comes_last_too, 0, 2);
+    tcase_add_loop_test(tcase, cluster_recover_records_the_last_primary_first, 0, 2);
     tcase_add_test(tcase, a_primary_of_an_earlier_release_counts_as_stopped);
     tcase_add_test(tcase, a_lease_after_the_silence_shows_that_the_primary_has_not_failed);
     tcase_add_loop_test(tcase, a_copy_that_has_missed_too_much_replaces_no_failed_primary, 0, 2);
