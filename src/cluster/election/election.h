@@ -52,6 +52,7 @@ struct election_peer {
     uint64_t vote_epoch;   /* the last epoch in which this node voted for me */
     uint64_t nack_epoch;   /* the last epoch in which it refused */
     time_ms quiet_ms; /* a PING sent then was answered by a replica whose elections were over */
+    unsigned asked_at_alarm;   /* my last disk alarm at which it was to take over; 0: none */
     uint8_t files, files_told; /* enum files: of its process, and as I have told that of mine */
 };
 

@@ -308,6 +308,13 @@ static void handed_over(struct cluster *cluster, const char *failure)
     cluster->mode->on_handed_over(cluster);
 }
 
+/* A replica declines in silence if its disk fails too, so each alarm asks another one. */
+static bool is_better_heir(const struct peer *peer, const struct peer *other)
+{
+    unsigned asked = peer->election.asked_at_alarm, other_asked = other->election.asked_at_alarm;
+    return asked != other_asked ? asked < other_asked : peer->offset > other->offset;
+}
+
 /* The replica that has most, of those that know how to take over. */
 static struct peer *find_heir(const struct cluster *cluster)
 {
@@ -323,7 +330,7 @@ static struct peer *find_heir(const struct cluster *cluster)
         /* It is not attached, unless its last header is older than the very first write. */
         bool has_acknowledged = cluster->facts.successor_offset > 0;
         if (peer->offset == 0 && cluster->facts.offset > 0 && !has_acknowledged) continue;
-        if (heir == NULL || peer->offset > heir->offset) heir = peer;
+        if (heir == NULL || is_better_heir(peer, heir)) heir = peer;
     }
     ensure(heir == NULL || peer_is_replica(heir));
     return heir;
@@ -343,6 +350,7 @@ static void hand_over(struct cluster *cluster, struct peer *heir)
     struct buffer payload = { 0 };
     if (cluster->manual.state == MANUAL_PAUSED) forget(cluster);
     cluster->manual.is_handing_over = true;
+    heir->election.asked_at_alarm = cluster->facts.disk_alarms;
     const char *cause = why_heir_is_wanted(&cluster->facts);
     ensure(cause != NULL);
     cluster_emit(cluster, EVENT_PLANNED_FAILOVER_STARTED, .cause = cause, .node = event_peer(heir),
@@ -433,6 +441,9 @@ void manual_on_prepared(struct cluster *cluster)
 void manual_on_facts(struct cluster *cluster, const struct cluster_facts *before)
 {
     stand_when_caught_up(cluster);
+    if (cluster->facts.disk_alarms < before->disk_alarms) {
+        PEERS_EACH(cluster, peer) peer->election.asked_at_alarm = 0;
+    }
     if (!before->is_stopping && cluster->facts.is_stopping) on_stopping(cluster);
     if (before->is_stopping && !cluster->facts.is_stopping) on_stop_cancelled(cluster);
     if (cluster->facts.disk_alarms > before->disk_alarms && !cluster->facts.is_stopping)

@@ -91,6 +91,20 @@ START_TEST(a_primary_whose_disk_alone_fails_hands_over_at_the_first_alarm)
 }
 END_TEST
 
+/* Each replica in turn has a failing disk too, so one of them is asked first. */
+START_TEST(a_primary_whose_disk_fails_asks_its_replicas_in_turn)
+{
+    struct sim *sim =
+        world_in_consensus((struct sim_options){ .primaries = 3, .replicas = 2, .seed = 1 });
+    sim_node(sim, REPLICA(0, _i))->group.stalled_us = sim->now_us;
+    sim_run(sim, 2000);
+    sim_node(sim, PRIMARY(0))->data.paused_until_ms = TIME_NEVER; /* so that both have all */
+    ask_for_failover(sim, BY_ALARM);
+    expect_within(sim, sim_may_write(sim, REPLICA(0, 1 - _i)), 4000);
+    sim_destroy(sim);
+}
+END_TEST
+
 START_TEST(a_planned_failover_takes_two_commits)
 {
     struct sim *sim = shape_in_consensus(3, 1, _i);
@@ -137,6 +151,7 @@ int main(void)
                         2 * CAUSE_COUNT);
     tcase_add_loop_test(tcase, a_primary_whose_disk_alone_fails_hands_over_at_the_first_alarm, 0,
                         12);
+    tcase_add_loop_test(tcase, a_primary_whose_disk_fails_asks_its_replicas_in_turn, 0, 2);
     tcase_add_loop_test(tcase, a_planned_failover_takes_two_commits, 1, 3);
     tcase_add_loop_test(tcase, a_stop_while_the_voters_cannot_save_ends_and_loses_nothing, 1, 4);
     tcase_add_loop_test(tcase, a_failover_that_waits_for_its_commit_goes_on_in_classic_mode, 1, 3);
