@@ -226,7 +226,7 @@ pinned_seeds = [
   # A frozen node that was told to stop exits only after the healing.
   [['--no-consensus'], '609374', 'stop-outlasts-healing'],
   # A candidate with votes never returns, so its primary gets no lease.
-  [['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1'], '120059',
+  [['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1'], '1523',
     'operator-forgets-dead-candidate'],
   # A replica takes its rebooted primary for a duplicate.
   [['--outage'], '3100428', 'unheard-replica-is-pinged-again'],

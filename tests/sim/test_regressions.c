@@ -210,6 +210,30 @@ START_TEST(a_primary_that_returns_from_a_power_loss_is_not_taken_for_a_duplicate
 }
 END_TEST
 
+static bool all_have_answered(struct sim *sim, sim_who who)
+{
+    const struct cluster *core = sim_core(sim, who);
+    PEERS_EACH(core, peer) if (peer != core->me && peer->answered_ms == 0) return false;
+    return true;
+}
+
+/* A restarted primary with a complete copy waits only a second for what its replicas have. */
+START_TEST(a_node_that_returns_from_a_power_loss_hears_all_others_at_once)
+{
+    bool was_reached = false;
+    for (int seed = 1; seed <= 40; seed++) { /* the order of two resets decides */
+        struct sim *sim = healthy_world(3, 3, seed);
+        sim_power_off(sim, PRIMARY(0));
+        sim_run(sim, 20);
+        sim_restart(sim, PRIMARY(0), RESTART_WITH_DATA);
+        expect_within(sim, all_have_answered(sim, PRIMARY(0)), 400);
+        was_reached |= marks_was_reached("second-process-speaks-on-both-links");
+        sim_destroy(sim);
+    }
+    ck_assert(was_reached);
+}
+END_TEST
+
 /* At its former address nothing answers, so no link there is ever reset. */
 START_TEST(a_primary_that_returns_on_another_machine_is_not_taken_for_a_duplicate)
 {
@@ -277,6 +301,7 @@ int main(void)
         tcase, a_primary_that_returns_from_a_power_loss_is_not_taken_for_a_duplicate, 1, 4);
     tcase_add_loop_test(
         tcase, a_primary_that_returns_on_another_machine_is_not_taken_for_a_duplicate, 1, 4);
+    tcase_add_test(tcase, a_node_that_returns_from_a_power_loss_hears_all_others_at_once);
     tcase_add_loop_test(tcase, replicas_that_were_blocked_stand_by_rank_again, 0, 2);
     tcase_add_test(tcase,
                    a_replica_gets_no_votes_against_a_new_primary_that_only_it_takes_for_failed);

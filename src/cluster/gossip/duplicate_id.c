@@ -96,7 +96,11 @@ bool duplicate_id_on_message(struct cluster *cluster, struct link *link, struct 
         *sender->contest = (struct contest){ .incarnation = incarnation };
         ask_first(cluster, sender->contest, first);
     }
-    sender->contest->link = link->number;
+    /* The second process waits for an answer on the link that it has opened, so that one counts. */
+    bool is_first_link = sender->contest->link == 0;
+    COVERAGE_MARK("second-process-speaks-on-both-links",
+                  !link->is_inbound && !is_first_link && sender->contest->link != link->number);
+    if (link->is_inbound || is_first_link) sender->contest->link = link->number;
     sender->contest->from = address_of_message(link, message);
     if (sender->contest->is_decided) refuse(cluster, sender, link);
     return true;
@@ -116,6 +120,7 @@ void duplicate_id_on_link_lost(struct cluster *cluster, struct peer *peer)
     struct link *link = links_find(cluster, peer->contest->link);
     contest_end(peer);
     if (link != NULL && link->peer != peer) link_close(cluster, link);
+    if (peer_is_connected(peer)) peer_ping_soon(cluster, peer); /* its PONG was ignored too */
 }
 
 /* --- the other side: I may be the second one --- */

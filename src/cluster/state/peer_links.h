@@ -19,7 +19,7 @@ struct heartbeat_peer {
 /* A second process uses a peer's id while the first one may still be alive. */
 struct contest {
     uint64_t incarnation; /* of the second process */
-    uint64_t link;        /* of its last message */
+    uint64_t link;        /* of its last message, or the last that it has opened */
     struct address from;  /* of that message; the link may close before the decision */
     uint32_t sequence;    /* of the PING that the first one has to answer */
     bool is_decided;      /* it has answered: the second one is refused */
