@@ -268,6 +268,9 @@ pinned_seeds = [
   [[], '80804299', 'primary-of-group-awaits-valkey'],
   # One of two classic voters has no lease, and a restarted primary has less than its replica.
   [[], '80814835', 'better-replica-lacks-voters'],
+  # A replica resumes after a minute, and its primary hangs before it has sent anything.
+  [['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1'], '492',
+    'resumed-replica-has-no-stream-yet'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

@@ -51,10 +51,11 @@ struct outage_node {
     struct {
         time_ms started_ms, unstreamed_ms;
         bool has_loaded, has_streamed, is_stopping;
-        bool was_replica;    /* since it last served */
-        time_ms streamed_ms; /* last, from a primary that served */
-        unsigned tenure;     /* of that primary; 0: there was none */
-        time_ms allowed_ms;  /* since when the table may let it serve; 0: it does not */
+        bool was_replica;     /* since it last served */
+        time_ms streamed_ms;  /* last, from a primary that served */
+        time_ms hung_link_ms; /* its link_active_ms when it last hung */
+        unsigned tenure;      /* of that primary; 0: there was none */
+        time_ms allowed_ms;   /* since when the table may let it serve; 0: it does not */
         enum outage_row allowed_row;
         uint32_t unheard; /* a bit for each node of the shard that was so at some time since */
     } process;

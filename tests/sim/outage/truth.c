@@ -137,6 +137,7 @@ void truth_refresh(struct outage *outage)
             continue;
         }
         if (node->process.is_stopping) outage->changed_ms = outage->now_ms;
+        if (node->hangs) node->process.hung_link_ms = node->core->facts.link_active_ms;
         node->id = *cluster_peer_id(node->core, 0);
         if (outage->settings->has_consensus) refresh_metadata(outage, node);
         refresh_role(outage, node, process.local_ms);
@@ -172,7 +173,12 @@ void truth_note_service(struct outage *outage, struct outage_node *server)
         if (node != server && !follows) continue;
         node->has_lost_power = node->has_lost_files = node->has_crashed = false;
         node->process.has_streamed = true;
-        node->process.streamed_ms = outage->now_ms;
+        /* The link of a replica that has just resumed is up, but has brought nothing yet. */
+        bool is_stale = node != server && node->process.hung_link_ms != 0 &&
+                        node->process.hung_link_ms == node->core->facts.link_active_ms;
+        COVERAGE_MARK("resumed-replica-has-no-stream-yet",
+                      is_stale && outage->now_ms - node->process.streamed_ms > ORACLE_MINUTE_MS);
+        if (!is_stale) node->process.streamed_ms = outage->now_ms;
         node->process.tenure = node != server ? shard->tenure : 0;
     }
 }
