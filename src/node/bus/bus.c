@@ -8,6 +8,7 @@
 #include "base/error_text.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/test_hooks.h"
 #include "cluster/codec/eir_messages.h"
 #include "cluster/codec/wire.h"
 #include "cluster/group_view.h"
@@ -137,9 +138,27 @@ static void bus_deliver(struct node *node, const struct cluster_message *message
                    message->payload);
 }
 
+/* A replica's files may be older than a move of slots, and only its primary's stream would have
+ * deleted those keys. In consensus mode every primary looks for such keys when it starts. */
+static void bus_note_loaded_orphans(struct node *node)
+{
+    struct replica_view replica;
+    replica_look(node->replica, &replica);
+    if (replica.has_synced || node->follow->has_been_primary) return;
+    if (bus_group_number(node) != 0 || node_is_loading(node)) return;
+    for (unsigned slot = 0; slot < SLOT_COUNT && keyspace_is_clustered(node->keyspace); slot++) {
+        struct slot_view view;
+        if (data_slot_key_count(node, slot) == 0) continue;
+        cluster_slot_view(node->cluster, slot, &view);
+        COVERAGE_MARK("promoted-replica-has-loaded-orphans", view.owner > 0);
+        if (view.owner > 0 && view.state != SLOT_IMPORTING) services_slot_lost(node, slot);
+    }
+}
+
 static void bus_lead(struct node *node)
 {
     long_script_undo(node, error_script_role);
+    if (node_is_replica(node)) bus_note_loaded_orphans(node);
     source_review(node);
     if (!node->follow->is_from_source)
         replica_promote(node->replica, node->clock.now_ms, node->repl_effects);

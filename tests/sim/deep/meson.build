@@ -83,6 +83,8 @@ pinned_seeds = [
     'empty-primary-awaits-former'],
   ['a former primary has more, and no quorum tells it to follow', [], '1798600001600',
     'former-primary-awaits-quorum'],
+  ['a promoted replica has loaded keys of slots that have moved', [], '1798596821563',
+    'promoted-replica-has-loaded-orphans'],
 ]
 foreach pinned : pinned_seeds
   deep_runs += {pinned[0]: pinned[1] + ['--seed', pinned[2], '--reach', pinned[3]]}
