@@ -271,6 +271,8 @@ pinned_seeds = [
   # A replica resumes after a minute, and its primary hangs before it has sent anything.
   [['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1'], '492',
     'resumed-replica-has-no-stream-yet'],
+  # The only voter that can be elected saves a vote while its disk stalls.
+  [[], '80833111', 'vote-was-saved-after-stall'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

@@ -45,11 +45,16 @@ static bool is_saving_vote(const struct consensus *consensus)
 }
 
 /* The request or the vote leaves only now, and other voters may need as long as this one, after a
- * save that they have under way. The spread keeps two candidates from splitting the votes again. */
+ * save that they have under way. The spread keeps two candidates from splitting the votes again.
+ * One long save after quick ones was a stall, which is over: it must not delay the next attempt. */
 void candidate_on_saved(struct consensus *consensus)
 {
     if (!is_saving_vote(consensus)) return;
-    time_ms pause_ms = 2 * consensus_save_age_ms(consensus);
+    time_ms usual_ms = consensus->saving.takes_ms, age_ms = consensus_save_age_ms(consensus);
+    if (consensus->store.accepted != NULL)
+        usual_ms = MAX(usual_ms, (time_ms)accepted_config(consensus)->silence_ms / 2);
+    COVERAGE_MARK("vote-was-saved-after-stall", age_ms > 4 * usual_ms);
+    time_ms pause_ms = 2 * MIN(age_ms, usual_ms);
     if (consensus->election_ms >= consensus->now_ms + pause_ms) return;
     consensus->election_ms =
         consensus->now_ms + prng_between(&consensus->prng, pause_ms, 2 * pause_ms);
