@@ -261,12 +261,16 @@ static void data_lose_stream(struct sim_node *node)
 }
 
 /* The host of a dead process still sends what that has written to its socket. Only an AOF tells
- * afterwards what that was. */
+ * afterwards what that was, and a primary that is stopped waits until its replicas have all. */
 static void data_end_stream(const struct sim *sim, struct sim_node *node)
 {
     struct sim_data *data = &node->data;
     const struct sim_node *source = &sim->nodes[data->follows];
-    if (source->options.has_aof && !node->group.gets_no_writes &&
+    bool was_awaited =
+        source->data.is_stopping && source->down_us - data->heard_us < ACK_OVERDUE_US;
+    COVERAGE_MARK("stop-awaits-attached-replica",
+                  was_awaited && !source->options.has_aof && source->data.offset > data->received);
+    if ((source->options.has_aof || was_awaited) && !node->group.gets_no_writes &&
         source->process == data->source_process &&
         replid_equal(&data->replid, &source->data.replid) && !data->is_drained &&
         source->data.offset >= data->received && net_reaches(sim, source->index, node->index)) {
