@@ -273,6 +273,10 @@ pinned_seeds = [
     'resumed-replica-has-no-stream-yet'],
   # The only voter that can be elected saves a vote while its disk stalls.
   [[], '80833111', 'vote-was-saved-after-stall'],
+  # A successor is stopped at once, and its replicas attach while it hands on its vote.
+  [[], '80834285', 'stop-awaits-attached-replica'],
+  # The best replica waits for one that loads, and a third is back from a pause of minutes.
+  [[], '80833695', 'paused-replica-misjudges-failure'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

@@ -5,6 +5,8 @@
  * election. With an in-sync set every node tells every other, for one revision of the shard. */
 #include "cluster/group/recovery.h"
 
+#include "cluster/liveness/rules.h"
+
 #define REPORT_MS 1000 /* so long a report for an in-sync set counts: ten are sent meanwhile */
 
 /* In the token of GROUP_COPY. */
@@ -198,8 +200,11 @@ static bool is_up_to_date(const struct cluster *cluster, const struct position *
     if (copies_is_stopped(primary) && !peer_is_failed(primary))
         return position->offset >= primary->offset;
     time_ms timeout_ms = cluster->options.node_timeout_ms;
-    if (primary->failed_hard || primary->failed_ms - primary->data_received_ms < timeout_ms)
-        return true;
+    bool has_failed_early = primary->failed_ms - primary->data_received_ms < timeout_ms;
+    bool is_stale = !evidence_is_fresh(cluster, primary->data_received_ms);
+    COVERAGE_MARK("paused-replica-misjudges-failure",
+                  is_stale && has_failed_early && peer_is_failed(primary) && !primary->failed_hard);
+    if (primary->failed_hard || (has_failed_early && !is_stale)) return true;
     bool is_fast = cluster->terms.silence_ms > 0 && 2 * cluster->terms.silence_ms < timeout_ms;
     return !is_fast && position->offset >= primary->offset;
 }

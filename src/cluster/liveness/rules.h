@@ -58,6 +58,9 @@ void evidence_on_link_down(struct cluster *cluster, struct peer *peer, enum clos
 void evidence_on_refused(struct cluster *cluster, struct peer *peer, enum close_cause cause);
 /* A link closed and the peer has been silent since: connects are retried quickly. */
 bool evidence_is_young(const struct cluster *cluster, const struct peer *peer);
+/* False for a message that was read before this node's last pause, or just after it: that one has
+ * waited in a socket. */
+bool evidence_is_fresh(const struct cluster *cluster, time_ms read_ms);
 
 /* --- renewal.c: promises renewed in a few bytes --- */
 
