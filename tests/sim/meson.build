@@ -277,6 +277,8 @@ pinned_seeds = [
   [[], '80834285', 'stop-awaits-attached-replica'],
   # The best replica waits for one that loads, and a third is back from a pause of minutes.
   [[], '80833695', 'paused-replica-misjudges-failure'],
+  # A primary is silent for a Valkey replica that will not stand, and an Eir replica returns.
+  [[], '80849058', 'mute-primary-hears-replica-return'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

@@ -55,6 +55,27 @@ static bool has_lost_asked(const struct cluster *cluster)
     return peer != NULL && (!peer_is_heard(peer) || peer->incarnation != asked->incarnation);
 }
 
+/* A primary that is silent for a Valkey replica asks nobody, so it would never hear of the copy of
+ * a replica that returns. It speaks again, once for each such process. */
+static bool wakes_for_replica(struct cluster *cluster)
+{
+    struct process *woken_by = &cluster->group->recovery.woken_by;
+    if (!cluster->shown.is_mute) return false;
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer->primary != cluster->me || !position_is_spoken_by(peer)) continue;
+        if (position_report_find(cluster, peer) != NULL) continue;
+        if (cluster->now_ms - peer->data_received_ms > RECOVERY_GRACE_MS) continue;
+        if (node_id_equal(&woken_by->node, &peer->id) && woken_by->incarnation == peer->incarnation)
+            continue;
+        COVERAGE_MARK("mute-primary-hears-replica-return", true);
+        *woken_by = (struct process){ peer->id, peer->incarnation };
+        cluster->shown.is_mute = false;
+        return true;
+    }
+    return false;
+}
+
 /* It may be a voter that the quorum needs, and each of its restarts would begin the wait anew. */
 static bool awaits_crashing_load(const struct recovery_case *shard)
 {
@@ -79,7 +100,8 @@ static void keep_time(struct cluster *cluster, struct recovery_case *shard)
         recovery->waited_ms += elapsed_ms;
         if (recovery->wait.reason == RECOVERY_PROMOTES) recovery->deferred_ms += elapsed_ms;
     }
-    if ((!shard->has_quorum && !awaits_crashing_load(shard)) || has_lost_asked(cluster)) {
+    bool begins_anew = wakes_for_replica(cluster) || has_lost_asked(cluster);
+    if (begins_anew || (!shard->has_quorum && !awaits_crashing_load(shard))) {
         recovery->waited_ms = recovery->deferred_ms = 0;
         recovery->asked = (struct process){ 0 };
         recovery->passed_over = (struct node_id){ 0 };

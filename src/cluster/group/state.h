@@ -163,7 +163,8 @@ struct recovery {
     struct process asked;   /* to take over */
     time_ms first_asked_ms, asked_ms;
     struct node_id passed_over;
-    time_ms deferred_ms; /* the part of `waited_ms` in which the best copy was to take over */
+    struct process woken_by; /* the last replica whose return has ended its silence on the bus */
+    time_ms deferred_ms;     /* the part of `waited_ms` in which the best copy was to take over */
 
     /* A replica without an in-sync set. */
     struct voter_answer answers[VOTERS_MAX];
