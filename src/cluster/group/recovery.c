@@ -268,8 +268,6 @@ static void act_as_primary(struct cluster *cluster, const struct recovery_case *
     bool is_in_group = group_is_active(cluster->group);
     COVERAGE_MARK("primary-of-group-awaits-valkey", is_valkey && promotes && is_in_group);
     cluster->shown.is_mute = is_valkey && (promotes || was_mute) && !is_in_group;
-    COVERAGE_MARK("mute-primary-hears-upgrade",
-                  was_mute && peer != NULL && peer != cluster->me && peer->is_eir);
     if (cluster->shown.is_mute && !was_mute) cluster_emit(cluster, EVENT_RESTART_AWAITS_VALKEY);
     if (!promotes) return;
     record_loss_as_primary(cluster, shard, verdict->node);

@@ -18,7 +18,7 @@ START_TEST(a_primary_speaks_again_when_its_valkey_replica_is_cut_off_and_upgrade
     sim_run(sim, 8000);
     sim_heal(sim);
     expect_within(sim, sim_may_write(sim, 1), 10000);
-    expect_reached("mute-primary-hears-upgrade");
+    expect_reached("mute-primary-hears-replica-return");
     ck_assert_uint_ge(sim_offset(sim, 1), offset);
     heal_and_finish(sim, sim_is_classic);
 }
