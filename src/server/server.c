@@ -76,14 +76,21 @@ static void server_perform(struct server *server, const struct node_effect *effe
     case NODE_TOUCH: worker_submit(server->touching, slabs_touch, effect->region); break;
     case NODE_RUN: worker_queues_submit(server->queues, effect->work); break;
     case NODE_APPLY: server_apply(server, (uint32_t)effect->count); break;
-    case NODE_STALL:
-        process_stall(effect->count);
-        node_mark(server->node, "DEBUG SLEEP");
-        break;
+    case NODE_STALL: break; /* server_stall has done that */
     case NODE_EXIT:
         server->wants_exit = true;
         server->exit_code = effect->count;
         break;
+    }
+}
+
+/* DEBUG SLEEP stands for a long command, so its time passes before the lease is checked. */
+static void server_stall(struct server *server)
+{
+    for (size_t i = 0; i < server->effects.count; i++) {
+        if (server->effects.items[i].type != NODE_STALL) continue;
+        process_stall(server->effects.items[i].count);
+        node_mark(server->node, "DEBUG SLEEP");
     }
 }
 
@@ -208,6 +215,7 @@ static void server_turn(struct server *server)
     server->input_count = 0;
     server->names_used = 0;
     if (server->resolved.addresses != NULL) resolved_fini(&server->resolved);
+    server_stall(server);
     server->clock.now_ms = clock_now_ms();
     node_before_send(server->node, server->clock, &server->effects);
     listeners_follow_node(server); /* before the events go out, on which clients connect */

@@ -105,7 +105,7 @@ enum node_effect_type {
     NODE_RUN,     /* work, owned by the shell: see job.h; answer NODE_RAN */
     NODE_APPLY,   /* listeners or directory changed: do what node_config now says; count: mask
                      of enum config_area; answer NODE_APPLIED */
-    NODE_STALL,   /* sleep for count milliseconds (DEBUG SLEEP) */
+    NODE_STALL,   /* sleep for count milliseconds (DEBUG SLEEP), before node_before_send */
     NODE_EXIT,    /* count: the exit code, or NODE_RESTARTS: the program is to be run again.
                      Everything that must be saved is saved */
 };
