@@ -8,7 +8,7 @@ from mixed import (EIR, VALKEY, TestCase, cli, content, fill, info, node_id, pla
 
 # How a node may put it at any level that it does not take a message.
 WORDS = re.compile(r"unknown (packet|type|ext|message)|invalid|malformed|[Ii]gnor|unsupported|"
-                   r"[Ww]rong|[Bb]ad |corrupt|unexpected", re.IGNORECASE)
+                   r"[Ww]rong|\bbad |corrupt|unexpected", re.IGNORECASE)
 
 
 @eirtest.needs_peer
