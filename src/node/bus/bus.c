@@ -219,6 +219,16 @@ static bool is_awaited(const struct cluster_effect *effect)
            effect->type == CLUSTER_MEASURE_LOAD;
 }
 
+/* A node without slots needs no lease, so nothing else holds back the replies to writes that a
+ * successor lacks. They are withdrawn also if the loss of the slots cannot be saved. */
+static void bus_withdraw_replies(struct node *node, const struct cluster_effect *effect)
+{
+    if (effect->type != CLUSTER_FOLLOW && effect->type != CLUSTER_DROP_KEYS) return;
+    commit_on_slots_lost(node);
+    if (effect->type == CLUSTER_FOLLOW && !node_is_replica(node))
+        long_script_undo(node, error_script_role);
+}
+
 static void bus_perform_one(struct node *node, struct cluster_effect *effect)
 {
     switch (effect->type) {
@@ -233,8 +243,6 @@ static void bus_perform_one(struct node *node, struct cluster_effect *effect)
     case CLUSTER_RESPOND: bus_hand_to_responder(node, effect); break;
     case CLUSTER_RESOLVE: bus_resolve(node, effect); break;
     case CLUSTER_FOLLOW:
-        commit_on_slots_lost(node);
-        if (!node_is_replica(node)) long_script_undo(node, error_script_role);
         /* Half-loaded data have no position to offer. bus_resume_role follows after loading. */
         if (node->has_begun) follow_node(node, &effect->node, &effect->address);
         break;
@@ -244,7 +252,6 @@ static void bus_perform_one(struct node *node, struct cluster_effect *effect)
         replica_drain(node->replica, node->clock.now_ms, node->repl_effects);
         break;
     case CLUSTER_DROP_KEYS:
-        commit_on_slots_lost(node);
         if (effect->may_wait)
             bus_drop_later(node, effect->slots);
         else if (node_keyspace_is_consistent(node))
@@ -273,6 +280,7 @@ static void bus_perform(struct node *node, struct cluster_effects *effects)
     for (size_t i = 0; i < effects->count; i++) {
         struct cluster_effect *effect = &effects->items[i];
         node->conf_writing->needs_marker |= effect->leaves_marker;
+        bus_withdraw_replies(node, effect);
         if (effect->type == CLUSTER_SAVE && effect->may_wait)
             nodes_conf_save_later(node);
         else if (effect->type == CLUSTER_SAVE && effect->may_fail)

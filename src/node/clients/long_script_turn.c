@@ -170,6 +170,8 @@ static void end_if_not_permitted(struct node *node, const struct script_coroutin
 static void keep_if_primary(struct node *node)
 {
     if (node_is_replica(node) || node->is_stopping || is_paused(node)) return;
+    /* A demoted node follows only when it has saved that. */
+    if (node->cluster != NULL && cluster_peer_primary(node->cluster, 0) >= 0) return;
     node_emit(node, EVENT_SCRIPT_WRITES_KEPT);
     coroutine_keep_aborted(node->engine);
     replica_set_diverged(node->replica, false);

@@ -1,4 +1,6 @@
 """A primary that stood still, or that hears nobody, acknowledges no write that would be lost."""
+import contextlib
+import os
 import signal
 
 import eirtest
@@ -44,6 +46,35 @@ class Lease(eirtest.TestCase):
         cluster.wait_ok()
         with successor.client() as client:
             self.assertEqual({client.call("GET", key) for key in keys}, {b"successor"})
+
+    def replace_during_a_long_command(self, can_save, **options):
+        cluster = self.start_cluster(node_timeout_ms=NODE_TIMEOUT_MS, loglevel="verbose", **options)
+        old, key = cluster.primary_of(0), eirtest.key_in_slot(0)
+        successor, = cluster.replicas_of(old)
+        client = old.client(timeout=120)
+        self.assertEqual(client.call("SET", key, "before"), "OK")
+        eirtest.wait_replicated(old)
+        client.send_bytes(b"SET %s late\r\nDEBUG SLEEP 6\r\n" % key.encode())
+        wait_until(lambda: any("its event loop is busy" in node.log() for node in cluster.nodes))
+        old.signal(signal.SIGSTOP)  # else its heartbeats keep it the primary for 30 s
+        try:
+            wait_until(lambda: successor.client().ask("SET", key, "successor") == "OK", 30)
+            if not can_save:
+                os.remove(os.path.join(old.folder, "nodes.conf"))
+                os.mkdir(os.path.join(old.folder, "nodes.conf"))
+        finally:
+            old.signal(signal.SIGCONT)
+        with contextlib.suppress(ConnectionError):
+            self.assertIsInstance(client.read(), eirtest.ReplyError)
+        if not can_save:
+            old.kill()
+
+    def test_a_write_is_not_acknowledged_if_a_successor_came_during_a_long_command(self):
+        self.replace_during_a_long_command(can_save=True)
+
+    def test_a_replaced_primary_that_cannot_save_acknowledges_no_late_write(self):
+        self.replace_during_a_long_command(can_save=False, cluster_consensus="no",
+                                           cluster_config_save_behavior="best-effort")
 
     def test_a_short_sleep_costs_nothing_but_time(self):
         cluster = self.start_cluster(node_timeout_ms=15000)

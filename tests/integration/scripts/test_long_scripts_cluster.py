@@ -113,6 +113,20 @@ class Roles(Case):
         self.assertEqual(caller.read().code, "TRYAGAIN")
         self.check_undone(primary, replica)
 
+    def test_a_replaced_primary_that_cannot_save_ends_its_script(self):
+        primary, replica = self.start_shard(node_timeout_ms=2000, cluster_consensus="no",
+                                            cluster_config_save_behavior="best-effort")
+        caller = between_writes(primary)
+        primary.signal(signal.SIGSTOP)
+        wait_until(lambda: leads(replica))
+        path = os.path.join(primary.folder, "nodes.conf")
+        os.remove(path)
+        os.mkdir(path)
+        primary.signal(signal.SIGCONT)
+        self.assertEqual(caller.read().code, "TRYAGAIN")
+        os.rmdir(path)
+        self.check_undone(primary, replica)
+
     def test_a_lease_that_comes_back(self):
         primary, replica = self.start_shard(node_timeout_ms=2000)
         caller = between_writes(primary)
@@ -145,10 +159,12 @@ class Roles(Case):
 
     def test_sigterm_hands_over_without_the_script(self):
         primary, replica = self.start_shard(save=(3600, 1), shutdown_timeout=1)
+        # The stopping process must not get the successor's data, or the next would have them too.
+        replica.call("ACL", "SETUSER", "default", "-psync", "-sync")
         with between_writes(primary):
             self.assertEqual(primary.stop(), 0)
         wait_until(lambda: leads(replica))
-        replica.call("CONFIG", "RESETSTAT")  # the process that was stopping may have asked too
+        replica.call("ACL", "SETUSER", "default", "+psync", "+sync")
         primary.start()
         wait_replicated(replica)
         self.check_undone(primary, replica)
