@@ -234,9 +234,13 @@ static void prompt_text(const struct cli_link *link, char *text, size_t capacity
 /* A password does not belong into a file. */
 static bool may_remember(const struct request *words)
 {
-    static const char *const secrets[] = { "auth", "hello", "migrate", "acl", "config" };
+    static const char *const secrets[] = { "hello", "migrate", "acl", "config" };
+    for (size_t i = 0; i + 1 < words->argc; ++i)
+        if (bytes_is_word(words->argv[i], "auth")) return false;
+    int64_t repeat;
+    size_t first = number_parse(words->argv[0], &repeat) ? 1 : 0;
     for (size_t i = 0; i < COUNT_OF(secrets); ++i)
-        if (bytes_is_word(words->argv[0], secrets[i]) && words->argc > 2) return false;
+        if (words->argc > first + 2 && bytes_is_word(words->argv[first], secrets[i])) return false;
     return true;
 }
 

@@ -22,8 +22,11 @@ class Cli(eirtest.TestCase):
         prompt.expect("OK")
         prompt.type("GET greeting\r")
         prompt.expect('"hello world"')
-        prompt.type("AUTH user hidden-word\r")
-        prompt.expect("(error)")
+        for line in ("AUTH user hidden-word", "auth hidden-word", "1 auth hidden-word",
+                     "1 CONFIG SET requirepass hidden-word surplus",
+                     "CLUSTER MIGRATESLOTS SLOTSRANGE 0 0 NODE x AUTH user hidden-word"):
+            prompt.type(line + "\r")
+            prompt.expect("(error)")
         self.assertEqual(prompt.end(), 0)
         with open(os.path.join(home, ".eircli_history"), encoding="utf-8") as history:
             text = history.read()
