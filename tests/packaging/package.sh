@@ -192,6 +192,11 @@ is 'a later installation outlives the purge' '/etc/eir/eir.conf /var/lib/eir/kep
     sh -c 'ls /etc/eir/eir.conf /var/lib/eir/kept | xargs'
 rm /usr/bin/eir-server
 dpkg --install /tmp/eir.deb > /dev/null
+touch /usr/local/bin/eir-server
+dpkg --purge eir > /dev/null
+is 'an installation from the source outlives the purge' /var/lib/eir/kept ls /var/lib/eir/kept
+rm /usr/local/bin/eir-server
+dpkg --install /tmp/eir.deb > /dev/null
 echo VALKEYCLI_AUTH=secret > /etc/default/eir-backup
 SHELL
 
