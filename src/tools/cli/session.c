@@ -231,17 +231,18 @@ static void prompt_text(const struct cli_link *link, char *text, size_t capacity
                  link->host, link->port, database, state);
 }
 
-/* A password does not belong into a file. */
+/* A password does not belong into a file. The words end before a quote that is not closed. */
 static bool may_remember(const struct request *words)
 {
-    static const char *const secrets[] = { "hello", "migrate", "acl", "config" };
-    for (size_t i = 0; i + 1 < words->argc; ++i)
-        if (bytes_is_word(words->argv[i], "auth")) return false;
+    static const char *const secrets[] = { "hello", "migrate", "acl", "config", "sentinel" };
     int64_t repeat;
-    size_t first = number_parse(words->argv[0], &repeat) ? 1 : 0;
+    size_t skip = words->argc > 1 && number_parse(words->argv[0], &repeat) ? 1 : 0;
+    const struct bytes *argv = words->argv + skip;
+    if (bytes_is_word(argv[0], "auth")) return false;
+    if (words->argc - skip <= 2) return true;
     for (size_t i = 0; i < COUNT_OF(secrets); ++i)
-        if (words->argc > first + 2 && bytes_is_word(words->argv[first], secrets[i])) return false;
-    return true;
+        if (bytes_is_word(argv[0], secrets[i])) return false;
+    return !bytes_is_word(argv[0], "cluster") || !bytes_is_word(argv[1], "migrateslots");
 }
 
 static void add_words(struct prompt *prompt, const struct resp_value *docs)

@@ -23,14 +23,18 @@ class Cli(eirtest.TestCase):
         prompt.type("GET greeting\r")
         prompt.expect('"hello world"')
         for line in ("AUTH user hidden-word", "auth hidden-word", "1 auth hidden-word",
-                     "1 CONFIG SET requirepass hidden-word surplus",
+                     "1 CONFIG SET requirepass hidden-word surplus", "HGET auth ordinary surplus",
+                     "SENTINEL SET name auth-pass hidden-word",
                      "CLUSTER MIGRATESLOTS SLOTSRANGE 0 0 NODE x AUTH user hidden-word"):
             prompt.type(line + "\r")
             prompt.expect("(error)")
+        prompt.type("AUTH it's-a-hidden-word\r")
+        prompt.expect("Invalid argument")
         self.assertEqual(prompt.end(), 0)
         with open(os.path.join(home, ".eircli_history"), encoding="utf-8") as history:
             text = history.read()
         self.assertIn("greeting", text)
+        self.assertIn("ordinary", text)
         self.assertNotIn("hidden-word", text)
 
     def test_tab_completes_a_command(self):
