@@ -44,8 +44,10 @@ static struct failover_verdict verdict_on(const struct cluster *cluster, const s
                                     .has_replica = true,
                                     .replica_offset = request->position.offset };
     time_ms granted_ms = promise_last_grant(primary, &facts.named);
-    bool needs_offset = request->type == REQUEST_PROMOTE && !primary->evidence.has_crashed &&
-                        !primary->failed_hard && granted_ms != 0 &&
+    /* After a crash the voters need no named successor: the primary's last offset will do. */
+    bool has_crashed = primary->evidence.has_crashed || primary->failed_hard;
+    if (has_crashed && facts.named.successor == HEARTBEAT_NO_SUCCESSOR) facts.named.successor = 0;
+    bool needs_offset = request->type == REQUEST_PROMOTE && granted_ms != 0 &&
                         cluster->now_ms < granted_ms + cluster->options.node_timeout_ms &&
                         has_better_sibling(cluster, primary, request);
     if (!needs_offset) facts.named.successor = 0;

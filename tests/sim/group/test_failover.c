@@ -128,6 +128,26 @@ START_TEST(a_replica_that_is_behind_does_not_win_in_place_of_a_current_one)
 }
 END_TEST
 
+/* The voters fail the primary at once because of the current replica. Even runs are classic. */
+START_TEST(a_replica_that_is_behind_waits_for_a_current_one_that_hangs_at_a_crash)
+{
+    struct sim *sim =
+        shape_at_default_timeouts((struct sim_options){ .primaries = 3, .replicas = 2 }, _i);
+    if (_i % 2 == 0) {
+        all_say(sim, CONSENSUS_NO);
+        wait_for(sim, sim_is_classic, 20000, PRIMARY(0));
+        sim_run(sim, 20000);
+    }
+    sim_node(sim, REPLICA(0, 0))->group.gets_no_writes = true;
+    sim_run(sim, 8000);
+    sim_freeze(sim, REPLICA(0, 1), 5000);
+    sim_crash(sim, PRIMARY(0));
+    expect_throughout(sim, !sim_is_primary(sim, REPLICA(0, 0)), 5000);
+    expect_within(sim, sim_may_write(sim, REPLICA(0, 1)), 3000);
+    sim_destroy(sim);
+}
+END_TEST
+
 static const struct sim_options small_shapes[] = {
     { .primaries = 1, .replicas = 1, .witnesses = 1 },
     { .primaries = 1, .replicas = 2 },
@@ -595,6 +615,8 @@ int main(void)
     tcase_add_loop_test(tcase, a_partial_partition_that_lasts_leaves_one_writer, 1, 4);
     tcase_add_loop_test(tcase, a_primary_that_the_leader_does_not_hear_keeps_its_majority, 1, 4);
     tcase_add_loop_test(tcase, a_primary_that_reaches_only_the_leader_is_replaced_soon, 0, 8);
+    tcase_add_loop_test(
+        tcase, a_replica_that_is_behind_waits_for_a_current_one_that_hangs_at_a_crash, 1, 9);
     tcase_add_loop_test(tcase, a_replica_that_is_behind_does_not_win_in_place_of_a_current_one, 3,
                         7);
     tcase_add_loop_test(tcase, one_broken_link_costs_no_vote_and_deposes_no_primary, 0, 24);
