@@ -207,20 +207,20 @@ static bool awaits_volume(const struct recovery_case *shard, const struct census
     return shard->policy == LOSS_NO || (shard->policy == LOSS_AUTO && shard->keeps_files);
 }
 
-/* The best copy cannot be promoted by itself, and no other replica has more than the primary. It
- * is a Valkey node, which the voters must elect, or has been asked in vain. */
+/* The best copy cannot be promoted by itself. It is a Valkey node, which the voters must elect. Or
+ * it has been asked in vain, and no other replica has more than the primary. */
 static struct recovery_verdict defer_to_best(const struct recovery_case *shard,
                                              const struct census *census,
                                              struct recovery_verdict verdict)
 {
-    const struct copy *primary = census->primary;
+    const struct copy *next = census->standing;
     verdict.node = census->best;
-    if (shard->policy == LOSS_NO || (!primary->position.exists && shard->policy != LOSS_YES))
+    if (shard->policy == LOSS_NO || (!next->position.exists && shard->policy != LOSS_YES))
         return verdict;
     /* Valkey's election takes up to three node timeouts. */
     verdict.left_ms = MAX(LOSS_PATIENCE_MS, 3 * shard->node_timeout_ms) - shard->deferred_ms;
     if (verdict.left_ms > 0) return verdict;
-    return (struct recovery_verdict){ ROW_OLD_COPY, RECOVERY_PROMOTES, primary, TIME_NEVER, true };
+    return (struct recovery_verdict){ ROW_OLD_COPY, RECOVERY_PROMOTES, next, TIME_NEVER, true };
 }
 
 static struct recovery_verdict decide_by_table(const struct recovery_case *shard,
@@ -236,7 +236,11 @@ static struct recovery_verdict decide_by_table(const struct recovery_case *shard
     struct recovery_verdict verdict = verdict_of(row, RECOVERY_PROMOTES, winner);
     verdict.gives_up = row >= ROW_RECENT_COPY;
     if (winner == census->best) return verdict;
-    if (winner == census->primary) return defer_to_best(shard, census, verdict);
+    bool is_valkey_ahead =
+        winner != NULL && census->best->needs_election && compare(shard, census->best, winner) > 0;
+    COVERAGE_MARK("valkey-replica-is-ahead-of-sibling",
+                  is_valkey_ahead && winner != census->primary);
+    if (winner == census->primary || is_valkey_ahead) return defer_to_best(shard, census, verdict);
     /* Even a replica that will not stand keeps its data from being replaced by none. */
     bool has_nothing = winner == NULL || !winner->position.exists || winner->is_below_minimum;
     if (has_nothing && (winner == NULL || compare(shard, census->best, winner) > 0))

@@ -34,6 +34,7 @@ struct copy {
     bool is_recent;        /* the voters have counted an age within the limit */
     bool has_aof;          /* the primary has loaded its AOF */
     bool may_stand;        /* it can be promoted by itself */
+    bool needs_election;   /* a Valkey replica, for which its restarted primary has to fail */
 };
 
 /* The answers of all heard voters. There are none unless they are a majority. */

@@ -264,8 +264,11 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
         copy->position = position_of(cluster, peer);
         if (mine->is_primary && replaces_by_backup(&mine->position, &copy->position))
             copy->position = (struct position){ 0 };
+        copy->needs_election = mine->is_primary && !peer->is_eir;
+        /* Without a report nothing tells whether it has restarted, from old files. */
+        bool seems_running = mine->is_primary && !lineage_is_ahead_of(cluster, &copy->position);
         copy->is_eligible =
-            copy->position.exists && (report != NULL ? report->is_eligible : mine->is_primary);
+            copy->position.exists && (report != NULL ? report->is_eligible : seems_running);
         /* A restarted primary overrides cluster-replica-no-failover: nobody else could serve. */
         copy->may_stand = mine->is_primary ? peer->is_eir && !copy->position.has_diverged &&
                                                  !node_id_equal(&peer->id, &recovery->passed_over)

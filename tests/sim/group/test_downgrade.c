@@ -24,6 +24,27 @@ START_TEST(a_primary_speaks_again_when_its_valkey_replica_is_cut_off_and_upgrade
 }
 END_TEST
 
+/* In odd runs the Eir replica returns while the primary is silent, in even ones before. */
+START_TEST(an_eir_replica_with_less_does_not_win_in_place_of_a_valkey_replica)
+{
+    struct sim *sim = shape_in_classic(3, 2, _i);
+    const sim_who valkey = REPLICA(0, _i / 2 % 2), eir = REPLICA(0, 1 - _i / 2 % 2);
+    sim_restart_as(sim, valkey, true);
+    sim_run(sim, 3000);
+    sim_crash(sim, eir);
+    sim_run(sim, 3000);
+    sim_crash(sim, PRIMARY(0));
+    if (_i % 2 == 0) sim_restart(sim, eir, RESTART_WITH_DATA);
+    sim_restart(sim, PRIMARY(0), RESTART_EMPTY);
+    expect_within(sim, sim_core(sim, PRIMARY(0))->shown.is_mute, 5000);
+    if (_i % 2 == 1) sim_restart(sim, eir, RESTART_WITH_DATA);
+    expect_within(sim, sim_is_primary(sim, valkey) || sim_is_primary(sim, eir), 30000);
+    ck_assert(sim_is_primary(sim, valkey));
+    expect_reached("valkey-replica-is-ahead-of-sibling");
+    heal_and_finish(sim, sim_is_classic);
+}
+END_TEST
+
 START_TEST(a_spare_that_alone_has_kept_the_cluster_id_is_no_stranger)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 1,
@@ -79,6 +100,8 @@ int main(void)
     TCase *tcase = tcase_create("group downgrade");
     tcase_add_loop_test(
         tcase, a_primary_speaks_again_when_its_valkey_replica_is_cut_off_and_upgraded, 1, 4);
+    tcase_add_loop_test(tcase, an_eir_replica_with_less_does_not_win_in_place_of_a_valkey_replica,
+                        1, 9);
     tcase_add_loop_test(tcase, a_spare_that_alone_has_kept_the_cluster_id_is_no_stranger, 1, 4);
     tcase_add_loop_test(
         tcase, a_recovery_does_not_prefer_a_primary_that_has_written_more_since_a_downgrade, 1, 4);

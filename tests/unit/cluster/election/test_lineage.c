@@ -264,6 +264,29 @@ START_TEST(only_valkey_replicas_have_the_data_so_the_owner_plays_dead)
 }
 END_TEST
 
+START_TEST(a_valkey_replica_that_lacks_known_writes_does_not_shorten_the_wait)
+{
+    struct toy *toy = toy_create(9, 8);
+    toy->nodes[3].options.is_classic = true;
+    cluster_destroy(toy->nodes[3].core);
+    buffer_clear(&toy->nodes[3].disk);
+    toy_create_core(toy, 3);
+    toy_form(toy, 3);
+    toy_set_offset(toy, 3, 200);
+    toy_run(toy, 12000);
+    toy_crash(toy, 6);
+    toy_crash(toy, 0);
+    toy->nodes[0].facts.offset = 500;
+    toy_restart(toy, 0);
+    toy_watch(toy, 40000);
+    ck_assert(!toy_status(toy, 0).serves);
+    toy_watch(toy, 25000);
+    ck_assert(toy_status(toy, 0).serves);
+    ck_assert(toy_trace_has(toy, 0, "serves again without waiting"));
+    toy_destroy(toy);
+}
+END_TEST
+
 START_TEST(what_loads_slowly_is_not_judged_before_it_is_loaded)
 {
     struct toy *toy = with_data(6, 3, 9);
@@ -301,6 +324,7 @@ int main(void)
     tcase_add_test(tests, the_old_primary_counts_although_its_demotion_was_not_recorded);
     tcase_add_test(tests, the_old_primary_that_is_dead_may_hold_the_only_copy);
     tcase_add_test(tests, only_valkey_replicas_have_the_data_so_the_owner_plays_dead);
+    tcase_add_test(tests, a_valkey_replica_that_lacks_known_writes_does_not_shorten_the_wait);
     tcase_add_test(tests, what_loads_slowly_is_not_judged_before_it_is_loaded);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
