@@ -188,6 +188,26 @@ bool copies_is_stopped(const struct peer *primary)
     return watch->tenure != 0 && watch->report.state == TENURE_STOPPED;
 }
 
+/* A quick verdict shows only that some replica was up to date. The voters keep one that lags
+ * waiting for the node timeout, so a long wait beside a sibling that may have more means a lag. */
+static bool is_kept_waiting(const struct cluster *cluster, const struct peer *primary)
+{
+    if (!peer_is_failed(primary)) return false;
+    time_ms since_ms = primary->failed_ms;
+    if (primary->evidence.has_crashed) since_ms = MIN(since_ms, primary->evidence.closed_ms);
+    since_ms = MAX(since_ms, cluster->group->recovery.no_quorum_ms);
+    if (cluster->now_ms - since_ms < cluster->options.node_timeout_ms / 2) return false;
+    struct position mine = position_of_me(cluster);
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer == cluster->me || peer->primary != primary) continue;
+        struct position its = position_of(cluster, peer);
+        bool is_silent = position_is_spoken_by(peer) && position_report_find(cluster, peer) == NULL;
+        if (is_silent || position_compare(&its, &mine) > 0) return true;
+    }
+    return false;
+}
+
 /* Where heartbeats are much faster than the node timeout, the voters wait for the latter only if
  * no replica is up to date. Elsewhere only the primary's last header can show that. */
 static bool is_up_to_date(const struct cluster *cluster, const struct position *position)
@@ -204,7 +224,8 @@ static bool is_up_to_date(const struct cluster *cluster, const struct position *
     bool is_stale = !evidence_is_fresh(cluster, primary->data_received_ms);
     COVERAGE_MARK("paused-replica-misjudges-failure",
                   is_stale && has_failed_early && peer_is_failed(primary) && !primary->failed_hard);
-    if (primary->failed_hard || (has_failed_early && !is_stale)) return true;
+    if (primary->failed_hard || (has_failed_early && !is_stale))
+        return !is_kept_waiting(cluster, primary);
     bool is_fast = cluster->terms.silence_ms > 0 && 2 * cluster->terms.silence_ms < timeout_ms;
     return !is_fast && position->offset >= primary->offset;
 }

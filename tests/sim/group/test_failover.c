@@ -1,5 +1,6 @@
 /* Scenarios of failover, restart and recovery in consensus mode. */
 #include "cluster/failover_view.h"
+#include "cluster/loss_view.h"
 #include "sim/group/story_test.h"
 
 START_TEST(one_shard_replaces_its_killed_primary)
@@ -128,22 +129,38 @@ START_TEST(a_replica_that_is_behind_does_not_win_in_place_of_a_current_one)
 }
 END_TEST
 
-/* The voters fail the primary at once because of the current replica. Even runs are classic. */
-START_TEST(a_replica_that_is_behind_waits_for_a_current_one_that_hangs_at_a_crash)
+/* The voters fail the primary at once because of the current replica. Even seeds are classic. */
+static struct sim *crash_while_current_replica_hangs(int seed, time_ms hang_ms)
 {
     struct sim *sim =
-        shape_at_default_timeouts((struct sim_options){ .primaries = 3, .replicas = 2 }, _i);
-    if (_i % 2 == 0) {
+        shape_at_default_timeouts((struct sim_options){ .primaries = 3, .replicas = 2 }, seed);
+    if (seed % 2 == 0) {
         all_say(sim, CONSENSUS_NO);
         wait_for(sim, sim_is_classic, 20000, PRIMARY(0));
         sim_run(sim, 20000);
     }
     sim_node(sim, REPLICA(0, 0))->group.gets_no_writes = true;
     sim_run(sim, 8000);
-    sim_freeze(sim, REPLICA(0, 1), 5000);
+    sim_freeze(sim, REPLICA(0, 1), hang_ms);
     sim_crash(sim, PRIMARY(0));
+    return sim;
+}
+
+START_TEST(a_replica_that_is_behind_waits_for_a_current_one_that_hangs_at_a_crash)
+{
+    struct sim *sim = crash_while_current_replica_hangs(_i, 5000);
     expect_throughout(sim, !sim_is_primary(sim, REPLICA(0, 0)), 5000);
     expect_within(sim, sim_may_write(sim, REPLICA(0, 1)), 3000);
+    sim_destroy(sim);
+}
+END_TEST
+
+START_TEST(a_replica_that_has_waited_in_vain_for_a_current_one_reports_the_loss)
+{
+    struct sim *sim = crash_while_current_replica_hangs(_i, 40000);
+    expect_within(sim, sim_may_write(sim, REPLICA(0, 0)), 25000);
+    expect_within(sim, cluster_loss_count(sim_core(sim, REPLICA(0, 0))) == 1, 1000);
+    ck_assert_uint_eq(cluster_loss_at(sim_core(sim, REPLICA(0, 0)), 0)->given_up_count, 2);
     sim_destroy(sim);
 }
 END_TEST
@@ -617,6 +634,8 @@ int main(void)
     tcase_add_loop_test(tcase, a_primary_that_reaches_only_the_leader_is_replaced_soon, 0, 8);
     tcase_add_loop_test(
         tcase, a_replica_that_is_behind_waits_for_a_current_one_that_hangs_at_a_crash, 1, 9);
+    tcase_add_loop_test(tcase, a_replica_that_has_waited_in_vain_for_a_current_one_reports_the_loss,
+                        1, 9);
     tcase_add_loop_test(tcase, a_replica_that_is_behind_does_not_win_in_place_of_a_current_one, 3,
                         7);
     tcase_add_loop_test(tcase, one_broken_link_costs_no_vote_and_deposes_no_primary, 0, 24);
