@@ -279,6 +279,8 @@ pinned_seeds = [
   [[], '80833695', 'paused-replica-misjudges-failure'],
   # A primary is silent for a Valkey replica that will not stand, and an Eir replica returns.
   [[], '80849058', 'mute-primary-hears-replica-return'],
+  # A node joins after the founding, and is cut off from most voters before they have said so.
+  [[], '80919411', 'voter-status-predates-group'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

@@ -124,8 +124,13 @@ static bool are_voters_lost(const struct cluster *cluster, bool must_be_classic)
         }
         if (peer == NULL) continue;
         bool is_incapable = group_peer_is_incapable(cluster, peer);
-        bool is_classic = is_incapable || (peer != cluster->me &&
-                                           peer->group.status_number != cluster->group->number);
+        bool is_outside =
+            peer != cluster->me && peer->group.status_number != cluster->group->number;
+        /* A node that has joined late may know a voter only from before the group was founded. */
+        bool is_news = peer->group.status_ms >= cluster->group->config_committed_ms;
+        COVERAGE_MARK("voter-status-predates-group",
+                      must_be_classic && is_outside && !is_news && peer->group.status_ms != 0);
+        bool is_classic = is_incapable || (is_outside && is_news);
         bool has_lost = is_incapable || group_find_voter(cluster, &config->voters[i]) == NULL;
         lost += has_lost && (is_classic || !must_be_classic);
     }
