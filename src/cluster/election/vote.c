@@ -277,7 +277,10 @@ static struct vote_request request_facts(const struct cluster *cluster,
     /* Who forces an election knows what the candidate lacks. */
     facts.is_promised =
         is_promised(cluster, primary, is_ordered ? HEARTBEAT_NO_SUCCESSOR - 1 : message->offset);
-    facts.is_released = is_hard || is_paused || (is_ordered && !is_me && !can_yield(primary));
+    /* A crash ends the lease, but makes no replica that lags as good as its sibling. */
+    bool lags = is_hard && !is_ordered &&
+                failover_awaits_sibling(cluster, primary, &candidate->id, message->offset);
+    facts.is_released = (is_hard && !lags) || is_paused || (is_ordered && !is_me && !can_yield(primary));
     return facts;
 }
 

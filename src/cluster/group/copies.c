@@ -188,6 +188,21 @@ bool copies_is_stopped(const struct peer *primary)
     return watch->tenure != 0 && watch->report.state == TENURE_STOPPED;
 }
 
+/* A sibling has told of more, or has told nothing although it was well as long as the primary. */
+static bool may_sibling_have_more(const struct cluster *cluster, const struct peer *primary)
+{
+    struct position mine = position_of_me(cluster);
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer == cluster->me || peer->primary != primary) continue;
+        struct position its = position_of(cluster, peer);
+        if (position_compare(&its, &mine) > 0) return true;
+        if (peer_is_failed(peer) && peer->failed_ms < primary->data_received_ms) continue;
+        if (position_is_spoken_by(peer) && position_report_find(cluster, peer) == NULL) return true;
+    }
+    return false;
+}
+
 /* A quick verdict shows only that some replica was up to date. The voters keep one that lags
  * waiting for the node timeout, so a long wait beside a sibling that may have more means a lag. */
 static bool is_kept_waiting(const struct cluster *cluster, const struct peer *primary)
@@ -196,16 +211,8 @@ static bool is_kept_waiting(const struct cluster *cluster, const struct peer *pr
     time_ms since_ms = primary->failed_ms;
     if (primary->evidence.has_crashed) since_ms = MIN(since_ms, primary->evidence.closed_ms);
     since_ms = MAX(since_ms, cluster->group->recovery.no_quorum_ms);
-    if (cluster->now_ms - since_ms < cluster->options.node_timeout_ms / 2) return false;
-    struct position mine = position_of_me(cluster);
-    PEERS_EACH(cluster, peer)
-    {
-        if (peer == cluster->me || peer->primary != primary) continue;
-        struct position its = position_of(cluster, peer);
-        bool is_silent = position_is_spoken_by(peer) && position_report_find(cluster, peer) == NULL;
-        if (is_silent || position_compare(&its, &mine) > 0) return true;
-    }
-    return false;
+    return cluster->now_ms - since_ms >= cluster->options.node_timeout_ms / 2 &&
+           may_sibling_have_more(cluster, primary);
 }
 
 /* Where heartbeats are much faster than the node timeout, the voters wait for the latter only if
@@ -227,7 +234,8 @@ static bool is_up_to_date(const struct cluster *cluster, const struct position *
     if (primary->failed_hard || (has_failed_early && !is_stale))
         return !is_kept_waiting(cluster, primary);
     bool is_fast = cluster->terms.silence_ms > 0 && 2 * cluster->terms.silence_ms < timeout_ms;
-    return !is_fast && position->offset >= primary->offset;
+    if (is_fast || position->offset < primary->offset) return false;
+    return !may_sibling_have_more(cluster, primary); /* that header may be seconds old */
 }
 
 /* Keys that this shard never wrote were put here by an operator, who restores a backup. */

@@ -9,18 +9,6 @@
 
 /* --- requests --- */
 
-static bool has_better_sibling(const struct cluster *cluster, const struct peer *primary,
-                               const struct metadata_request *request)
-{
-    PEERS_EACH(cluster, peer)
-    {
-        if (peer->primary != primary || node_id_equal(&peer->id, &request->node)) continue;
-        uint64_t offset = peer == cluster->me ? position_offset_shown(cluster) : peer->offset;
-        if (offset > request->position.offset) return true;
-    }
-    return false;
-}
-
 /* A replica that was paused passes on a FAIL that may have ended long ago, and it lacks all writes
  * since. The primary's next answer clears that FAIL, so the leader waits for it. */
 static bool is_about_to_answer(const struct cluster *cluster, const struct peer *primary)
@@ -43,14 +31,10 @@ static struct failover_verdict verdict_on(const struct cluster *cluster, const s
                                     .now_ms = cluster->now_ms,
                                     .has_replica = true,
                                     .replica_offset = request->position.offset };
-    time_ms granted_ms = promise_last_grant(primary, &facts.named);
-    /* After a crash the voters need no named successor: the primary's last offset will do. */
-    bool has_crashed = primary->evidence.has_crashed || primary->failed_hard;
-    if (has_crashed && facts.named.successor == HEARTBEAT_NO_SUCCESSOR) facts.named.successor = 0;
-    bool needs_offset = request->type == REQUEST_PROMOTE && granted_ms != 0 &&
-                        cluster->now_ms < granted_ms + cluster->options.node_timeout_ms &&
-                        has_better_sibling(cluster, primary, request);
-    if (!needs_offset) facts.named.successor = 0;
+    bool needs_offset =
+        request->type == REQUEST_PROMOTE &&
+        failover_awaits_sibling(cluster, primary, &request->node, request->position.offset);
+    if (needs_offset) (void)promise_last_grant(primary, &facts.named);
     /* A leader that still hears the primary clears its FAIL, although it can get no lease. */
     facts.is_failed =
         facts.is_suspected && reports_count(cluster, primary) >= cluster_quorum(cluster);

@@ -107,6 +107,26 @@ struct failover_facts failover_facts_of(const struct cluster *cluster, const str
     return facts;
 }
 
+bool failover_awaits_sibling(const struct cluster *cluster, const struct peer *primary,
+                             const struct node_id *candidate, uint64_t offset)
+{
+    struct heartbeat_offsets named;
+    time_ms granted_ms = promise_last_grant(primary, &named);
+    if (granted_ms == 0 || cluster->now_ms >= granted_ms + cluster->options.node_timeout_ms)
+        return false;
+    /* After a crash the voters need no named successor: the primary's last offset will do. */
+    bool has_crashed = primary->evidence.has_crashed || primary->failed_hard;
+    if (named.successor == HEARTBEAT_NO_SUCCESSOR ? has_crashed : offset >= named.successor)
+        return false;
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer->primary != primary || node_id_equal(&peer->id, candidate)) continue;
+        if ((peer == cluster->me ? position_offset_shown(cluster) : peer->offset) > offset)
+            return true;
+    }
+    return false;
+}
+
 struct failover_verdict failover_review(struct cluster *cluster, const struct peer *primary,
                                         const struct failover_facts *facts)
 {

@@ -20,6 +20,10 @@ struct failover_facts {
 struct failover_verdict failover_decide(const struct failover_facts *facts);
 /* What a replica needs to be up to date with a process that has ended. */
 uint64_t failover_offset_needed(const struct failover_facts *facts);
+/* The candidate lacks the successor's offset, a sibling has more, and the node timeout has not
+ * passed since the primary's last heartbeat. */
+bool failover_awaits_sibling(const struct cluster *cluster, const struct peer *primary,
+                             const struct node_id *candidate, uint64_t offset);
 /* All but is_suspected and is_failed. */
 struct failover_facts failover_facts_of(const struct cluster *cluster, const struct peer *primary);
 /* Decides, and while there is an obstacle asks the replicas for fresh facts. */

@@ -140,6 +140,9 @@ static struct sim *crash_while_current_replica_hangs(int seed, time_ms hang_ms)
         sim_run(sim, 20000);
     }
     sim_node(sim, REPLICA(0, 0))->group.gets_no_writes = true;
+    sim_run(sim, 4000);
+    /* The writes end, so that gossip shows the voters a current replica. */
+    sim_node(sim, PRIMARY(0))->data.paused_until_ms = TIME_NEVER;
     sim_run(sim, 8000);
     sim_freeze(sim, REPLICA(0, 1), hang_ms);
     sim_crash(sim, PRIMARY(0));
@@ -151,6 +154,27 @@ START_TEST(a_replica_that_is_behind_waits_for_a_current_one_that_hangs_at_a_cras
     struct sim *sim = crash_while_current_replica_hangs(_i, 5000);
     expect_throughout(sim, !sim_is_primary(sim, REPLICA(0, 0)), 5000);
     expect_within(sim, sim_may_write(sim, REPLICA(0, 1)), 3000);
+    sim_destroy(sim);
+}
+END_TEST
+
+/* The writes are so recent that no header of the primary has shown them to the paused replica. */
+START_TEST(a_classic_replica_reports_the_loss_if_primary_and_sibling_fall_silent)
+{
+    struct sim *sim =
+        shape_at_default_timeouts((struct sim_options){ .primaries = 3, .replicas = 2 }, _i);
+    all_say(sim, CONSENSUS_NO);
+    wait_for(sim, sim_is_classic, 20000, PRIMARY(0));
+    sim_node(sim, PRIMARY(0))->data.paused_until_ms = sim->now_us / MS + 20000;
+    sim_run(sim, 19900);
+    sim_node(sim, REPLICA(0, 0))->group.gets_no_writes = true;
+    sim_cut(sim, PRIMARY(0), REPLICA(0, 0));
+    sim_run(sim, 3000);
+    ck_assert_uint_gt(sim_offset(sim, REPLICA(0, 1)), sim_offset(sim, REPLICA(0, 0)));
+    sim_freeze(sim, REPLICA(0, 1), 60000);
+    sim_freeze(sim, PRIMARY(0), 60000);
+    expect_within(sim, sim_may_write(sim, REPLICA(0, 0)), 40000);
+    expect_within(sim, cluster_loss_count(sim_core(sim, REPLICA(0, 0))) == 1, 1000);
     sim_destroy(sim);
 }
 END_TEST
@@ -636,6 +660,8 @@ int main(void)
         tcase, a_replica_that_is_behind_waits_for_a_current_one_that_hangs_at_a_crash, 1, 9);
     tcase_add_loop_test(tcase, a_replica_that_has_waited_in_vain_for_a_current_one_reports_the_loss,
                         1, 9);
+    tcase_add_loop_test(
+        tcase, a_classic_replica_reports_the_loss_if_primary_and_sibling_fall_silent, 1, 5);
     tcase_add_loop_test(tcase, a_replica_that_is_behind_does_not_win_in_place_of_a_current_one, 3,
                         7);
     tcase_add_loop_test(tcase, one_broken_link_costs_no_vote_and_deposes_no_primary, 0, 24);
