@@ -280,7 +280,8 @@ static struct vote_request request_facts(const struct cluster *cluster,
     /* A crash ends the lease, but makes no replica that lags as good as its sibling. */
     bool lags = is_hard && !is_ordered &&
                 failover_awaits_sibling(cluster, primary, &candidate->id, message->offset);
-    facts.is_released = (is_hard && !lags) || is_paused || (is_ordered && !is_me && !can_yield(primary));
+    facts.is_released =
+        (is_hard && !lags) || is_paused || (is_ordered && !is_me && !can_yield(primary));
     return facts;
 }
 
