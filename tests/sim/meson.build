@@ -281,6 +281,8 @@ pinned_seeds = [
   [[], '80849058', 'mute-primary-hears-replica-return'],
   # A node joins after the founding, and is cut off from most voters before they have said so.
   [[], '80919411', 'voter-status-predates-group'],
+  # An owner is forgotten while it runs as Valkey, and returns as Eir with its slots.
+  [[], '80933647', 'operator-resets-forgotten-owner'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

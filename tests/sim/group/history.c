@@ -383,6 +383,19 @@ static void consent_to_loss(struct sim *sim, struct sim_node *node)
         node->data.was_emptied = false;
 }
 
+/* A forgotten owner that has also lost its metadata, by a downgrade, is a stranger with slots. MEET
+ * makes no member of such a node (docs/internals/consensus.md), so the operator resets it. */
+static void reset_forgotten_owner(struct sim *sim, struct sim_node *node)
+{
+    const struct group_record *record = group_in_force(sim);
+    if (sim->checker.forgot_us == 0 || record == NULL || !is_required(sim)) return;
+    if (sim->now_us - sim->group.operated_us <= 8000 * MS) return;
+    if (node->index >= sim->member_count || node->group.mode != MODE_CLASSIC) return;
+    if (!node->status.is_owner || metadata_find_member(record->metadata, &node->id) != NULL) return;
+    COVERAGE_MARK("operator-resets-forgotten-owner", true);
+    sim_restart(sim, node->index, RESTART_WIPED);
+}
+
 void group_history_operate(struct sim *sim)
 {
     if (sim->group.operated_us == 0) sim->group.operated_us = sim->now_us;
@@ -394,6 +407,7 @@ void group_history_operate(struct sim *sim)
         struct sim_node *node = &sim->nodes[i];
         if (node->state != NODE_RUNNING) continue;
         node_refresh(sim, node);
+        reset_forgotten_owner(sim, node);
         introduce(sim, node);
         close_open_slots(sim, node);
         consent_to_loss(sim, node);
