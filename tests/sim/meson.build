@@ -283,6 +283,8 @@ pinned_seeds = [
   [[], '80919411', 'voter-status-predates-group'],
   # An owner is forgotten while it runs as Valkey, and returns as Eir with its slots.
   [[], '80933647', 'operator-resets-forgotten-owner'],
+  # A replica that ran as Valkey has most, but its files name no epoch, and its siblings' do.
+  [[], '80945807', 'copy-has-passed-unrecorded-epoch'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

@@ -360,6 +360,25 @@ static struct copy describe(const struct cluster *cluster, const struct peer *pe
     return copy;
 }
 
+/* Files of Valkey record no epoch. Such a copy can beat one of its own history by offset, and lose
+ * to a third by epoch, so that each node finds another winner. But a copy that is beyond another in
+ * one history has passed that one's epoch too, and with this the order is the same everywhere. */
+static void complete_epochs(struct copy *copies, size_t count)
+{
+    for (struct copy *copy = copies; copy < copies + count; copy++) {
+        struct position *its = &copy->position;
+        if (!its->exists || its->is_offset_only) continue;
+        for (const struct copy *other = copies; other < copies + count; other++) {
+            const struct position *passed = &other->position;
+            if (!passed->exists || passed->is_offset_only || passed->offset > its->offset) continue;
+            if (memcmp(its->history_id, passed->history_id, sizeof(its->history_id)) != 0) continue;
+            if (data_epoch_compare(&its->epoch, &passed->epoch) >= 0) continue;
+            COVERAGE_MARK("copy-has-passed-unrecorded-epoch", passed->offset < its->offset);
+            its->epoch = passed->epoch;
+        }
+    }
+}
+
 struct copy *copies_create(const struct cluster *cluster, size_t *count)
 {
     *count = 0;
@@ -368,6 +387,7 @@ struct copy *copies_create(const struct cluster *cluster, size_t *count)
     ensure(cluster->peers[0] == cluster->me);
     PEERS_EACH(cluster, peer)
     if (is_in_shard(cluster, peer)) *next++ = describe(cluster, peer, copies);
+    complete_epochs(copies, *count);
     return copies;
 }
 
