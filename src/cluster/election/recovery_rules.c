@@ -236,8 +236,9 @@ static struct recovery_verdict decide_by_table(const struct recovery_case *shard
     struct recovery_verdict verdict = verdict_of(row, RECOVERY_PROMOTES, winner);
     verdict.gives_up = row >= ROW_RECENT_COPY;
     if (winner == census->best) return verdict;
-    bool is_valkey_ahead =
-        winner != NULL && census->best->needs_election && compare(shard, census->best, winner) > 0;
+    /* Not by rank: there a replica that is not attached shows the offset 0, whatever it has. */
+    bool is_valkey_ahead = winner != NULL && census->best->needs_election &&
+                           census->best->position.offset > winner->position.offset;
     COVERAGE_MARK("valkey-replica-is-ahead-of-sibling",
                   is_valkey_ahead && winner != census->primary);
     if (winner == census->primary || is_valkey_ahead) return defer_to_best(shard, census, verdict);

@@ -12,7 +12,7 @@
 /* A word for each node, the primary first: ? unheard, L loading, X gone, or its offset (0: no
  * data). Then: c complete, e eligible, u up to date, a AOF, n may not stand, m below the minimum,
  * s in the in-sync set, p as this process, r its address refuses, t recent by the voters' count,
- * k its load has crashed, h of another history.
+ * k its load has crashed, h of another history, V runs Valkey.
  *
  * Settings: f keeps files, v misses its volume, S has an in-sync set, q no quorum, F a voter has
  * seen the primary fail, and Y or N for cluster-accept-loss. */
@@ -35,6 +35,9 @@ static const struct {
     { "0 7n 5",     "",    ROW_ALL_HEARD, SERVES, 2, NEVER, 0, true },
     { "0 7n",       "",    ROW_ALL_HEARD, SERVES, 1, NEVER },
     { "5 7n",       "",    ROW_ALL_HEARD, SERVES, 1, 60000, 0, true },
+    { "0 7nV 5e",   "",    ROW_ALL_HEARD, SERVES, 1, 60000, 2, true },
+    { "0 5nV 5e",   "",    ROW_ALL_HEARD, SERVES, 2, NEVER },
+    { "0 5nV 7e",   "",    ROW_ALL_HEARD, SERVES, 2, NEVER },
 
     { "0 0",        "fN",  ROW_NO_DATA, SERVES, 0, NEVER },
     { "0 0",        "v",   ROW_NO_DATA, SERVES, 0, NEVER },
@@ -129,7 +132,10 @@ static struct copy copy_of(const char *word, size_t index)
                           .is_set_process = has(word, 'p'),
                           .has_crashed_load = has(word, 'k'),
                           .is_recent = has(word, 't'),
+                          .needs_election = has(word, 'V'),
                           .position = { .exists = offset > 0,
+                                        .is_offset_only = has(word, 'V'),
+                                        .is_attached = has(word, 'V'),
                                         .epoch.config_epoch = has(word, 'h'),
                                         .history_id = { has(word, 'h') },
                                         .offset = offset },
