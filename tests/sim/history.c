@@ -676,15 +676,20 @@ static void help_valkey_replicas(struct sim *sim, uint32_t owner)
     if (!sim_is_primary(sim, owner) || lost->is_classic) return;
     node_refresh(sim, lost);
     if (lost->status.serves) return;
+    uint64_t eir_offset = 0;
     for (uint32_t i = 0; i < sim->member_count; i++) {
         struct sim_node *node = &sim->nodes[i];
         if (node->core == NULL || node->data.follows != owner) continue;
         if (node->data.offset <= lost->data.offset) continue;
-        bool may_stand = !node->is_classic || node->data.active_ms > 0;
-        if (may_stand) return;
-        if (best == NULL || node->data.offset > best->data.offset) best = node;
+        if (node->is_classic && node->data.active_ms > 0) return;
+        if (!node->is_classic)
+            eir_offset = MAX(eir_offset, node->data.offset);
+        else if (best == NULL || node->data.offset > best->data.offset)
+            best = node;
     }
-    if (best == NULL) return;
+    /* An Eir replica with less takes over only after a minute, which is longer than a history. */
+    if (best == NULL || best->data.offset <= eir_offset) return;
+    COVERAGE_MARK("restarted-valkey-replica-has-most", eir_offset > 0);
     COVERAGE_MARK("operator-forces-restarted-valkey-replica", true);
     node_refresh(sim, best);
     if (!best->status.manual_failover_runs) sim_failover(sim, best->index, FAILOVER_FORCE);

@@ -285,6 +285,8 @@ pinned_seeds = [
   [[], '80933647', 'operator-resets-forgotten-owner'],
   # A replica that ran as Valkey has most, but its files name no epoch, and its siblings' do.
   [[], '80945807', 'copy-has-passed-unrecorded-epoch'],
+  # An Eir replica and a Valkey one with more have restarted, and their primary without data.
+  [[], '80946354', 'restarted-valkey-replica-has-most'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]
