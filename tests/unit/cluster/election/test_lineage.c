@@ -237,14 +237,21 @@ START_TEST(the_old_primary_that_is_dead_may_hold_the_only_copy)
 }
 END_TEST
 
-START_TEST(only_valkey_replicas_have_the_data_so_the_owner_plays_dead)
+/* Three shards, in which node 3 runs Valkey and is a replica of node 0. */
+static struct toy *form_with_valkey_replica(int node_count)
 {
-    struct toy *toy = toy_create(6, 8);
+    struct toy *toy = toy_create(node_count, 8);
     toy->nodes[3].options.is_classic = true;
     cluster_destroy(toy->nodes[3].core);
     buffer_clear(&toy->nodes[3].disk);
     toy_create_core(toy, 3);
     toy_form(toy, 3);
+    return toy;
+}
+
+START_TEST(only_valkey_replicas_have_the_data_so_the_owner_plays_dead)
+{
+    struct toy *toy = form_with_valkey_replica(6);
     toy->nodes[0].facts = (struct cluster_facts){ .offset = 1000, .has_keys = true };
     toy_facts(toy, 0);
     toy_run(toy, 2000);
@@ -266,12 +273,7 @@ END_TEST
 
 START_TEST(a_valkey_replica_that_lacks_known_writes_does_not_shorten_the_wait)
 {
-    struct toy *toy = toy_create(9, 8);
-    toy->nodes[3].options.is_classic = true;
-    cluster_destroy(toy->nodes[3].core);
-    buffer_clear(&toy->nodes[3].disk);
-    toy_create_core(toy, 3);
-    toy_form(toy, 3);
+    struct toy *toy = form_with_valkey_replica(9);
     toy_set_offset(toy, 3, 200);
     toy_run(toy, 12000);
     toy_crash(toy, 6);
