@@ -9,6 +9,10 @@
 #include "cluster/gossip/losses.h"
 #include "cluster/liveness/rules.h"
 
+/* So often the wait for a Valkey replica begins anew. That replica may never stand and keep
+ * crashing, and voters with a longer node timeout may seem to be away in each wait. */
+#define VALKEY_RENEWALS_MAX 2
+
 /* --- the case --- */
 
 static bool lacks_primary(const struct cluster *cluster)
@@ -32,12 +36,26 @@ static bool lacks_primary(const struct cluster *cluster)
     return !peer_is_heard(primary) && !is_planned;
 }
 
+/* A primary that is silent for a Valkey replica asks nobody. But a voter that gets no answer
+ * connects and pings again after each node timeout. */
+static bool is_voter_present(const struct cluster *cluster, const struct peer *voter)
+{
+    const struct recovery *recovery = &cluster->group->recovery;
+    if (voter == cluster->me) return true;
+    time_ms silent_ms = cluster->now_ms - voter->data_received_ms;
+    bool has_pinged = silent_ms < 2 * cluster->options.node_timeout_ms + RECOVERY_GRACE_MS;
+    /* Without an asked replica the wait may not begin anew. */
+    if (cluster->shown.is_mute) return has_pinged || node_id_is_none(&recovery->asked.node);
+    /* After the silence, a voter that is away is not suspected yet. */
+    return peer_is_heard(voter) && (has_pinged || recovery->valkey_asked_count == 0);
+}
+
 static bool has_quorum(const struct cluster *cluster)
 {
     if (group_is_active(cluster->group)) return group_has_quorum(cluster);
-    unsigned heard = 0;
-    VOTERS_EACH(cluster, peer) heard += peer == cluster->me || peer_is_heard(peer);
-    return heard >= cluster_quorum(cluster) || cluster->shown.is_mute; /* which asks nobody */
+    unsigned present = 0;
+    VOTERS_EACH(cluster, peer) present += is_voter_present(cluster, peer);
+    return present >= cluster_quorum(cluster);
 }
 
 /* Until the voters agree, this replica may be the one that is cut off. */
@@ -240,6 +258,15 @@ static void ask_to_take_over(struct cluster *cluster, struct peer *replica)
     lineage_send_request(cluster, replica);
 }
 
+/* The primary's silence is the request. Only the wait for an asked replica begins anew. */
+static void note_valkey_asked(struct recovery *recovery, const struct peer *replica)
+{
+    if (node_id_equal(&recovery->asked.node, &replica->id)) return;
+    if (recovery->valkey_asked_count == VALKEY_RENEWALS_MAX) return;
+    recovery->valkey_asked_count++;
+    recovery->asked = (struct process){ replica->id, replica->incarnation };
+}
+
 static const char *why_primary_serves(const struct recovery_case *shard,
                                       const struct recovery_verdict *verdict)
 {
@@ -273,7 +300,9 @@ static void act_as_primary(struct cluster *cluster, const struct recovery_case *
     record_loss_as_primary(cluster, shard, verdict->node);
     if (peer == cluster->me)
         lineage_end_check(cluster, why_primary_serves(shard, verdict));
-    else if (!is_valkey)
+    else if (is_valkey)
+        note_valkey_asked(&cluster->group->recovery, peer);
+    else
         ask_to_take_over(cluster, peer);
 }
 

@@ -163,6 +163,7 @@ struct recovery {
     struct process asked;   /* to take over */
     time_ms first_asked_ms, asked_ms;
     struct node_id passed_over;
+    unsigned valkey_asked_count;
     struct process woken_by; /* the last replica whose return has ended its silence on the bus */
     time_ms deferred_ms;     /* the part of `waited_ms` in which the best copy was to take over */
 

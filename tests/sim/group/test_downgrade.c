@@ -24,24 +24,84 @@ START_TEST(a_primary_speaks_again_when_its_valkey_replica_is_cut_off_and_upgrade
 }
 END_TEST
 
-/* In odd runs the Eir replica returns while the primary is silent, in even ones before. */
-START_TEST(an_eir_replica_with_less_does_not_win_in_place_of_a_valkey_replica)
+/* The primary restarts without data, and falls silent for its Valkey replica. The other one has
+ * less, and returns before or after that. */
+static void await_valkey_replica(struct sim *sim, sim_who valkey, sim_who eir, bool is_eir_late)
 {
-    struct sim *sim = shape_in_classic(3, 2, _i);
-    const sim_who valkey = REPLICA(0, _i / 2 % 2), eir = REPLICA(0, 1 - _i / 2 % 2);
     sim_restart_as(sim, valkey, true);
     sim_run(sim, 3000);
     sim_crash(sim, eir);
     sim_run(sim, 3000);
     sim_crash(sim, PRIMARY(0));
-    if (_i % 2 == 0) sim_restart(sim, eir, RESTART_WITH_DATA);
+    if (!is_eir_late) sim_restart(sim, eir, RESTART_WITH_DATA);
     sim_restart(sim, PRIMARY(0), RESTART_EMPTY);
     expect_within(sim, sim_core(sim, PRIMARY(0))->shown.is_mute, 5000);
-    if (_i % 2 == 1) sim_restart(sim, eir, RESTART_WITH_DATA);
+    if (is_eir_late) sim_restart(sim, eir, RESTART_WITH_DATA);
+}
+
+START_TEST(an_eir_replica_with_less_does_not_win_in_place_of_a_valkey_replica)
+{
+    const sim_who valkey = REPLICA(0, _i / 2 % 2), eir = REPLICA(0, 1 - _i / 2 % 2);
+    struct sim *sim = shape_in_classic(3, 2, _i);
+    await_valkey_replica(sim, valkey, eir, _i % 2 == 1);
     expect_within(sim, sim_is_primary(sim, valkey) || sim_is_primary(sim, eir), 30000);
     ck_assert(sim_is_primary(sim, valkey));
     expect_reached("valkey-replica-is-ahead-of-sibling");
     heal_and_finish(sim, sim_is_classic);
+}
+END_TEST
+
+START_TEST(a_valkey_replica_that_is_upgraded_late_in_the_wait_gets_a_wait_of_its_own)
+{
+    const sim_who valkey = REPLICA(0, 0), eir = REPLICA(0, 1);
+    struct sim *sim = shape_in_classic(3, 2, _i);
+    await_valkey_replica(sim, valkey, eir, false);
+    sim_cut(sim, valkey, PRIMARY(1));
+    sim_cut(sim, valkey, PRIMARY(2));
+    expect_throughout(sim, !sim_is_primary(sim, eir), 55000);
+    sim_crash(sim, valkey);
+    expect_throughout(sim, !sim_is_primary(sim, eir), 20000);
+    sim_heal(sim);
+    sim_restart_as(sim, valkey, false);
+    expect_within(sim, sim_may_write(sim, valkey), 20000);
+    heal_and_finish(sim, sim_is_classic);
+}
+END_TEST
+
+START_TEST(a_valkey_replica_that_keeps_crashing_is_given_up)
+{
+    const sim_who valkey = REPLICA(0, 0), eir = REPLICA(0, 1);
+    struct sim *sim = shape_in_classic(3, 2, _i);
+    await_valkey_replica(sim, valkey, eir, false);
+    for (int round = 0; round < 6 && !sim_is_primary(sim, eir); round++) {
+        sim_crash(sim, valkey);
+        sim_run(sim, 7000);
+        sim_restart(sim, valkey, RESTART_WITH_DATA);
+        sim_run(sim, 20000);
+    }
+    ck_assert(sim_is_primary(sim, eir));
+    sim_destroy(sim);
+}
+END_TEST
+
+/* In odd runs the voters are there, and never hear the Valkey replica. */
+START_TEST(the_wait_for_a_valkey_replica_counts_only_while_there_is_a_quorum)
+{
+    const sim_who valkey = REPLICA(0, 0), eir = REPLICA(0, 1);
+    struct sim *sim = world_in_classic((struct sim_options){
+        .primaries = 3, .replicas = 2, .node_timeout_ms = 15000, .seed = (uint64_t)_i });
+    await_valkey_replica(sim, valkey, eir, false);
+    bool has_quorum = _i % 2 == 1;
+    for (unsigned shard = 1; shard < 3; shard++) {
+        if (has_quorum)
+            sim_cut(sim, valkey, PRIMARY(shard));
+        else
+            sim_freeze(sim, PRIMARY(shard), 125000);
+    }
+    sim_run(sim, has_quorum ? 55000 : 125000);
+    expect_within(sim, sim_is_primary(sim, valkey) || sim_is_primary(sim, eir), 30000);
+    ck_assert(sim_is_primary(sim, has_quorum ? eir : valkey));
+    sim_destroy(sim);
 }
 END_TEST
 
@@ -102,6 +162,11 @@ int main(void)
         tcase, a_primary_speaks_again_when_its_valkey_replica_is_cut_off_and_upgraded, 1, 4);
     tcase_add_loop_test(tcase, an_eir_replica_with_less_does_not_win_in_place_of_a_valkey_replica,
                         1, 9);
+    tcase_add_loop_test(
+        tcase, a_valkey_replica_that_is_upgraded_late_in_the_wait_gets_a_wait_of_its_own, 1, 4);
+    tcase_add_loop_test(tcase, a_valkey_replica_that_keeps_crashing_is_given_up, 1, 4);
+    tcase_add_loop_test(tcase, the_wait_for_a_valkey_replica_counts_only_while_there_is_a_quorum, 1,
+                        7);
     tcase_add_loop_test(tcase, a_spare_that_alone_has_kept_the_cluster_id_is_no_stranger, 1, 4);
     tcase_add_loop_test(
         tcase, a_recovery_does_not_prefer_a_primary_that_has_written_more_since_a_downgrade, 1, 4);
