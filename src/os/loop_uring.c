@@ -47,15 +47,6 @@
 #define SLICES_A_CALL   1024
 #define MESSAGES_A_CALL 64
 
-/* While requests come faster than they can be answered one by one, it pays to let some more come:
- * waking up costs a tenth of a GET. They must come fast, one in GROUP_COMMIT_EACH_US: 30,000 a
- * second, of clients that do not wait for each other, can be answered one by one, and each that was
- * held back for the next would take twice as long. */
-#define GATHER_US       100
-#define GROUP_COMMIT_EACH_US  10
-#define GATHER_MAX      32
-#define GATHER_PATIENCE 256
-
 enum uring_kind { URING_RECEIVE, URING_SEND, URING_POLL, URING_CANCEL };
 /* What a poll watches, in the place of a ticket. */
 enum polled { POLLED_EPOLL, POLLED_WAKE };
@@ -70,10 +61,6 @@ struct uring {
     unsigned offsets[TAKEN_COUNT]; /* how far each buffer is filled */
     unsigned given[TAKEN_COUNT];   /* full ones: back to the kernel with the next wait */
     unsigned given_count;
-
-    unsigned gather;          /* how many completions the next wait would like to see */
-    unsigned gather_patience; /* waits until it may ask for one more */
-    uint64_t gather_last;     /* who came alone the last time that somebody did */
 
     /* Tickets of connections. */
     struct number_list sends; /* handed to the ring, LOOP_SENT still to come */
@@ -205,7 +192,6 @@ struct uring *uring_create(const struct loop *loop, char *why, size_t why_size)
         memory_free(uring);
         return NULL;
     }
-    uring->gather = 1;
     watch(uring, loop, POLLED_EPOLL);
     watch(uring, loop, POLLED_WAKE);
     return uring;
@@ -514,57 +500,20 @@ static void give_buffers_back(struct loop *loop)
     uring->given_count = 0;
 }
 
-static void wait_for(struct uring *uring, unsigned count, struct __kernel_timespec *timeout)
-{
-    struct io_uring_cqe *cqe;
-    int result = io_uring_submit_and_wait_timeout(&uring->ring, &cqe, count, timeout, NULL);
-    submitted(uring, result == -ETIME ? 0 : result);
-}
-
-/* The one system call of a turn. `gather`: how many completions are worth waiting for, for a
- * moment. After that the first one will do, for which a second call waits when there is none
- * yet; newer kernels can do both in one, but then nothing else happens anyway. */
-static void submit_and_wait(struct uring *uring, int timeout_ms, unsigned gather)
+/* The one system call of a turn. It returns with the first completion: waiting for more would save
+ * wake-ups, but a client would pay for that. A busy server finds many at once anyway. */
+static void submit_and_wait(struct uring *uring, int timeout_ms)
 {
     if (timeout_ms == 0) {
         submitted(uring, io_uring_submit_and_get_events(&uring->ring));
         return;
     }
-    if (gather > 1) {
-        long long us = MIN(gather * GROUP_COMMIT_EACH_US, GATHER_US);
-        wait_for(uring, gather, &(struct __kernel_timespec){ .tv_nsec = us * 1000 });
-        if (io_uring_cq_ready(&uring->ring) > 0) return;
-    }
     struct __kernel_timespec timeout = { .tv_sec = timeout_ms / 1000,
                                          .tv_nsec = timeout_ms % 1000 * 1000000LL };
-    wait_for(uring, 1, timeout_ms < 0 ? NULL : &timeout);
-}
-
-/* One completion came, and it is of the same connection as the last time that one came alone. */
-static bool is_lone(struct uring *uring, unsigned got)
-{
-    if (got != 1) return false;
-    uint64_t before = uring->gather_last;
     struct io_uring_cqe *cqe;
-    if (io_uring_peek_cqe(&uring->ring, &cqe) == 0) uring->gather_last = cqe->user_data;
-    return uring->gather_last == before;
-}
-
-/* How many to wait for: as many as came last time, and now and then one more, to see whether they
- * come in time. So a lone client never waits, and few of them rarely wait for nobody. Many clients
- * whose requests come one by one must be tried as well: each is answered before the next arrives,
- * and both sides go on waking each other for one request (a GET took half as much again). */
-static void learn_gather(struct uring *uring, unsigned wanted, unsigned got)
-{
-    bool is_alone = is_lone(uring, got);
-    if (got < wanted) {
-        uring->gather = MAX(got, 1);
-        uring->gather_patience = GATHER_PATIENCE;
-    } else if (uring->gather_patience > 0) {
-        uring->gather_patience--;
-    } else if (!is_alone) {
-        uring->gather = MIN(MAX(got, wanted + 1), GATHER_MAX);
-    }
+    int result = io_uring_submit_and_wait_timeout(&uring->ring, &cqe, 1,
+                                                  timeout_ms < 0 ? NULL : &timeout, NULL);
+    submitted(uring, result == -ETIME ? 0 : result);
 }
 
 size_t uring_wait(struct loop *loop, int timeout_ms, struct loop_event *events, size_t capacity)
@@ -574,9 +523,7 @@ size_t uring_wait(struct loop *loop, int timeout_ms, struct loop_event *events, 
     bool has_some =
         uring->has_untold || uring->ended.count > 0 || io_uring_cq_ready(&uring->ring) > 0;
     if (has_some) timeout_ms = 0;
-    unsigned gather = uring->gather;
-    submit_and_wait(uring, timeout_ms, gather);
-    learn_gather(uring, gather, io_uring_cq_ready(&uring->ring));
+    submit_and_wait(uring, timeout_ms);
     size_t count = tell_ended(loop, events, capacity);
     count += take_completions(loop, events + count, capacity - count);
     /* Only when all completions are known is it clear which sends went as a whole. */
