@@ -71,6 +71,8 @@ static void print_file(struct node *node, struct info_sink *sink)
                 "Clients whose replies wait for the AOF, the lease or the in-sync copies") },
         { "eir_aof_synced_offset", INT(commit_synced_offset(node)),
           GAUGE("eir_aof_synced_offset", "Replication offset synced to disk; -1: none") },
+        { "eir_aof_inline_writes", INT(aof->inline_count),
+          COUNTER("eir_aof_inline_writes_total", "Appends to the AOF that the main thread made") },
         { "eir_aof_syncs", INT(aof->status.syncs), COUNTER("eir_aof_syncs_total", "AOF syncs") },
         { "eir_aof_failed_syncs", INT(aof->status.failed_syncs),
           COUNTER("eir_aof_failed_syncs_total", "Failed AOF syncs") },

@@ -112,6 +112,12 @@ static const struct config_row rows[] = {
       .area = CONFIG_AREA_APPENDLOG,
       .text = "Bytes of AOF data that may be queued in memory for the disk; beyond it, writes "
               "wait." },
+    { .name = "aof-inline-writes", .kind = &config_bool, CONFIG_FIELD(aof_inline_writes),
+      .preset = "yes", .flags = CONFIG_OURS, .area = CONFIG_AREA_APPENDLOG,
+      .text = "Lets the main thread append to the AOF while the disk is quick, which answers "
+              "writes sooner.",
+      .more = "If the disk begins to hang during such an append, all clients wait for it. With "
+              "no, a background thread makes every append." },
     { .name = "no-appendfsync-on-rewrite", .kind = &config_bool,
       CONFIG_FIELD(no_appendfsync_on_rewrite), .preset = "no", .area = CONFIG_AREA_APPENDLOG,
       .text = "Skips AOF syncs during a snapshot or an AOF rewrite." },

@@ -178,6 +178,7 @@ struct config {
     char *appenddirname;
     enum config_fsync appendfsync;
     int64_t aof_queue_limit_bytes;
+    bool aof_inline_writes;
     bool no_appendfsync_on_rewrite;
     int64_t auto_aof_rewrite_percentage;
     int64_t auto_aof_rewrite_min_size_bytes;

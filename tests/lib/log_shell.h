@@ -1,5 +1,6 @@
 /* A test shell for one node with an AOF, in virtual time. The test advances the clock, and the jobs
- * of all worker queues run unless the memory disk is stalled. */
+ * of all worker queues run unless the memory disk is stalled. Such a disk cannot hold up a turn, so
+ * inline writes are off unless the test asks for them. */
 #ifndef EIR_TESTS_LIB_LOG_SHELL_H
 #define EIR_TESTS_LIB_LOG_SHELL_H
 
@@ -141,7 +142,8 @@ static inline void shell_start_with(struct shell *shell, struct memory_disk *dis
                                     .config_path = "" };
     struct config_error error;
     config_error_init(&error);
-    ensure(config_parse(options.config, NULL, BYTES("appendonly yes\nsave \"\""), &error));
+    struct bytes common = BYTES("appendonly yes\naof-inline-writes no\nsave \"\"");
+    ensure(config_parse(options.config, NULL, common, &error));
     ensure(config_parse(options.config, NULL, bytes_text(lines), &error));
     config_error_fini(&error);
     char why[256];

@@ -1,7 +1,9 @@
 /* An LD_PRELOAD library that makes fdatasync of incremental AOF files slow or failing, as the test
- * decides. It does not really sync them, so the host's disk has no influence. See slow_disk.py. */
+ * decides. It does not really sync them, so the host's disk has no influence. It can also make
+ * their writes hang. See slow_disk.py. */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,6 +21,8 @@ static volatile struct {
     int64_t delay_us;
     int64_t failures;    /* still to come */
     int64_t synced_size; /* the file's size when the last completed sync began */
+    int64_t holds_writes;
+    int64_t held_writes; /* so far */
 } * knobs;
 
 __attribute__((constructor)) static void map_knobs(void)
@@ -30,15 +34,28 @@ __attribute__((constructor)) static void map_knobs(void)
     close(fd);
 }
 
-int fdatasync(int fd)
+static bool is_increment(int fd)
 {
     char link[64];
     char path[4096] = "";
-    struct stat about;
     snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
-    if (readlink(link, path, sizeof(path) - 1) < 0 || strstr(path, ".incr") == NULL ||
-        fstat(fd, &about) < 0)
-        return (int)syscall(SYS_fdatasync, fd);
+    return readlink(link, path, sizeof(path) - 1) >= 0 && strstr(path, ".incr") != NULL;
+}
+
+ssize_t write(int fd, const void *data, size_t size)
+{
+    if (knobs != NULL && knobs->holds_writes && is_increment(fd)) {
+        knobs->held_writes++;
+        while (knobs->holds_writes)
+            nanosleep(&(struct timespec){ .tv_nsec = 1000L * STEP_US }, NULL);
+    }
+    return syscall(SYS_write, fd, data, size);
+}
+
+int fdatasync(int fd)
+{
+    struct stat about;
+    if (!is_increment(fd) || fstat(fd, &about) < 0) return (int)syscall(SYS_fdatasync, fd);
     for (int64_t done_us = 0, left_us; (left_us = knobs->delay_us - done_us) > 0;
          done_us += STEP_US)
         nanosleep(&(struct timespec){ .tv_nsec = 1000 * (left_us < STEP_US ? left_us : STEP_US) },

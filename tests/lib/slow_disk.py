@@ -9,7 +9,7 @@ import os
 import subprocess
 import tempfile
 
-_DELAY_US, _FAILURES, _SYNCED_SIZE = range(3)
+_DELAY_US, _FAILURES, _SYNCED_SIZE, _HOLDS_WRITES, _HELD_WRITES = range(5)
 
 
 class SlowDisk:
@@ -37,6 +37,12 @@ class SlowDisk:
 
     def fail(self, times: int) -> None:
         self._knobs[_FAILURES] = times
+
+    def hold_writes(self, holds: bool) -> None:
+        self._knobs[_HOLDS_WRITES] = holds
+
+    def held_writes(self) -> int:
+        return self._knobs[_HELD_WRITES]
 
     def synced_size(self) -> int:
         """The part of the incremental file that would survive a power loss."""

@@ -5,7 +5,8 @@
  * and under `always` all writes that arrive during one sync share the next.
  *
  * The reply to a write waits for that job under every policy: under `always` for its sync,
- * otherwise for its write(2). So a killed process loses no write that it has acknowledged. */
+ * otherwise for its write(2). So a killed process loses no write that it has acknowledged. While
+ * the disk is quick, the loop makes that write(2) itself (inline_writes.h). */
 #include "node/aof/aof.h"
 
 #include "base/log.h"
@@ -190,6 +191,14 @@ static time_ms sync_record_due_ms(const struct node *node)
     return aof->status.is_unsynced ? TIME_NEVER : aof->handed_ms + IDLE_PERIOD_MS;
 }
 
+static bool is_append_awaited(const struct node *node)
+{
+    const struct aof *aof = node->aof;
+    return aof->policy != CONFIG_FSYNC_ALWAYS && aof->feed.batch->size > 0 &&
+           aof->fed_writes > aof->status.written_writes &&
+           !commit_is_write_released(node, aof->fed_writes);
+}
+
 static time_ms aof_deadline(const struct node *node)
 {
     const struct aof *aof = node->aof;
@@ -198,16 +207,20 @@ static time_ms aof_deadline(const struct node *node)
     if (aof->policy == CONFIG_FSYNC_ALWAYS && aof->feed.batch->size > 0 &&
         group_commit_waits(&aof->group_commit, node->options.ticks(), aof->fed_writes))
         return node->clock.now_ms + 1;
-    if (aof->policy != CONFIG_FSYNC_ALWAYS && aof->feed.batch->size > 0 &&
-        aof->fed_writes > aof->status.written_writes &&
-        !commit_is_write_released(node, aof->fed_writes))
-        return 0; /* a reply waits */
+    if (is_append_awaited(node)) return 0;
     time_ms due_ms = MIN(sync_due_ms(node), sync_record_due_ms(node));
     if (aof->feed.batch->size > 0 || aof->saves_recorded != node->snapshots->saves)
         return MIN(due_ms, aof->handed_ms + WRITE_PERIOD_MS);
     if (aof->status.is_short || aof_feed_has_news(node))
         return MIN(due_ms, aof->handed_ms + IDLE_PERIOD_MS);
     return due_ms;
+}
+
+/* The loop risks a wait for the disk only to answer a client sooner. The kernel throttles appends
+ * while a snapshot fills the page cache. */
+static bool may_append_inline(const struct node *node)
+{
+    return node->config->aof_inline_writes && is_append_awaited(node) && !snapshots_use_disk(node);
 }
 
 static void submit_batch(struct node *node)
@@ -218,10 +231,10 @@ static void submit_batch(struct node *node)
     bool syncs = sync_due_ms(node) <= now_ms && aof->policy != CONFIG_FSYNC_ALWAYS;
     if (!aof->is_syncing) commit_on_aof_sync_started(node);
     /* In these cases every write waits for the sync anyway, so one job appends and syncs. */
-    bool is_one_job = aof->policy == CONFIG_FSYNC_ALWAYS || aof->status.err;
-    struct aof_job *job =
-        is_one_job ? aof_job_submit(node, syncs) : aof_job_submit_append(node, syncs);
-    job->flush.records_sync |= writes_sync_record;
+    if (aof->policy == CONFIG_FSYNC_ALWAYS || aof->status.err)
+        aof_job_submit(node, syncs)->flush.records_sync |= writes_sync_record;
+    else
+        aof_append(node, syncs, writes_sync_record, may_append_inline(node));
     if (writes_sync_record) aof->sync_began_ms = now_ms;
 }
 

@@ -9,6 +9,7 @@
 #include "config/config.h"
 #include "node/aof/feed.h"
 #include "node/aof/group_commit.h"
+#include "node/aof/inline_writes.h"
 #include "node/aof/move.h"
 #include "node/core/commit.h"
 #include "persist/aof/writer.h"
@@ -53,6 +54,7 @@ struct aof {
     struct aof_replay *replay; /* borrowed; set while its commands run, else NULL */
     struct aof_feed feed;
     struct group_commit group_commit;
+    struct inline_writes inline_writes;
     struct aof_rewrite rewrite;
     uint64_t
         /* The last write (engine/wait/uncommitted.h) that is in the stream or the batch. */
@@ -82,6 +84,7 @@ struct aof {
     bool takes_deletions; /* commands that free memory are still accepted */
     char misconf[128];
     uint64_t waits; /* how often writes began to wait */
+    uint64_t inline_count;
 };
 
 /* Call one of these two in a turn, when loading is over, `appendonly` is on and the backlog has its

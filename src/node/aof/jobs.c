@@ -2,10 +2,13 @@
  * counter and no lock: a job carries what the writer needs, and returns a copy of its status.
  *
  * A background sync takes three jobs: one that starts it, the sync itself on a separate queue, and
- * one that tells the writer the result. */
+ * one that tells the writer the result.
+ *
+ * While no job is in progress the writer is the loop's, which may then append inline. */
 #include "node/aof/jobs.h"
 
 #include "base/log.h"
+#include "node/core/effects.h"
 #include "node/core/state.h"
 #include "node/snapshot/snapshots.h"
 
@@ -21,7 +24,9 @@ static void job_run(struct node_job *work)
     if (job->batch != NULL) aof_writer_put(job->writer, job->batch);
     job->batch = NULL;
     if (job->ends_sync) aof_writer_sync_ended(job->writer, job->sync_err);
+    uint64_t began_ns = job->ticks != NULL ? job->ticks() : 0;
     aof_writer_flush(job->writer, &job->flush);
+    if (job->ticks != NULL) job->took_ns = job->ticks() - began_ns;
     if (job->flush.begins_sync) job->sync = aof_writer_sync_begun(job->writer);
     if (job->act != NULL) job->act(job);
     job->status = aof_writer_status(job->writer);
@@ -37,6 +42,8 @@ static void job_done(struct node *node, struct node_job *work)
         group_commit_sync_ended(&aof->group_commit, node->options.ticks(), aof->fed_writes);
         aof->sync_took_ms = node->clock.now_ms - aof->sync_began_ms;
     }
+    if (job->ticks != NULL)
+        inline_writes_on_worker_append(&aof->inline_writes, node->clock.now_ms, job->took_ns);
     aof->moved_ms = node->clock.now_ms;
     if (--aof->jobs == 0) {
         aof->out_bytes = 0;
@@ -172,20 +179,41 @@ static void then_sync_begun(struct node *node, struct aof_job *job)
     node_submit_job(node, &sync->job);
 }
 
-struct aof_job *aof_job_submit_append(struct node *node, bool begins_sync)
+/* ---- appends ------------------------------------------------------------------------------ */
+
+/* After a failure the batch waits in the writer, and the job retries it on the worker. */
+static bool run_inline(struct node *node, struct aof_job *job)
+{
+    struct inline_writes *writes = &node->aof->inline_writes;
+    if (!inline_writes_allow(writes, node->clock.now_ms, job->batch->size)) return false;
+    aof_writer_put(job->writer, job->batch);
+    job->batch = NULL;
+    uint64_t began_ns = node->options.ticks();
+    bool is_written = aof_writer_try_append(job->writer, &job->flush);
+    inline_writes_on_inline_append(writes, node->clock.now_ms, node->options.ticks() - began_ns);
+    node_mark(node, "AOF write");
+    if (!is_written) return false;
+    node->aof->inline_count++;
+    job->status = aof_writer_status(job->writer);
+    node_job_ran(node, &job->work);
+    return true;
+}
+
+void aof_append(struct node *node, bool begins_sync, bool records_sync, bool may_be_inline)
 {
     struct aof *aof = node->aof;
-    ensure(aof->jobs == 0);
+    ensure(aof->jobs == 0 && aof->feed.batch != NULL);
     ensure(!begins_sync || !aof->is_syncing);
-    struct aof_job *job = job_create(node, false, false);
+    struct aof_job *job = job_create(node, false, records_sync);
     job_take_batch(node, job);
     if (begins_sync) {
         job->flush.begins_sync = aof->is_syncing = true;
         job->then = then_sync_begun;
         aof->sync_began_ms = node->clock.now_ms;
     }
+    if (may_be_inline && !aof->is_syncing && run_inline(node, job)) return;
+    job->ticks = node->options.ticks;
     node_submit_job(node, &job->work);
-    return job;
 }
 
 /* ---- stopping ----------------------------------------------------------------------------- */

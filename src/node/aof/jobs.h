@@ -20,6 +20,8 @@ struct aof_job {
     bool ends_sync;
     struct aof_sync sync; /* the background sync that this job has started */
     struct aof_status status;
+    uint64_t (*ticks)(void); /* set if the job only appends, and so shows how quick the disk is */
+    uint64_t took_ns;
 
     /* Arguments and results, passed between the submitter, `act` and `then`. */
     bool is_snapshot;
@@ -35,9 +37,9 @@ void aof_set_state(struct node *node, enum aof_state state);
 /* Submits a job. It runs after this turn, and after a background sync if one is in progress; until
  * then the caller may fill in more fields. */
 struct aof_job *aof_job_submit(struct node *node, bool syncs);
-/* Submits a job that only appends, and so need not wait for a background sync. No other job may be
- * in progress. */
-struct aof_job *aof_job_submit_append(struct node *node, bool begins_sync);
+/* Appends the batch, which need not wait for a background sync. No job may be in progress. With
+ * `may_be_inline` the work can be done when this returns; otherwise a job is submitted. */
+void aof_append(struct node *node, bool begins_sync, bool records_sync, bool may_be_inline);
 /* Submits the deferred jobs, whether or not the background sync has ended. */
 void aof_jobs_release(struct node *node);
 /* Syncs what was recorded, and records nothing more. */

@@ -61,6 +61,7 @@ struct aof_writer {
     bool is_dirty;        /* there are records after `good` that no running sync covers */
     struct syncing syncing;
     struct buffer stage;
+    bool only_appends; /* during aof_writer_try_append */
 
     /* Pending work, in this order. */
     bool must_cut;
@@ -382,10 +383,12 @@ static enum err cut(struct aof_writer *writer)
 static enum err append_finish(struct append *append)
 {
     append_write(append);
-    if (append->err)
-        (void)cut(append->writer);
-    else
+    if (!append->err)
         append->writer->end = append->end;
+    else if (append->writer->only_appends)
+        append->writer->must_cut = true;
+    else
+        (void)cut(append->writer);
     return append->err;
 }
 
@@ -715,6 +718,24 @@ void aof_writer_flush(struct aof_writer *writer, const struct aof_flush *flush)
     if (writer->reserve_filled_s == flush->wall_s && !writer->reserve.is_short) return;
     writer->reserve_filled_s = flush->wall_s;
     aof_reserve_fill(&writer->reserve, &writer->location);
+}
+
+static bool has_other_work(const struct aof_writer *writer, const struct aof_flush *flush)
+{
+    if (flush->syncs || flush->begins_sync || flush->checks_files) return true;
+    if (writer->file == NULL || writer->syncing.file != NULL) return true;
+    if (writer->status.err || writer->status.is_broken || writer->reserve.is_short) return true;
+    return writer->must_cut || writer->must_leave_file || writer->must_save_manifest ||
+           has_split_waiting(writer);
+}
+
+bool aof_writer_try_append(struct aof_writer *writer, const struct aof_flush *flush)
+{
+    if (has_other_work(writer, flush)) return false;
+    writer->only_appends = true;
+    enum err err = advance(writer, flush);
+    writer->only_appends = false;
+    return !err;
 }
 
 /* ---- a new base --------------------------------------------------------------------------- */

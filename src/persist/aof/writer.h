@@ -1,5 +1,6 @@
 /* The writer of the files of an active AOF. Any call may block on the disk, so the server makes
- * them one at a time on the AOF's worker queue. Only a background sync runs concurrently.
+ * them one at a time, and all but aof_writer_try_append on the AOF's worker queue. Only a
+ * background sync runs concurrently.
  *
  *     batches:  dropped      | syncing | written, kept | waiting
  *     file:     ==== synced =|======= unsynced ========|
@@ -84,6 +85,9 @@ void aof_writer_close(struct aof_writer *writer);
 
 void aof_writer_put(struct aof_writer *writer, struct aof_batch *batch);
 void aof_writer_flush(struct aof_writer *writer, const struct aof_flush *flush);
+/* A flush that only appends the batches that were put: it makes no other system call. False:
+ * there is other work, or the write has failed, and aof_writer_flush must follow. */
+bool aof_writer_try_append(struct aof_writer *writer, const struct aof_flush *flush);
 
 /* ---- a background sync ----
  *

@@ -321,6 +321,8 @@ static struct config *node_shell_config(const struct deep *deep, const struct de
                   "repl-diskless-sync-delay %d\nsave %s\n%s",
                   (long long)options->node_timeout_ms, (long long)options->silence_timeout_ms,
                   options->seed % 5 == 0, options->saves ? "2 1" : "\"\"", shell->config);
+    /* With inline writes, few replies wait for a job. */
+    if (options->seed % 3 == 0) buffer_append_text(&text, "aof-inline-writes no\n");
     if (options->has_names && shell->membership != FOREIGNER)
         buffer_printf(&text, "cluster-member-name pod-%td\n", shell - deep->nodes);
     if (options->hides_cluster) buffer_append_text(&text, "cluster-client-mode standalone\n");

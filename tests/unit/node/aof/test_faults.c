@@ -33,7 +33,8 @@ struct cut {
 
 static unsigned one_cut_in = 80;
 static unsigned one_fault_in = FAULTS;
-static unsigned long cuts_made;
+static bool writes_inline;
+static unsigned long cuts_made, inline_faults;
 static char last_warning[512];
 
 static struct story {
@@ -83,13 +84,15 @@ static void fail_all(enum err err)
 static void before_operation(enum memory_disk_operation kind)
 {
     struct memory_disk *disk = story.shell.disk;
-    if (story.shell.is_in_turn) ck_abort_msg("the loop touches the disk: operation %d", kind);
+    if (story.shell.is_in_turn && !(writes_inline && kind == MEMORY_DISK_APPEND))
+        ck_abort_msg("the loop touches the disk: operation %d", kind);
     story.operations++;
     if (story.operations > story.fault_at &&
         (story.fault_at == 0 || prng_chance(&story.prng, 1, one_cut_in)))
         plan_cut(promised(), false);
     if (story.fault_at == 0) plan_cut(story.written, true);
     if (story.operations != story.fault_at) return;
+    inline_faults += story.shell.is_in_turn;
     story.heals_ms = story.shell.now_ms + FAULT_MS;
     uint64_t taken = CAPACITY - disk_room(memory_disk_disk(disk), ".").free;
     switch (story.fault) {
@@ -178,6 +181,7 @@ static unsigned tell_story(enum policy policy, enum fault fault, unsigned fault_
     memory_disk_set_capacity(disk, CAPACITY);
     shell_start(&story.shell, disk, policies[policy]);
     (void)shell_ask(&story.shell, 0, "SELECT 3\r\n");
+    if (writes_inline) (void)shell_ask(&story.shell, 0, "CONFIG SET aof-inline-writes yes\r\n");
     memory_disk_watch(disk, before_operation);
     while (story.written < WRITES) {
         long at = story.written;
@@ -204,17 +208,30 @@ static unsigned tell_story(enum policy policy, enum fault fault, unsigned fault_
     return operations;
 }
 
-TEST_LOOP(what_was_acknowledged_is_there_after_any_fault_and_any_cut, 0, POLICIES)
+static void try_faults(enum policy policy)
 {
     if (unit_argument(0) != NULL && strcmp(unit_argument(0), "all") == 0)
         one_cut_in = one_fault_in = 1;
     log_set_sink(keep_warning, NULL);
-    cuts_made = 0;
-    unsigned operations = tell_story(_i, FAILS_ONCE, 0);
+    cuts_made = inline_faults = 0;
+    unsigned operations = tell_story(policy, FAILS_ONCE, 0);
     ck_assert_uint_gt(operations, 50);
     for (int fault = 0; fault < FAULTS; fault++)
         for (unsigned at = 1 + (unsigned)fault % one_fault_in; at <= operations; at += one_fault_in)
-            (void)tell_story(_i, fault, at);
-    printf("policy %d: %u faults at each of %u operations, %lu power cuts\n", _i,
+            (void)tell_story(policy, fault, at);
+    printf("policy %d: %u faults at each of %u operations, %lu power cuts\n", policy,
            FAULTS / one_fault_in, operations, cuts_made);
+}
+
+TEST_LOOP(what_was_acknowledged_is_there_after_any_fault_and_any_cut, 0, POLICIES)
+{
+    writes_inline = false;
+    try_faults(_i);
+}
+
+TEST_LOOP(inline_writes_only_append_and_lose_nothing_to_a_fault_or_a_cut, EVERYSEC, POLICIES)
+{
+    writes_inline = true;
+    try_faults(_i);
+    ck_assert_uint_ge(inline_faults, FAULTS);
 }
