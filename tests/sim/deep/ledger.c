@@ -81,6 +81,15 @@ unsigned ledger_sent(struct deep *deep, unsigned key, bool has_partner)
     return ledger_write_count(deep->ledger) - 1;
 }
 
+static bool is_missing_at_any(struct deep *deep, const struct write *write, node_set nodes)
+{
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (nodes & NODE_BIT(who) && deep->nodes[who].node != NULL &&
+            look_value(deep, who, deep->ledger->keys[write->key]).size < write->end)
+            return true;
+    return false;
+}
+
 void ledger_acknowledged(struct deep *deep, unsigned number, struct author author, size_t end)
 {
     struct write *write = ledger_write_at(deep->ledger, number);
@@ -89,17 +98,11 @@ void ledger_acknowledged(struct deep *deep, unsigned number, struct author autho
     write->author = author;
     write->end = end;
     write->acknowledged_ms = deep->now_ms;
-    write->holders |= NODE_BIT(author.who);
+    /* The reply may have been on its way while its author restarted without the write. */
+    bool is_gone = is_missing_at_any(deep, write, NODE_BIT(author.who) & write->lacking);
+    COVERAGE_MARK("reply-outlives-its-author", is_gone);
+    if (!is_gone) write->holders |= NODE_BIT(author.who);
     deep->ledger->counts.acknowledged++;
-}
-
-static bool is_missing_at_any(struct deep *deep, const struct write *write, node_set nodes)
-{
-    for (unsigned who = 0; who < deep->node_count; who++)
-        if (nodes & NODE_BIT(who) && deep->nodes[who].node != NULL &&
-            look_value(deep, who, deep->ledger->keys[write->key]).size < write->end)
-            return true;
-    return false;
 }
 
 void ledger_confirmed(struct deep *deep, unsigned number, node_set shard)

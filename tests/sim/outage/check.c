@@ -201,6 +201,9 @@ static void check_winner(struct outage *outage, struct outage_node *winner)
     NODES_EACH(outage, node)
     {
         if (node->shard != shard || !truth_has_more(&node->copy, &winner->copy)) continue;
+        bool has_synced = truth_has_synced_from(node, winner);
+        COVERAGE_MARK("replica-syncs-before-winner-is-polled", has_synced);
+        if (has_synced) continue;
         if (winner->process.allowed_ms == 0)
             outage_fail(outage, "waits-for-data",
                         "row %u: node %u serves after %lld ms, and gives up node %u",

@@ -119,6 +119,8 @@ bool truth_allows_rescue(struct outage *outage);
 /* In classic mode: an absent replica has got votes against the primary, and may have won. */
 bool truth_awaits_candidate(struct outage *outage, const struct outage_shard *shard);
 bool truth_has_more(const struct outage_copy *a, const struct outage_copy *b);
+/* A replica can sync, and get the winner's first writes, between two polls. */
+bool truth_has_synced_from(const struct outage_node *node, const struct outage_node *winner);
 /* Some facts depend on which packet or save came first. So a shard must serve when it would at
  * worst, and must not before it would at best. */
 struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_shard *shard,

@@ -20,6 +20,13 @@ bool truth_has_more(const struct outage_copy *a, const struct outage_copy *b)
     return !b->exists || (a->writes > b->writes && data_epoch_compare(&a->epoch, &b->epoch) >= 0);
 }
 
+bool truth_has_synced_from(const struct outage_node *node, const struct outage_node *winner)
+{
+    const struct data_epoch *own = &winner->core->facts.epoch;
+    return data_epoch_compare(own, &winner->copy.epoch) > 0 &&
+           data_epoch_equal(&node->copy.epoch, own);
+}
+
 void truth_find_shards(struct outage *outage)
 {
     const struct cluster *core = outage->world->look(outage->world->context, 0).core;
