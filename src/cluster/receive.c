@@ -100,6 +100,7 @@ static void apply_common(struct cluster *cluster, const struct arrival *arrival)
     sender->data_received_ms = cluster->now_ms;
     identity_adopt(cluster, arrival->message);
     evidence_on_message(cluster, sender, arrival->message);
+    lineage_on_header(cluster, sender, arrival->message);
     /* An epoch on disk would make a node that is still forming look like a member at a restart. */
     bool is_outsider = formation_is_open(cluster) && arrival->message->eir.cluster_id == 0;
     if (!is_outsider && !identity_is_apart(cluster, arrival->message))

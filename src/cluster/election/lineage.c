@@ -23,6 +23,8 @@
 #define WRONG_MS       1000 /* a record that is wrong, not only old, waits no longer */
 #define BOOT_IN_DOUBT  1    /* equals no boot id, so the doubt outlasts another restart */
 #define BOOT_REPLACED  UINT64_MAX /* the same, where a replica may have been promoted */
+#define GAP_MIN_MS     1000
+#define DELAYED_MS     1000 /* messages that were held up have all arrived by then */
 
 static bool id_is_none(const char id[40])
 {
@@ -259,6 +261,22 @@ void lineage_send_request(struct cluster *cluster, struct peer *replica)
     buffer_fini(&payload);
 }
 
+/* A primary gives up a replica that it has not heard for the node timeout and a second. What it has
+ * sent meanwhile is read at once when the replica's pause or the partition ends. */
+void lineage_on_header(struct cluster *cluster, const struct peer *sender,
+                       const struct cluster_message *message)
+{
+    struct lineage *lineage = &cluster->lineage;
+    if (sender != cluster->me->primary || !message->eir.is_present) return;
+    time_ms gap_ms = cluster->now_ms - lineage->heard_ms;
+    if (message->eir.incarnation != lineage->heard_incarnation)
+        lineage->delayed_until_ms = 0;
+    else if (gap_ms > MAX(cluster->options.node_timeout_ms, GAP_MIN_MS))
+        lineage->delayed_until_ms = cluster->now_ms + DELAYED_MS;
+    lineage->heard_incarnation = message->eir.incarnation;
+    lineage->heard_ms = cluster->now_ms;
+}
+
 /* My primary has lost its data and asks me, who has more, to take over. */
 void lineage_on_request(struct cluster *cluster, struct peer *sender,
                         const struct cluster_message *message)
@@ -271,6 +289,12 @@ void lineage_on_request(struct cluster *cluster, struct peer *sender,
     /* A primary that knows positions has compared them. */
     if (!position_is_spoken_by(sender) && position_offset_shown(cluster) <= request.offset) return;
     if (election_is_standing(cluster)) return;
+    /* The primary may have given this replica up since, and taken writes. If not, it asks again.
+     * In consensus mode its config epoch shows that (group/promotion.c). */
+    bool may_be_old = cluster->mode->kind != MODE_CONSENSUS &&
+                      cluster->now_ms < cluster->lineage.delayed_until_ms;
+    COVERAGE_MARK("request-to-take-over-may-be-old", may_be_old);
+    if (may_be_old) return;
     cluster_emit(cluster, EVENT_PRIMARY_LOST_DATA, .node = event_peer(sender),
                  .offset = (int64_t)cluster->facts.offset, .other_offset = (int64_t)request.offset);
     election_start_recovery(cluster, message->config_epoch);

@@ -32,6 +32,10 @@ struct lineage {
     struct lineage_record record;
     time_ms recorded_ms; /* in this run */
     uint64_t restart_ms;   /* for struct data_epoch, while I serve after a restart */
+    /* Of a replica, about the messages of its primary. */
+    uint64_t heard_incarnation;
+    time_ms heard_ms;
+    time_ms delayed_until_ms; /* those that are read until then may have been sent long ago */
 };
 
 enum lineage_verdict { LINEAGE_INTACT, LINEAGE_EMPTY, LINEAGE_BEHIND };
@@ -42,6 +46,9 @@ enum lineage_verdict lineage_judge(const struct lineage_record *record,
 void lineage_init(struct cluster *cluster); /* after nodes.conf was read */
 void lineage_on_facts(struct cluster *cluster, const struct cluster_facts *before);
 void lineage_on_deadline(struct cluster *cluster); /* DEADLINE_LINEAGE is due */
+/* For each full message of a known node, before its handler. */
+void lineage_on_header(struct cluster *cluster, const struct peer *sender,
+                       const struct cluster_message *message);
 /* EIR_LINEAGE: a restarted primary asks a replica with more data to take over. */
 void lineage_send_request(struct cluster *cluster, struct peer *replica);
 void lineage_on_request(struct cluster *cluster, struct peer *sender,

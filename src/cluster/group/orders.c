@@ -396,14 +396,17 @@ static enum order_progress give_up_if_late(struct cluster *cluster, struct group
     return REFUSE(answer, error_node_silent);
 }
 
-/* The classic SETSLOT NODE does not ask the owner, which may still have keys and a lease. */
+/* The classic SETSLOT NODE does not ask the owner, which may still have keys and a lease. The
+ * classic ADDSLOTS asks nobody, and another node may have been waiting to add the same slots. */
 static enum order_progress after_group(const struct cluster *cluster,
                                        const struct group_order *pending,
                                        struct cluster_answer *answer)
 {
     const struct cluster_order *order = &pending->order;
-    if (!pending->came_in_group || order->type != ORDER_SET_SLOT || order->slot >= SLOT_COUNT)
-        return ORDER_IS_CLASSIC;
+    if (!pending->came_in_group) return ORDER_IS_CLASSIC;
+    COVERAGE_MARK("addslots-outlives-group", order->type == ORDER_ADD_SLOTS);
+    if (order->type == ORDER_ADD_SLOTS) return REFUSE(answer, error_consensus_ended);
+    if (order->type != ORDER_SET_SLOT || order->slot >= SLOT_COUNT) return ORDER_IS_CLASSIC;
     const struct peer *owner = slot_owner(cluster, order->slot);
     if (owner != NULL && node_id_equal(&owner->id, &order->id)) return ORDER_IS_CLASSIC;
     COVERAGE_MARK("setslot-outlives-group", true);

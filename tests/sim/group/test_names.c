@@ -393,6 +393,27 @@ START_TEST(a_replica_that_was_asked_and_then_given_up_does_not_depose_its_primar
 }
 END_TEST
 
+/* In even runs the request waits in the replica's socket, in odd ones in the network. */
+START_TEST(a_request_that_a_replica_reads_late_does_not_depose_a_primary_that_serves)
+{
+    struct sim *sim = world_in_classic((struct sim_options){
+        .primaries = 3, .replicas = 2, .files = SIM_FILES_NONE, .seed = (uint64_t)_i });
+    sim_crash(sim, REPLICA(1, 1));
+    sim_mark(sim);
+    sim_restart(sim, PRIMARY(1), RESTART_EMPTY);
+    sim_run(sim, 2500); /* it has the position of one replica, and waits for the other */
+    if (_i % 2 == 0)
+        sim_freeze(sim, REPLICA(1, 0), 80000);
+    else
+        sim_isolate(sim, REPLICA(1, 0));
+    expect_within(sim, sim_may_write(sim, PRIMARY(1)), 70000);
+    sim_expect_trace(sim, PRIMARY(1), "to take over");
+    sim_heal(sim);
+    expect_throughout(sim, sim_may_write(sim, PRIMARY(1)), 25000);
+    sim_destroy(sim);
+}
+END_TEST
+
 /* A cache would serve again from the replica, although that has nothing. */
 START_TEST(no_failover_if_empty_bars_only_a_replica_without_data)
 {
@@ -445,6 +466,8 @@ int main(void)
     tcase_add_loop_test(tcase, a_node_that_was_given_up_sets_its_data_aside_before_it_syncs, 0, 4);
     tcase_add_loop_test(
         tcase, a_replica_that_was_asked_and_then_given_up_does_not_depose_its_primary, 0, 4);
+    tcase_add_loop_test(
+        tcase, a_request_that_a_replica_reads_late_does_not_depose_a_primary_that_serves, 1, 7);
     tcase_add_loop_test(tcase, the_dead_nodes_of_a_shard_without_a_primary_stay, 1, 2);
     tcase_add_loop_test(tcase, a_cluster_that_was_built_by_hand_keeps_its_dead_members, 1, 2);
     tcase_add_loop_test(tcase, named_nodes_form_no_second_cluster_while_a_seed_is_down, 0, 2);
