@@ -108,6 +108,11 @@ bool file_has_name(struct file *file, const char *name)
     return file->ops->has_name == NULL || file->ops->has_name(file, name);
 }
 
+bool file_has_lost_writes(struct file *file, uint64_t from)
+{
+    return file->ops->has_lost_writes != NULL && file->ops->has_lost_writes(file, from);
+}
+
 void file_close(struct file *file)
 {
     if (file != NULL) file->ops->close(file);

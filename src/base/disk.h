@@ -54,6 +54,7 @@ struct file_ops {
     void (*uncache)(struct file *file, uint64_t size); /* may be NULL */
     int64_t (*modified_ns)(struct file *file);         /* may be NULL */
     bool (*has_name)(struct file *file, const char *name); /* may be NULL */
+    bool (*has_lost_writes)(struct file *file, uint64_t from); /* may be NULL */
     void (*close)(struct file *file);
 };
 
@@ -101,6 +102,9 @@ void file_uncache(struct file *file, uint64_t size);
 int64_t file_modified_ns(struct file *file);
 /* False: the name is known to lead to another file by now, or to none. */
 bool file_has_name(struct file *file, const char *name);
+/* Of a file that was just synced: whether the disk lacks bytes at or after `from` that the page
+ * cache shows. A sync that has failed leaves such bytes, and later syncs do not report them. */
+bool file_has_lost_writes(struct file *file, uint64_t from);
 void file_close(struct file *file); /* NULL is allowed */
 
 /* The whole file at the end of `into`; ERR_TOO_LARGE over size_max. */

@@ -22,6 +22,8 @@
 #include <unistd.h>
 
 #define FILE_MAGIC 0x66696c65u
+/* Address, offset and size of a direct read are multiples of this, which suits any block size. */
+#define DIRECT_SIZE (256 * KIB)
 
 struct os_file {
     struct file file;
@@ -110,6 +112,39 @@ static bool os_file_has_name(struct file *file, const char *name)
     return own.st_dev == named.st_dev && own.st_ino == named.st_ino;
 }
 
+/* Like pread, but from the disk. It leaves the page cache as it is. */
+static ssize_t read_direct(int fd, char *into, uint64_t offset)
+{
+    int flags = fcntl(fd, F_GETFL);
+    if (flags < 0 || fcntl(fd, F_SETFL, flags | O_DIRECT) < 0) return -1;
+    ssize_t count = pread(fd, into, DIRECT_SIZE, (off_t)offset);
+    int cause = errno;
+    (void)fcntl(fd, F_SETFL, flags);
+    errno = cause;
+    return count;
+}
+
+/* A file system that has no direct reads is trusted. */
+static bool os_file_has_lost_writes(struct file *file, uint64_t from)
+{
+    int fd = os_file_of(file)->fd;
+    char *stored = memory_alloc_aligned(2 * DIRECT_SIZE, DIRECT_SIZE);
+    char *cached = stored + DIRECT_SIZE;
+    bool differs = false;
+    ssize_t count = DIRECT_SIZE;
+    for (uint64_t at = from - from % DIRECT_SIZE; count == DIRECT_SIZE && !differs;
+         at += DIRECT_SIZE) {
+        count = read_direct(fd, stored, at);
+        if (count < 0)
+            differs = errno == EIO;
+        else
+            differs = pread(fd, cached, DIRECT_SIZE, (off_t)at) != count ||
+                      memcmp(stored, cached, (size_t)count) != 0;
+    }
+    memory_free_aligned(stored, 2 * DIRECT_SIZE, DIRECT_SIZE);
+    return differs;
+}
+
 static void os_file_close(struct file *file)
 {
     struct os_file *os_file = os_file_of(file);
@@ -129,6 +164,7 @@ static const struct file_ops os_file_ops = {
     .uncache = os_file_uncache,
     .modified_ns = os_file_modified_ns,
     .has_name = os_file_has_name,
+    .has_lost_writes = os_file_has_lost_writes,
     .close = os_file_close,
 };
 

@@ -6,6 +6,7 @@ fuzz_harnesses = [
   ['acl', commands_dep],
   ['aof', [persist_dep, test_lib_dep]],
   ['aof_manifest', persist_dep],
+  ['aof_redo', [persist_dep, test_lib_dep]],
   ['backup_manifest', backup_format_dep],
   ['backup_read', backup_read_dep, '5000'],
   ['backup_stream', [backup_read_dep, test_lib_dep], '5000'],

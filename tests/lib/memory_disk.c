@@ -288,6 +288,13 @@ static enum err file_sync_op(struct file *file)
     return ERR_NONE;
 }
 
+static bool file_has_lost_writes_op(struct file *file, uint64_t from)
+{
+    struct handle *handle = (struct handle *)file;
+    if (handle_disk(handle) == NULL) return true;
+    return MAX(from, handle->node->doomed_from) < handle->node->doomed_to;
+}
+
 static void file_close_op(struct file *file)
 {
     struct handle *handle = (struct handle *)file;
@@ -308,6 +315,7 @@ static const struct file_ops memory_file_ops = {
     .allocate = file_allocate_op,
     .size = file_size_op,
     .sync = file_sync_op,
+    .has_lost_writes = file_has_lost_writes_op,
     .close = file_close_op,
 };
 

@@ -18,9 +18,8 @@
 #include "cluster/state/lease_grant.h"
 
 #define LOOK_MS 250
-#define LOOK_MAX_MS                                                                                \
-    1000 /* a longer gap is a pause of this process, in which it granted nothing                   \
-          */
+/* A longer gap is a pause of this process, in which it granted nothing. */
+#define LOOK_MAX_MS 1000
 
 /* --- tenures --- */
 

@@ -273,6 +273,7 @@ static void follow_option(struct node *node)
     struct aof *aof = node->aof;
     aof_rewrite_cancel(node);
     aof->rewrite.next_ms = 0;
+    aof->rewrite.failures = 0; /* quick retries of a dead disk must not add up to a long back-off */
     aof->rewrite.is_asked_for = false;
     if (node->config->appendonly) {
         aof_set_state(node, AOF_NEEDS_BASE);

@@ -51,8 +51,7 @@ static void job_done(struct node *node, struct node_job *work)
     }
     if (job->run == aof->run) {
         if (job->status.failed_syncs > aof->status.failed_syncs && !job->status.err)
-            log_warning("An fsync of the AOF failed; the affected writes were written again to a "
-                        "new file");
+            log_warning("An fsync of the AOF failed; the affected writes were written again");
         aof->status = job->status;
     }
     if (job->then != NULL) job->then(node, job);

@@ -16,10 +16,12 @@
 #include "cluster/view.h"
 #include "node/aof/aof.h"
 #include "node/core/data.h"
+#include "node/core/events.h"
 #include "node/core/state.h"
 #include "node/snapshot/snapshots.h"
 #include "persist/aof/directory.h"
 #include "persist/aof/lock.h"
+#include "persist/aof/redo.h"
 #include <stdio.h>
 
 /* The previous process may still be exiting: orchestrators start the next one early. */
@@ -27,6 +29,8 @@
 #define LOCK_RETRY_MS   50
 /* The kernel takes file times from a clock that is up to one tick behind. */
 #define FILE_DATE_LAG_NS 50000000
+/* A start compares at most so much with the disk: twice the default of aof-queue-limit. */
+#define READ_BACK_MAX (128 * MIB)
 
 void aof_load_warn_ignored(const struct node *node)
 {
@@ -111,6 +115,12 @@ enum err aof_load_open(struct aof_load *load, struct node *node, char *why)
     if (is_upgraded)
         log_notice("Successfully migrated an old-style AOF into the AOF directory (%s).",
                    location.directory);
+    err = aof_redo_apply(&location, &load->manifest);
+    if (err) {
+        snprintf(why, AOF_REASON_SIZE, "Can't append the last writes from %.128s to the AOF: %s",
+                 aof_redo_path(&location).text, err_text(err));
+        return err;
+    }
     err = aof_replay_init(&load->replay, node, &load->manifest);
     if (err) snprintf(why, AOF_REASON_SIZE, "Fatal error loading the AOF. Exiting.");
     load->has_data = !load->replay.is_done;
@@ -295,17 +305,25 @@ static enum err cut_torn_end(const struct aof_replay *replay)
 }
 
 /* The next sync record must declare all loaded data synced. Otherwise, if its own write were torn,
- * everything since the previous sync record would be cut off: in a file of Valkey's, all of it. */
-static enum err sync_last_part(const struct aof_replay *replay)
+ * everything since the previous sync record would be cut off: in a file of Valkey's, all of it.
+ *
+ * A sync of an earlier process may have failed. Records behind the bytes that it has lost could not
+ * be loaded once those have left the page cache, so the AOF then needs a new base. */
+static enum err sync_last_part(const struct aof_replay *replay, bool *has_lost_writes)
 {
+    const char *name = replay->part->name;
     struct file *file = NULL;
-    enum err err =
-        disk_open(replay->location.disk, aof_path(&replay->location, replay->part->name).text,
-                  DISK_APPEND, &file);
+    enum err err = disk_open(replay->location.disk, aof_path(&replay->location, name).text,
+                             DISK_APPEND, &file);
     if (!err) err = file_sync(file);
+    if (err) log_warning("Can't sync the append-only file %s: %s", name, err_text(err));
+    if (file != NULL && replay->part->kind == AOF_INCREMENT) {
+        const struct aof_tail *tail = &replay->tail;
+        uint64_t from = MAX(tail->synced, tail->size - MIN(tail->size, READ_BACK_MAX));
+        *has_lost_writes = err || file_has_lost_writes(file, from);
+        err = ERR_NONE;
+    }
     file_close(file);
-    if (err)
-        log_warning("Can't sync the append-only file %s: %s", replay->part->name, err_text(err));
     return err;
 }
 
@@ -325,12 +343,26 @@ static void set_snapshot_aside(const struct node *node)
                 node->config->appenddirname);
 }
 
+static enum err write_base(struct aof_load *load, struct node *node)
+{
+    struct file *lock = load->lock;
+    load->lock = NULL;
+    aof_remember_snapshot(&load->replay.location, node->config->dbfilename);
+    return aof_begin(node, lock);
+}
+
 static enum err resume_aof(struct aof_load *load, struct node *node)
 {
     const struct aof_replay *replay = &load->replay;
-    enum err err = replay->is_torn ? cut_torn_end(replay) : sync_last_part(replay);
+    bool has_lost_writes = false;
+    enum err err = sync_last_part(replay, &has_lost_writes);
+    if (!err && replay->is_torn) err = cut_torn_end(replay);
     if (err) return err;
     if (load->overrules_snapshot) set_snapshot_aside(node);
+    if (has_lost_writes) {
+        node_emit(node, EVENT_AOF_ABANDONED, .cause = "an fsync has failed");
+        return write_base(load, node);
+    }
     struct aof_loaded found = { .manifest = load->manifest,
                                 .lock = load->lock,
                                 .base_size = replay->base_size,
@@ -362,10 +394,7 @@ static enum err begin_aof(struct aof_load *load, struct node *node)
                     location->directory,
                     load->manifest.count > 0 ? "is older than the snapshot" : "has no manifest",
                     aside.text);
-    struct file *lock = load->lock;
-    load->lock = NULL;
-    aof_remember_snapshot(location, node->config->dbfilename);
-    return aof_begin(node, lock);
+    return write_base(load, node);
 }
 
 enum err aof_load_finish(struct aof_load *load, struct node *node)

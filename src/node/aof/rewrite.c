@@ -423,6 +423,7 @@ enum err aof_rewrite_now(struct node *node)
         return err;
     }
     aof_writer_flush(aof->writer, &flush);
+    aof_writer_end_rewrite(aof->writer, !node->config->aof_disable_auto_gc);
     aof_set_state(node, AOF_ON);
     aof->status = aof_writer_status(aof->writer);
     aof->rewrite.size_after = aof->status.size;

@@ -8,6 +8,7 @@
 #include "base/ensure.h"
 #include "persist/aof/directory.h"
 #include "persist/aof/lock.h"
+#include "persist/aof/redo.h"
 #include "persist/aof/reserve.h"
 #include "persist/entry_commands.h"
 #include <stdio.h>
@@ -54,17 +55,20 @@ struct aof_writer {
     struct file *file; /* owned; NULL: stopped */
     bool is_listed;    /* in the manifest; otherwise it has a temporary name */
     struct file_end end;
-    struct file_end good; /* at the last sync that succeeded */
-    struct list kept;     /* owned batches: between `good` and `end`, */
-    bool has_dropped;     /* unless some of these were dropped */
-    struct list waiting;  /* owned batches */
-    bool is_dirty;        /* there are records after `good` that no running sync covers */
+    struct file_end good;  /* at the last sync that succeeded */
+    struct list kept;      /* owned batches: between `good` and `end`, */
+    bool has_dropped;      /* unless some of these were dropped */
+    struct list waiting;   /* owned batches */
+    bool is_dirty;         /* there are records after `good` that no running sync covers */
+    bool has_acknowledged; /* clients may have replies for some of those */
     struct syncing syncing;
     struct buffer stage;
     bool only_appends; /* during aof_writer_try_append */
 
     /* Pending work, in this order. */
     bool must_cut;
+    bool must_save_redo;
+    bool must_apply_redo;
     bool must_leave_file;
     bool must_save_manifest;
 
@@ -254,8 +258,9 @@ void aof_writer_stop(struct aof_writer *writer)
     batches_drop(writer, &writer->kept);
     batches_drop(writer, &writer->waiting);
     ensure(writer->status.queued == 0);
-    writer->is_listed = writer->is_dirty = writer->has_dropped = false;
+    writer->is_listed = writer->is_dirty = writer->has_dropped = writer->has_acknowledged = false;
     writer->must_cut = writer->must_leave_file = false;
+    writer->must_save_redo = writer->must_apply_redo = false;
     writer->status.is_broken = writer->status.lacks_files = writer->status.is_sync_record_pending =
         false;
     writer->status.err = ERR_NONE;
@@ -280,6 +285,7 @@ void aof_writer_close(struct aof_writer *writer)
 
 struct append {
     struct aof_writer *writer;
+    struct file *file; /* borrowed */
     struct file_end end;
     bool is_offset_due; /* an offset must follow the last SELECT; see annotations.h */
     enum err err;
@@ -289,7 +295,7 @@ static void append_write(struct append *append)
 {
     struct buffer *stage = &append->writer->stage;
     if (!append->err && stage->size > 0)
-        append->err = file_append(append->writer->file, buffer_bytes(stage));
+        append->err = file_append(append->file, buffer_bytes(stage));
     buffer_clear(stage);
 }
 
@@ -407,7 +413,7 @@ static void keep(struct aof_writer *writer, struct aof_batch *batch)
 static enum err write_waiting(struct aof_writer *writer, bool syncs, int64_t wall_s)
 {
     ensure(!writer->must_cut);
-    struct append append = { .writer = writer, .end = writer->end };
+    struct append append = { .writer = writer, .file = writer->file, .end = writer->end };
     bool is_dirty = writer->is_dirty;
     LIST_EACH(&writer->waiting, struct aof_batch, batch, link)
     {
@@ -436,11 +442,57 @@ static enum err write_waiting(struct aof_writer *writer, bool syncs, int64_t wal
 static enum err write_sync_line(struct aof_writer *writer, int64_t wall_s)
 {
     ensure(!writer->must_cut);
-    struct append append = { .writer = writer, .end = writer->end };
+    struct append append = { .writer = writer, .file = writer->file, .end = writer->end };
     append_sync_line(&append, wall_s);
     enum err err = append_finish(&append);
     if (!err) writer->status.is_sync_record_pending = false;
     return err;
+}
+
+/* ---- writing acknowledged records again: see redo.h ---------------------------------------- */
+
+/* The increment stays as it is until a sync has shown that the disk works again. */
+static enum err save_redo(struct aof_writer *writer)
+{
+    ensure(!writer->must_cut && !writer->has_dropped);
+    struct append append = { .writer = writer, .end = writer->good };
+    /* The truncation also takes annotations of batches that were not kept. A new id line restores
+     * the offset. */
+    memset(append.end.id, 0, AOF_ID_SIZE);
+    append.err =
+        aof_redo_create(&writer->location, &writer->manifest, writer->good.tail.size, &append.file);
+    LIST_EACH(&writer->kept, struct aof_batch, batch, link)
+    {
+        append_batch(&append, batch);
+        append_offset(&append);
+    }
+    append_write(&append);
+    enum err err = append.err ? append.err : step(writer, file_sync(append.file));
+    file_close(append.file);
+    if (err) {
+        remove_quietly(writer, aof_redo_path(&writer->location).text);
+        return err;
+    }
+    ensure(append.end.offset == writer->end.offset);
+    writer->end = append.end;
+    writer->must_save_redo = false;
+    writer->must_apply_redo = true;
+    return ERR_NONE;
+}
+
+static enum err apply_redo(struct aof_writer *writer)
+{
+    uint64_t size = 0;
+    enum err err = file_truncate(writer->file, writer->good.tail.size);
+    if (!err) err = aof_redo_apply(&writer->location, &writer->manifest);
+    if (!err) err = file_size(writer->file, &size);
+    if (err) return err;
+    writer->must_apply_redo = false;
+    /* Somebody has removed or replaced a file meanwhile. */
+    writer->status.is_broken = size != writer->end.tail.size;
+    if (writer->status.is_broken) return ERR_NOT_FOUND;
+    remove_quietly(writer, aof_redo_path(&writer->location).text);
+    return ERR_NONE;
 }
 
 /* ---- syncs -------------------------------------------------------------------------------- */
@@ -450,6 +502,8 @@ static void sync_failed(struct aof_writer *writer)
     writer->status.failed_syncs++;
     writer->status.is_broken = writer->has_dropped || !writer->is_listed;
     if (writer->status.is_broken) return;
+    writer->must_save_redo = writer->has_acknowledged;
+    if (writer->must_save_redo) return;
     list_prepend_all(&writer->waiting, &writer->kept);
     writer->end = writer->good;
     writer->is_dirty = false;
@@ -479,7 +533,7 @@ static void take_back_syncing(struct aof_writer *writer)
     if (writer->syncing.file != writer->file) return;
     list_prepend_all(&writer->kept, &writer->syncing.batches);
     writer->has_dropped |= writer->syncing.has_dropped;
-    writer->is_dirty = true;
+    writer->is_dirty = writer->has_acknowledged = true;
 }
 
 static enum err sync_file(struct aof_writer *writer)
@@ -496,7 +550,7 @@ static enum err sync_file(struct aof_writer *writer)
     writer->status.is_sync_record_pending |= writer->is_dirty;
     writer->end.tail.synced = writer->end.tail.size;
     writer->good = writer->end;
-    writer->is_dirty = writer->has_dropped = false;
+    writer->is_dirty = writer->has_dropped = writer->has_acknowledged = false;
     batches_drop(writer, &writer->kept);
     return ERR_NONE;
 }
@@ -509,7 +563,7 @@ static void begin_sync(struct aof_writer *writer)
     syncing->end = writer->end;
     syncing->has_dropped = writer->has_dropped;
     list_prepend_all(&syncing->batches, &writer->kept);
-    writer->is_dirty = writer->has_dropped = false;
+    writer->is_dirty = writer->has_dropped = writer->has_acknowledged = false;
 }
 
 struct aof_sync aof_writer_sync_begun(const struct aof_writer *writer)
@@ -637,6 +691,8 @@ static enum err split_at(struct aof_writer *writer, struct aof_batch *batch)
 static enum err do_pending_work(struct aof_writer *writer)
 {
     enum err err = writer->must_cut ? cut(writer) : ERR_NONE;
+    if (!err && writer->must_save_redo) err = save_redo(writer);
+    if (!err && writer->must_apply_redo) err = apply_redo(writer);
     if (!err && writer->must_leave_file) err = leave_failed_file(writer);
     if (err || !writer->must_save_manifest) return err;
     err = step(writer, aof_manifest_save(&writer->manifest, &writer->location));
@@ -668,6 +724,7 @@ static enum err advance(struct aof_writer *writer, const struct aof_flush *flush
     if (!err && flush->syncs && (writer->is_dirty || is_syncing)) err = sync_file(writer);
     if (err) return err;
     if (writer->is_listed) writer->status.written_writes = writer->end.writes;
+    writer->has_acknowledged = writer->is_dirty;
     if (!writer->is_dirty) {
         if (!is_syncing) mark_safe(writer);
     } else if (flush->begins_sync && !is_syncing) {
@@ -693,6 +750,7 @@ void aof_writer_put(struct aof_writer *writer, struct aof_batch *batch)
 
 static uint64_t bytes_waiting(const struct aof_writer *writer)
 {
+    if (writer->must_save_redo) return writer->status.queued;
     uint64_t size = 0;
     LIST_EACH(&writer->waiting, struct aof_batch, batch, link) size += batch->size;
     return size;
@@ -725,6 +783,7 @@ static bool has_other_work(const struct aof_writer *writer, const struct aof_flu
     if (flush->syncs || flush->begins_sync || flush->checks_files) return true;
     if (writer->file == NULL || writer->syncing.file != NULL) return true;
     if (writer->status.err || writer->status.is_broken || writer->reserve.is_short) return true;
+    ensure(!writer->must_save_redo && !writer->must_apply_redo); /* they last only with an error */
     return writer->must_cut || writer->must_leave_file || writer->must_save_manifest ||
            has_split_waiting(writer);
 }

@@ -7,7 +7,8 @@
  *
  * A batch is kept in memory until it is synced. After a failed sync the kernel may have dropped the
  * pages and marked them clean, so a second sync would succeed without making anything durable. The
- * writer therefore truncates the file and writes the kept batches to a new one.
+ * writer therefore truncates the file and writes the kept batches again: to a new file, or by way
+ * of a redo file (redo.h) if clients may have replies for them.
  *
  * Failed work stays pending, and every later aof_writer_flush retries it. The manifest on disk
  * always lists files that can be loaded. */

@@ -284,6 +284,15 @@ class Disks(eirtest.TestCase):
         server.kill()
         self.assertEqual(server.start().call("GET", "a"), b"2")
 
+    def test_a_kill_while_syncs_fail_loses_no_acknowledged_write(self):
+        disk, server = self.start_on_slow_disk("everysec")
+        disk.fail(FOR_EVER)
+        self.assertEqual(server.call("INCR", "a"), 1)
+        wait_until(lambda: field(server, "aof_last_write_status") == "err")
+        server.kill()
+        disk.fail(0)
+        self.assertEqual(server.start().call("GET", "a"), b"1")
+
     def test_a_primary_whose_disk_fails_says_so_and_hands_over(self):
         disk = self.enterContext(SlowDisk())
         cluster = eirtest.Cluster(form="commands", appendonly="yes", appendfsync="always")

@@ -9,6 +9,7 @@ import shutil
 import eirtest
 import planner
 import voters
+from resp_client import encode
 
 SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released")
 
@@ -47,6 +48,21 @@ class Samples(eirtest.TestCase):
         node.start()
         eirtest.wait_until(lambda: node.call("CLUSTER", "COUNTKEYSINSLOT", 1) == 0)
         self.assertEqual(node.call("KEYS", "*"), [eirtest.key_in_slot(9000).encode()])
+
+    def test_a_redo_file_brings_back_the_writes_that_were_truncated(self):
+        """Its server had a failed sync, and was killed just after the truncation."""
+        server = self.new_server(appendonly="yes")
+        self.copy_into(server, os.path.join(SAMPLES, "redo"))
+        self.assertEqual(server.start().call("LRANGE", "list", 0, -1), [b"synced", b"truncated"])
+
+    def test_a_redo_file_is_ignored_once_another_program_has_continued_the_aof(self):
+        server = self.new_server(appendonly="yes")
+        self.copy_into(server, os.path.join(SAMPLES, "redo"))
+        increment, = pathlib.Path(server.folder).glob("appendonlydir/*.incr.aof")
+        with increment.open("ab") as file:
+            file.write(encode("RPUSH", "list", "later"))
+        self.assertEqual(server.start().call("LRANGE", "list", 0, -1), [b"synced", b"later"])
+        self.assertNotIn("Truncating", server.log())
 
     def test_a_snapshot_brings_its_functions(self):
         server = self.new_server()

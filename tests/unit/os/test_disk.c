@@ -50,6 +50,24 @@ START_TEST(a_folder_that_cannot_be_synced_is_no_failure_and_a_broken_one_is)
 }
 END_TEST
 
+START_TEST(a_sound_file_has_lost_no_writes_and_takes_more_after_the_check)
+{
+    static char content[300 * 1000];
+    memset(content, 'x', sizeof(content));
+    struct disk *disk = os_disk_create();
+    struct file *file;
+    ck_assert_int_eq(disk_open(disk, "a", DISK_APPEND, &file), ERR_NONE);
+    for (uint64_t round = 0; round < 3; round++) {
+        ck_assert(!file_has_lost_writes(file, 0));
+        ck_assert(!file_has_lost_writes(file, round * sizeof(content)));
+        ck_assert_int_eq(file_append(file, bytes_of(content, sizeof(content))), ERR_NONE);
+        ck_assert_int_eq(file_sync(file), ERR_NONE);
+    }
+    file_close(file);
+    os_disk_destroy(disk);
+}
+END_TEST
+
 START_TEST(what_was_written_is_read)
 {
     struct disk *disk = os_disk_create();
@@ -125,6 +143,7 @@ int main(void)
     tcase_add_checked_fixture(disk, enter, leave);
     tcase_add_test(disk, what_was_written_is_read);
     tcase_add_test(disk, a_replaced_file_is_whole);
+    tcase_add_test(disk, a_sound_file_has_lost_no_writes_and_takes_more_after_the_check);
     tcase_add_test(disk, a_lock_is_held_once);
     tcase_add_test(disk, a_directory_is_no_file);
     tcase_add_test(disk, a_folder_that_cannot_be_synced_is_no_failure_and_a_broken_one_is);

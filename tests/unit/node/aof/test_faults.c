@@ -1,8 +1,7 @@
 /* The AOF under disk faults and power cuts. The disk fails at every single operation of a scenario,
  * and the power is cut before every single operation from there on. A second node must start on
  * what is left, and have every write that was acknowledged under the policy, in order and only
- * once. If only the process is killed and the disk has not failed, it must have every acknowledged
- * write.
+ * once. If only the process is killed, it must have every acknowledged write, whatever has failed.
  *
  * The argument "all" runs every combination, which takes half a minute. Without it, the kinds of
  * fault alternate over the operations, and the cuts after a fault are a sample. */
@@ -88,9 +87,10 @@ static void before_operation(enum memory_disk_operation kind)
         ck_abort_msg("the loop touches the disk: operation %d", kind);
     story.operations++;
     if (story.operations > story.fault_at &&
-        (story.fault_at == 0 || prng_chance(&story.prng, 1, one_cut_in)))
+        (story.fault_at == 0 || prng_chance(&story.prng, 1, one_cut_in))) {
         plan_cut(promised(), false);
-    if (story.fault_at == 0) plan_cut(story.written, true);
+        plan_cut(story.written, true);
+    }
     if (story.operations != story.fault_at) return;
     inline_faults += story.shell.is_in_turn;
     story.heals_ms = story.shell.now_ms + FAULT_MS;

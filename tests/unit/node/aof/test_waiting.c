@@ -221,7 +221,7 @@ TEST(a_background_sync_that_hangs_is_a_failure_though_appends_succeed)
     ASK(WRITER, "INCR a", ":3\r\n");
 }
 
-TEST_LOOP(what_was_written_during_a_sync_that_fails_goes_to_the_new_file_too, 0, 2)
+TEST_LOOP(what_was_written_during_a_sync_that_fails_is_written_again_too, 0, 2)
 {
     shell_start(&shell, disk, "");
     stall_syncs(true);
@@ -280,6 +280,104 @@ TEST(after_a_failed_sync_the_records_are_safe_only_in_a_new_file)
     ck_assert(holds(INCREMENT(1), "first") && !holds(INCREMENT(1), "second"));
     ck_assert(holds(INCREMENT(2), "second") && !memory_disk_exists(disk, INCREMENT(3)));
     SHOWS("aof_last_write_status:ok");
+}
+
+/* The disk works again when the next process starts. */
+static void kill_while_syncs_fail(void)
+{
+    shell_start(&shell, disk, "");
+    ASK(WRITER, "INCR a\r\nWAITAOF 1 0 0", ":1\r\n*2\r\n:1\r\n:0\r\n");
+    memory_disk_fail_always(disk, MEMORY_DISK_SYNC, ERR_IO);
+    ASK(WRITER, "INCR a\r\nWAITAOF 1 0 1", ":2\r\n*2\r\n:0\r\n:0\r\n");
+    shell_pass(&shell, 3000);
+    ASK(WRITER, "INCR a", MISCONF("Input/output error"));
+    memory_disk_fail_always(disk, MEMORY_DISK_SYNC, ERR_NONE);
+    kill_and_start();
+}
+
+TEST(a_kill_after_a_failed_sync_loses_no_acknowledged_write)
+{
+    kill_while_syncs_fail();
+    ASK(READER, "GET a", "$1\r\n2\r\n");
+}
+
+TEST_LOOP(the_next_process_does_not_append_to_records_that_a_failed_sync_has_lost, 0, 2)
+{
+    kill_while_syncs_fail();
+    if (_i == 1) kill_and_start();
+    ASK(WRITER, "INCR a\r\nWAITAOF 1 0 0", ":3\r\n*2\r\n:1\r\n:0\r\n");
+    shell_kill(&shell);
+    struct prng prng;
+    prng_init(&prng, 1);
+    memory_disk_crash(disk, &prng);
+    shell_start(&shell, disk, "");
+    ck_assert(!shell.has_exited);
+    ASK(READER, "GET a", "$1\r\n3\r\n");
+}
+
+TEST(a_start_outlives_the_error_that_a_killed_process_has_left_to_the_next_sync)
+{
+    shell_start(&shell, disk, "appendfsync no");
+    ASK(WRITER, "INCR a", ":1\r\n");
+    memory_disk_fail(disk, MEMORY_DISK_SYNC, 1, ERR_IO);
+    kill_and_start();
+    ck_assert(!shell.has_exited);
+    ASK(WRITER, "INCR a", ":2\r\n");
+    ck_assert(!memory_disk_exists(disk, INCREMENT(1)) && holds(INCREMENT(2), "INCR"));
+}
+
+/* A rewrite would need room for all data, and would stop writes for as long as it takes. */
+TEST(one_failed_sync_causes_no_rewrite_and_no_error)
+{
+    shell_start(&shell, disk, "");
+    memory_disk_fail(disk, MEMORY_DISK_SYNC, 1, ERR_IO);
+    ASK(WRITER, "INCR a\r\nWAITAOF 1 0 0\r\nINCR a", ":1\r\n*2\r\n:1\r\n:0\r\n:2\r\n");
+    shell_pass(&shell, 1000);
+    SHOWS("eir_aof_failed_syncs:1");
+    SHOWS("aof_rewrites:0");
+    ck_assert(!memory_disk_exists(disk, "appendonlydir/temp-appendonly.aof.redo"));
+}
+
+static void fail_appends_after_truncation(enum memory_disk_operation kind)
+{
+    if (kind == MEMORY_DISK_TRUNCATE) memory_disk_fail_always(disk, MEMORY_DISK_APPEND, ERR_IO);
+}
+
+TEST(a_start_appends_the_records_that_a_killed_process_had_truncated)
+{
+    shell_start(&shell, disk, "");
+    memory_disk_fail(disk, MEMORY_DISK_SYNC, 1, ERR_IO);
+    memory_disk_watch(disk, fail_appends_after_truncation);
+    ASK(WRITER, "INCR count", ":1\r\n");
+    shell_pass(&shell, 3000);
+    ck_assert(!holds(INCREMENT(1), "count"));
+    memory_disk_watch(disk, NULL);
+    memory_disk_fail_always(disk, MEMORY_DISK_APPEND, ERR_NONE);
+    kill_and_start();
+    ASK(WRITER, "INCR count", ":2\r\n");
+}
+
+TEST(switching_the_aof_on_again_ends_the_back_off_of_a_dead_disk)
+{
+    shell_start(&shell, disk, "appendfsync no");
+    ASK(WRITER, "SET a 1", "+OK\r\n");
+    memory_disk_fail_always(disk, MEMORY_DISK_SYNC, ERR_IO);
+    ASK(OPERATOR, "CONFIG SET appendfsync everysec", "+OK\r\n");
+    shell_pass(&shell, 15000);
+    ASK(OPERATOR, "CONFIG SET appendonly no", "+OK\r\n");
+    ASK(OPERATOR, "CONFIG SET appendonly yes", "+OK\r\n");
+    memory_disk_fail_always(disk, MEMORY_DISK_SYNC, ERR_NONE);
+    shell_pass(&shell, 3000);
+    SHOWS("aof_last_bgrewrite_status:ok");
+}
+
+TEST(a_kill_on_a_sound_disk_causes_no_rewrite)
+{
+    shell_start(&shell, disk, "appendfsync no");
+    ASK(WRITER, "INCR a", ":1\r\n");
+    kill_and_start();
+    ASK(WRITER, "INCR a", ":2\r\n");
+    ck_assert(!memory_disk_exists(disk, INCREMENT(2)));
 }
 
 TEST(a_full_disk_takes_deletions_and_then_a_rewrite_frees_it)

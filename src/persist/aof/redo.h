@@ -1,0 +1,23 @@
+/* The redo file: a synced copy of the records that replace the end of the last increment.
+ *
+ * After a failed sync that end must be truncated and written again. If clients have replies for its
+ * records, a kill between the two steps would lose acknowledged writes. So the records are saved
+ * here first, and the next start finishes a copy that was interrupted. */
+#ifndef EIR_PERSIST_AOF_REDO_H
+#define EIR_PERSIST_AOF_REDO_H
+
+#include "persist/aof/manifest.h"
+
+struct aof_path aof_redo_path(const struct aof_location *location);
+/* The caller appends what the last increment shall hold from `offset` on, and syncs. It closes
+ * `redo` also after an error. */
+NODISCARD enum err aof_redo_create(const struct aof_location *location,
+                                   const struct aof_manifest *manifest, uint64_t offset,
+                                   struct file **redo);
+/* Appends what the last increment lacks of the redo file. Does nothing if there is no redo file, or
+ * unless the increment ends with a beginning of it: so one that is stale or torn destroys nothing.
+ */
+NODISCARD enum err aof_redo_apply(const struct aof_location *location,
+                                  const struct aof_manifest *manifest);
+
+#endif
