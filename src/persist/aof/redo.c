@@ -6,6 +6,7 @@
 #include "persist/aof/redo.h"
 
 #include "base/ensure.h"
+#include "base/log.h"
 #include "base/number.h"
 #include "persist/aof/directory.h"
 #include "persist/aof/record.h"
@@ -78,6 +79,9 @@ static enum err copy_rest(struct aof_window *redo, struct aof_window *increment,
         at += piece.size;
         offset += piece.size;
     }
+    if (offset > increment->end)
+        log_notice("Appended %llu bytes from the redo file to the AOF",
+                   (unsigned long long)(offset - increment->end));
     return ERR_NONE;
 }
 

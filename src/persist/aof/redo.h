@@ -1,16 +1,17 @@
-/* The redo file: a synced copy of the records that replace the end of the last increment.
+/* The redo file: a copy of the records that replace the end of the last increment.
  *
  * After a failed sync that end must be truncated and written again. If clients have replies for its
  * records, a kill between the two steps would lose acknowledged writes. So the records are saved
- * here first, and the next start finishes a copy that was interrupted. */
+ * here first, and the next start finishes a copy that was interrupted. The file is not synced: the
+ * records were not promised to outlive a power cut, and the loader cuts a torn copy off. */
 #ifndef EIR_PERSIST_AOF_REDO_H
 #define EIR_PERSIST_AOF_REDO_H
 
 #include "persist/aof/manifest.h"
 
 struct aof_path aof_redo_path(const struct aof_location *location);
-/* The caller appends what the last increment shall hold from `offset` on, and syncs. It closes
- * `redo` also after an error. */
+/* The caller appends what the last increment shall hold from `offset` on. It closes `redo`, also
+ * after an error. */
 NODISCARD enum err aof_redo_create(const struct aof_location *location,
                                    const struct aof_manifest *manifest, uint64_t offset,
                                    struct file **redo);

@@ -62,13 +62,13 @@ struct aof_writer {
     bool is_dirty;         /* there are records after `good` that no running sync covers */
     bool has_acknowledged; /* clients may have replies for some of those */
     struct syncing syncing;
+    bool has_redo_file;
     struct buffer stage;
     bool only_appends; /* during aof_writer_try_append */
 
     /* Pending work, in this order. */
     bool must_cut;
-    bool must_save_redo;
-    bool must_apply_redo;
+    bool must_redo;
     bool must_leave_file;
     bool must_save_manifest;
 
@@ -260,7 +260,7 @@ void aof_writer_stop(struct aof_writer *writer)
     ensure(writer->status.queued == 0);
     writer->is_listed = writer->is_dirty = writer->has_dropped = writer->has_acknowledged = false;
     writer->must_cut = writer->must_leave_file = false;
-    writer->must_save_redo = writer->must_apply_redo = false;
+    writer->must_redo = writer->has_redo_file = false;
     writer->status.is_broken = writer->status.lacks_files = writer->status.is_sync_record_pending =
         false;
     writer->status.err = ERR_NONE;
@@ -451,46 +451,47 @@ static enum err write_sync_line(struct aof_writer *writer, int64_t wall_s)
 
 /* ---- writing acknowledged records again: see redo.h ---------------------------------------- */
 
-/* The increment stays as it is until a sync has shown that the disk works again. */
-static enum err save_redo(struct aof_writer *writer)
+/* Appends what follows `good`. Each call gives the same bytes. */
+static struct append append_kept(struct aof_writer *writer, struct file *file)
 {
-    ensure(!writer->must_cut && !writer->has_dropped);
-    struct append append = { .writer = writer, .end = writer->good };
+    ensure(!writer->has_dropped);
+    struct append append = { .writer = writer, .file = file, .end = writer->good };
     /* The truncation also takes annotations of batches that were not kept. A new id line restores
      * the offset. */
     memset(append.end.id, 0, AOF_ID_SIZE);
-    append.err =
-        aof_redo_create(&writer->location, &writer->manifest, writer->good.tail.size, &append.file);
     LIST_EACH(&writer->kept, struct aof_batch, batch, link)
     {
         append_batch(&append, batch);
         append_offset(&append);
     }
     append_write(&append);
-    enum err err = append.err ? append.err : step(writer, file_sync(append.file));
-    file_close(append.file);
-    if (err) {
-        remove_quietly(writer, aof_redo_path(&writer->location).text);
-        return err;
-    }
     ensure(append.end.offset == writer->end.offset);
-    writer->end = append.end;
-    writer->must_save_redo = false;
-    writer->must_apply_redo = true;
-    return ERR_NONE;
+    return append;
 }
 
-static enum err apply_redo(struct aof_writer *writer)
+static enum err save_redo(struct aof_writer *writer)
 {
-    uint64_t size = 0;
-    enum err err = file_truncate(writer->file, writer->good.tail.size);
-    if (!err) err = aof_redo_apply(&writer->location, &writer->manifest);
-    if (!err) err = file_size(writer->file, &size);
+    struct file *file = NULL;
+    enum err err =
+        aof_redo_create(&writer->location, &writer->manifest, writer->good.tail.size, &file);
+    if (!err) err = append_kept(writer, file).err;
+    file_close(file);
+    if (err) remove_quietly(writer, aof_redo_path(&writer->location).text);
+    writer->has_redo_file = !err;
+    return err;
+}
+
+/* A retry must leave the redo file alone, because the increment may be truncated already. */
+static enum err redo(struct aof_writer *writer)
+{
+    enum err err = writer->has_redo_file ? ERR_NONE : save_redo(writer);
+    if (!err) err = file_truncate(writer->file, writer->good.tail.size);
     if (err) return err;
-    writer->must_apply_redo = false;
-    /* Somebody has removed or replaced a file meanwhile. */
-    writer->status.is_broken = size != writer->end.tail.size;
-    if (writer->status.is_broken) return ERR_NOT_FOUND;
+    writer->must_cut = false;
+    struct append append = append_kept(writer, writer->file);
+    if (append.err) return append.err;
+    writer->end = append.end;
+    writer->must_redo = writer->has_redo_file = false;
     remove_quietly(writer, aof_redo_path(&writer->location).text);
     return ERR_NONE;
 }
@@ -502,8 +503,12 @@ static void sync_failed(struct aof_writer *writer)
     writer->status.failed_syncs++;
     writer->status.is_broken = writer->has_dropped || !writer->is_listed;
     if (writer->status.is_broken) return;
-    writer->must_save_redo = writer->has_acknowledged;
-    if (writer->must_save_redo) return;
+    if (writer->has_acknowledged) {
+        /* At once, because the kernel may evict the pages that it has failed to write. */
+        writer->must_redo = true;
+        (void)redo(writer);
+        return;
+    }
     list_prepend_all(&writer->waiting, &writer->kept);
     writer->end = writer->good;
     writer->is_dirty = false;
@@ -691,8 +696,7 @@ static enum err split_at(struct aof_writer *writer, struct aof_batch *batch)
 static enum err do_pending_work(struct aof_writer *writer)
 {
     enum err err = writer->must_cut ? cut(writer) : ERR_NONE;
-    if (!err && writer->must_save_redo) err = save_redo(writer);
-    if (!err && writer->must_apply_redo) err = apply_redo(writer);
+    if (!err && writer->must_redo) err = redo(writer);
     if (!err && writer->must_leave_file) err = leave_failed_file(writer);
     if (err || !writer->must_save_manifest) return err;
     err = step(writer, aof_manifest_save(&writer->manifest, &writer->location));
@@ -750,7 +754,7 @@ void aof_writer_put(struct aof_writer *writer, struct aof_batch *batch)
 
 static uint64_t bytes_waiting(const struct aof_writer *writer)
 {
-    if (writer->must_save_redo) return writer->status.queued;
+    if (writer->must_redo) return writer->status.queued;
     uint64_t size = 0;
     LIST_EACH(&writer->waiting, struct aof_batch, batch, link) size += batch->size;
     return size;
@@ -783,7 +787,7 @@ static bool has_other_work(const struct aof_writer *writer, const struct aof_flu
     if (flush->syncs || flush->begins_sync || flush->checks_files) return true;
     if (writer->file == NULL || writer->syncing.file != NULL) return true;
     if (writer->status.err || writer->status.is_broken || writer->reserve.is_short) return true;
-    ensure(!writer->must_save_redo && !writer->must_apply_redo); /* they last only with an error */
+    ensure(!writer->must_redo); /* that lasts only with an error */
     return writer->must_cut || writer->must_leave_file || writer->must_save_manifest ||
            has_split_waiting(writer);
 }

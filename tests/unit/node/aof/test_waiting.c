@@ -301,9 +301,19 @@ TEST(a_kill_after_a_failed_sync_loses_no_acknowledged_write)
     ASK(READER, "GET a", "$1\r\n2\r\n");
 }
 
-TEST_LOOP(the_next_process_does_not_append_to_records_that_a_failed_sync_has_lost, 0, 2)
+/* The records were written again after the last failure, so the kernel cannot have dropped them. */
+TEST(a_start_on_the_repaired_disk_continues_the_increment)
 {
     kill_while_syncs_fail();
+    ck_assert(memory_disk_exists(disk, INCREMENT(1)) && !memory_disk_exists(disk, INCREMENT(2)));
+}
+
+TEST_LOOP(the_next_process_does_not_append_to_records_that_a_failed_sync_has_lost, 0, 2)
+{
+    memory_disk_fail_always(disk, MEMORY_DISK_TRUNCATE, ERR_IO);
+    kill_while_syncs_fail();
+    memory_disk_fail_always(disk, MEMORY_DISK_TRUNCATE, ERR_NONE);
+    ck_assert(!memory_disk_exists(disk, INCREMENT(1)));
     if (_i == 1) kill_and_start();
     ASK(WRITER, "INCR a\r\nWAITAOF 1 0 0", ":3\r\n*2\r\n:1\r\n:0\r\n");
     shell_kill(&shell);
