@@ -60,6 +60,11 @@ class Page(unittest.TestCase):
             "| Highest | 2.0 ms (3.0 ms) | 4.0 s |", "| Alone | 2.0 ms | - |",
             "| B | not measured | 7 |"])
 
+    def test_a_rate_has_its_latency_in_brackets(self):
+        results = results_of(figures={"a": {EIR: [2000.0]}, "b": {EIR: [0.003, 0.001, 0.002]}})
+        self.assertEqual(page.cell(results, Row("A", "a", NUMBER, latency="b"), EIR),
+                         "2,000 (2.0 ms)")
+
     def test_only_a_quick_run_warns(self):
         for is_quick in True, False:
             text = page.render(results_of(is_quick=is_quick), table.METHOD, table.SECTIONS)

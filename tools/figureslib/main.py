@@ -98,7 +98,7 @@ def _begin(options: argparse.Namespace) -> Results:
         say("Warning: other programs keep %.1f cores busy, which distorts the figures" % busy)
     sizes = QUICK if options.quick else FULL
     if count := options.rounds:
-        sizes = sizes._replace(rounds=count, slow_rounds=count, cpu_rounds=count)
+        sizes = sizes._replace(rounds=count, slow_rounds=count, cpu_rounds=count, rate_rounds=count)
     return {"run": run, "is_quick": options.quick, "sizes": sizes._asdict(), "repeated": [],
             "failures": {}, "seconds": {}, "figures": {}}
 

@@ -49,6 +49,7 @@ class Row(NamedTuple):
     unit: Unit
     has_highest: bool = False
     has_valkey: bool = True
+    latency: str = ""  # a second figure, which stands in brackets
 
 
 class Section(NamedTuple):
@@ -66,6 +67,8 @@ def cell(results: Results, row: Row, side: str) -> str:
     text = row.unit(statistics.median(samples))
     if row.has_highest and len(samples) > 1:
         text += " (%s)" % row.unit(max(samples))
+    if row.latency:
+        text += " (%s)" % cell(results, Row("", row.latency, TIME), side)
     return text
 
 

@@ -7,6 +7,8 @@ class Sizes(NamedTuple):
     slow_rounds: int = 3  # of what takes seconds each time
     cpu_rounds: int = 11
     sweep_rows: str = ""  # as for eir-benchmark -t; empty for all
+    rate_rounds: int = 21  # short ones: the speed of a virtual machine changes within seconds
+    rate_requests: int = 4000  # of one round
     keys: int = 1_000_000
     snapshot_keys: int = 4_000_000
     backup_keys: int = 1_500_000
@@ -20,4 +22,4 @@ class Sizes(NamedTuple):
 FULL = Sizes()
 QUICK = Sizes(rounds=1, slow_rounds=1, cpu_rounds=1, sweep_rows="get,set", keys=10_000,
               snapshot_keys=100_000, backup_keys=10_000, moved_keys=5000, large_value_mb=5,
-              nodes=12, node_timeout_ms=3000, idle_s=2)
+              rate_rounds=1, nodes=12, node_timeout_ms=3000, idle_s=2)

@@ -4,32 +4,33 @@ To add a figure, yield it from a measurement and give it a row. Texts may quote 
 The measurements' seconds must add up to less than ten minutes."""
 from functools import partial
 
-from . import (backup, cpu, failovers, large_cluster, memory, migration, snapshots, stops,
+from . import (backup, cpu, failovers, large_cluster, memory, migration, rates, snapshots, stops,
                synchronous)
 from .page import BYTES, NUMBER, PERCENT, TIME, Row, Section
 from .runner import Measurement
 from .servers import EIR, VALKEY
 
 MEASUREMENTS = [
-    Measurement("cpu", cpu.plain, 20),
+    Measurement("rates", rates.rates, 75),
+    Measurement("cpu", cpu.plain, 16),
     Measurement("aof", cpu.with_aof, 12),
     Measurement("tls", cpu.with_tls, 8),
     Measurement("threads", cpu.with_threads, 15),
     Measurement("proxy", cpu.proxy, 12),
-    Measurement("sweep", cpu.sweep, 100),
+    Measurement("sweep", cpu.sweep, 50),
     Measurement("memory", memory.per_key, 15),
     Measurement("large-value", memory.large_value, 5),
     Measurement("crash", partial(failovers.at_defaults, "crash"), 35),
     Measurement("silence", partial(failovers.at_defaults, "silence"), 35),
     Measurement("short-timeout", failovers.with_short_timeout, 35),
-    Measurement("shapes-kill", failovers.shapes_kill, 25),
+    Measurement("shapes-kill", failovers.shapes_kill, 20),
     Measurement("stops", stops.stops, 10),
-    Measurement("synchronous", synchronous.speed, 30),
-    Measurement("moves", migration.moves, 20),
+    Measurement("synchronous", synchronous.speed, 25),
+    Measurement("moves", migration.moves, 15),
     # Last come those that leave the disk or the kernel busy for a while.
     Measurement("large-valkey", partial(large_cluster.large_cluster, VALKEY), 85),
     Measurement("large-eir", partial(large_cluster.large_cluster, EIR), 60),
-    Measurement("bgsave", snapshots.bgsave, 45),
+    Measurement("bgsave", snapshots.bgsave, 40),
     Measurement("backup", backup.backup, 30),
 ]
 
@@ -43,7 +44,7 @@ unless a section names them. A figure is the median of its rounds, with the high
 where that matters. A dash means that Valkey has no counterpart. Expect other numbers on your
 machine, above all for latencies.
 
-This repeats the run in less than ten minutes, and writes this page and its raw results:
+This repeats the run in ten to fifteen minutes, and writes this page and its raw results:
 
 <!-- not run: takes minutes, and needs a Valkey and an idle machine -->
 ```sh
@@ -54,6 +55,17 @@ For a load like your own, use `eir-benchmark --compare`.
 """
 
 SECTIONS = [
+    Section("Rate and latency", """
+        Requests a second by `valkey-benchmark`, and in brackets the 99th percentile of their
+        latency. The servers take turns for {rate_rounds} short rounds, with 100,000 keys and values
+        of 64 bytes. The AOF has `appendfsync everysec`, so few rounds meet a sync.
+        A replica is that of a cluster with one shard.
+
+        Without pipelines, most of the time goes to the kernel and the client, and runs differ by a
+        tenth. The pipelines are sent by `eir-benchmark`, which takes less CPU time, so that the
+        server is the limit.""", [
+        Row(load.label, "rate-" + load.name, NUMBER, latency="p99-" + load.name)
+        for load in rates.LOADS]),
     Section("CPU time per request", """
         User and system time of all threads of a server without a cluster. It has one core, and 50
         clients have another. They use {keys:,} random keys with values of 64 bytes. The AOF has

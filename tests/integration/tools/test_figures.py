@@ -29,6 +29,17 @@ class Figures(eirtest.TestCase):
             self.assertGreater(peak, results["sizes"]["large_value_mb"] * 10**6)
         self.assertRegex(again.stdout, r"\| Peak of the replica \| [\d,.]+ MB \| [\d,.]+ MB \|")
 
+    @eirtest.soak
+    @eirtest.needs_peer
+    def test_every_rate_gets_its_latency(self):
+        with tempfile.NamedTemporaryFile() as kept:
+            run = figures("--quick", "--json", kept.name, "rates")
+            self.assertEqual(run.returncode, 0, run.stderr)
+            page = figures("--from", kept.name).stdout
+        section = page.partition("## Rate and latency")[2].partition("##")[0]
+        self.assertRegex(section, r"SET with an AOF and a replica, 4 clients \| [\d,]+ \(")
+        self.assertNotIn("not measured", section)
+
     def test_mistakes_are_refused_before_the_run(self):
         for words, text in [(["speed"], "no measurement is called speed"),
                             (["--write", "stops"], "--write needs all measurements"),
