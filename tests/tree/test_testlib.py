@@ -141,9 +141,13 @@ class Runs(unittest.TestCase):
             "", epoll, threads % 3, epoll + threads % 3, threads % 2)])
 
     def test_what_computes_has_the_lowest_priority_in_our_session(self):
-        self.add_program("assert (os.sched_getscheduler(0), os.getsid(0)) == (os.SCHED_IDLE, %d)"
-                         % os.getsid(0))
+        # At that priority, Python can take minutes to start on a busy machine. A program that runs
+        # out of time would be repeated at the usual priority.
+        self.add_program("", timeout=3600)
+        self.rows[0]["cmd"] = ["sh", "-c", "read -r stat < /proc/$$/stat; echo $stat > notes"]
         self.expect(passed=1)
+        session, policy = (int(self.notes()[field - 1]) for field in (6, 41))  # as in proc(5)
+        self.assertEqual((policy, session), (os.SCHED_IDLE, os.getsid(0)))
 
     def test_an_interrupt_leaves_no_process_and_no_file(self):
         self.add_cases("def test_a(self):", " os.fork() or os.setsid()",
