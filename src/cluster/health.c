@@ -199,7 +199,11 @@ static struct health_problem judge_shard(const struct health_facts *facts, size_
             ? is_all_down
             : facts->lacks_quorum && (told == PROBLEM_CUT_OFF || told == PROBLEM_NO_LEASE);
     const struct health_node *best = problem_kind_refuses(told) && !is_consequence ? primary : NULL;
-    if (best == NULL && primary->contact == CONTACT_HEARD)
+    /* Without its report, a primary that refuses looks as if it served: "ok" must not begin. */
+    bool is_awaited =
+        (primary->contact == CONTACT_UNHEARD && !facts->has_been_ok) ||
+        (primary->is_report_due && primary->contact < CONTACT_SUSPECTED && !facts->was_ok);
+    if (best == NULL && primary->contact == CONTACT_HEARD && !is_awaited)
         return problem_seen(facts, index, PROBLEM_NONE);
     bool is_down = primary->contact >= CONTACT_CRASHED;
     time_ms since_ms = best != NULL ? best->report->since_ms : primary->contact_ms;
@@ -216,7 +220,6 @@ static struct health_problem judge_shard(const struct health_facts *facts, size_
         return problem;
     }
     if (is_down) return problem_seen(facts, index, PROBLEM_PRIMARY_DOWN);
-    bool is_awaited = primary->contact == CONTACT_UNHEARD && !facts->has_been_ok;
     return problem_seen(facts, index, is_awaited ? PROBLEM_PRIMARY_UNHEARD : PROBLEM_NONE);
 }
 

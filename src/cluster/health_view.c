@@ -25,6 +25,20 @@ static enum problem_kind exclusion_of(const struct cluster_status *status)
     return strcmp(status->why_not, why_not_admitted) == 0 ? PROBLEM_NOT_ADMITTED : PROBLEM_NONE;
 }
 
+static bool is_new(const struct cluster *cluster, const struct link *link)
+{
+    return link != NULL && link->state == LINK_READY &&
+           cluster->now_ms - link->created_ms <= cluster->options.node_timeout_ms;
+}
+
+/* A report precedes the first PONG on the outbound link, but the peer's other links can overtake
+ * it. Their age bounds the wait, since a peer may be reachable in one direction only. */
+static bool is_report_due(const struct cluster *cluster, const struct peer *peer)
+{
+    if (peer->outbound != NULL && peer->outbound->has_pong) return false;
+    return is_new(cluster, peer->inbound) || is_new(cluster, peer->heartbeat.link);
+}
+
 static struct health_node describe(const struct cluster *cluster, const struct peer *peer,
                                    time_ms timeout_ms)
 {
@@ -43,6 +57,7 @@ static struct health_node describe(const struct cluster *cluster, const struct p
                    : peer->answered_ms == 0         ? CONTACT_UNHEARD
                    : is_silent                      ? CONTACT_SILENT
                                                     : CONTACT_HEARD;
+    node.is_report_due = is_report_due(cluster, peer);
     node.contact_ms = peer->evidence.closed_ms != 0 ? peer->evidence.closed_ms
                       : peer->ping_sent_ms != 0     ? peer->ping_sent_ms
                                                     : MAX(peer->failed_ms, peer->created_ms);

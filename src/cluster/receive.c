@@ -341,6 +341,7 @@ static bool on_answer(struct cluster *cluster, struct arrival *arrival)
     expected->flags &= (uint16_t)~NODE_MEET;
     expected->ping_sent_ms = 0;
     expected->pong_received_ms = cluster->now_ms;
+    arrival->link->has_pong = true;
     /* Up to a sixteenth of the timeout sooner than half of it. */
     uint64_t early_max_ms = (uint64_t)cluster->options.node_timeout_ms / 16 + 1;
     expected->ping_early_ms = (uint32_t)prng_below(&cluster->prng, early_max_ms);

@@ -58,6 +58,7 @@ struct link {
     uint32_t greet_after_ms; /* outbound: its first PING is due so long after created_ms; 0: sent */
     bool has_extensions; /* a message with MESSAGE_HAS_EXTENSIONS arrived on it */
     bool is_of_valkey;   /* ... and one with NODE_LIGHT_PUBLISH, which Redis does not have */
+    bool has_pong;       /* outbound: the peer has answered a PING on it */
     time_ms created_ms;
     time_ms received_ms; /* last message on it */
     struct ping_record asked; /* accepted ones: my unanswered PING on it, see lease_ask */
@@ -169,7 +170,7 @@ struct peer {
     struct peer_texts *texts; /* owned; NULL while it has none */
 
     time_ms created_ms;  /* became known in this run; for handshakes: their start */
-    time_ms answered_ms; /* last PONG on the outbound link, from the node itself */
+    time_ms answered_ms; /* its last answer to a PING, a heartbeat or a renewal, on any link */
     time_ms data_received_ms;
     time_ms reconnect_ms;           /* not before this moment */
     time_ms meet_sent_ms;           /* last repeated MEET */

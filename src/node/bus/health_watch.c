@@ -2,7 +2,7 @@
  *
  * A report travels like a PONG, on the link that its receiver has opened, and holds until the next
  * one or the end of that link. So nothing is repeated and nothing expires. On a new link it goes
- * before the first PONG: a node that has answered and reported nothing has no trouble, and a
+ * before the first PONG: a node that has sent that PONG and no report has no trouble, and a
  * healthy cluster sends no reports at all. */
 #include "node/bus/health_watch.h"
 

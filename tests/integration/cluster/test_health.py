@@ -11,6 +11,7 @@ from voters import VotersCase, id_of, info, is_primary, kill_all, stopped
 
 RECOVER = "eir-cli --cluster recover HOST:PORT"
 KEYS = eirtest.keys_of_slots([0, 8000, 16000])
+PING = 0  # the type of the bus message
 
 
 def as_map(reply):
@@ -135,11 +136,37 @@ class Health(VotersCase):
         for node in cluster.nodes:
             node.start()
         wait_until(lambda: any(info(node)["cluster_state"] == "ok" for node in cluster.nodes), 30)
-        written = 0
+        replies = []
         for node in filter(is_primary, cluster.nodes):
             with node.client() as client:
-                written += sum(client.ask("SET", key, "v") == "OK" for key in KEYS.values())
-        self.assertEqual(written, len(KEYS))
+                replies += [client.ask("SET", key, "v") for key in KEYS.values()]
+        self.assertEqual(replies.count("OK"), len(KEYS), replies)
+
+    def restart_without_pongs(self, node_timeout_ms):
+        """The other primaries answer the heartbeats of the restarted one, but not its PINGs."""
+        cluster = self.start(3, 1, appendonly="yes", node_timeout_ms=node_timeout_ms)
+        node, *others = (cluster.primary_of(slot) for slot in sorted(KEYS))
+        node.kill()
+        for other in others:
+            other.call("DEBUG", "DROP-CLUSTER-PACKET-FILTER", PING)
+        node.start()
+        with node.client() as client:
+            wait_until(lambda: client.ask("SET", KEYS[0], "v") == "OK", 30)
+        return node, others
+
+    def test_a_heartbeat_does_not_prove_that_a_primary_serves(self):
+        node, others = self.restart_without_pongs(120000)
+        self.assertEqual([as_map(problem)["kind"] for problem in health(node)["problems"]][:2],
+                         ["primary-unheard"] * 2)
+        self.assertEqual(info(node)["cluster_state"], "fail")
+        for other in others:
+            other.call("DEBUG", "DROP-CLUSTER-PACKET-FILTER", -1)
+            node.call("DEBUG", "CLUSTERLINK", "KILL", "TO", id_of(other))
+        self.wait_all([node], None, "ok")
+
+    def test_the_wait_for_the_report_of_a_running_primary_has_a_bound(self):
+        node, _ = self.restart_without_pongs(5000)
+        wait_until(lambda: info(node)["cluster_state"] == "ok", 30)
 
     def test_every_node_says_why_a_crashed_primary_is_not_replaced(self):
         cluster = self.start(1, 3, node_timeout_ms=120000)

@@ -21,6 +21,7 @@ enum condition {
     UNACKED = 512, /* B reports B1 */
     SYNCING = 1024,
     WANTS_REPLICAS = 2048, /* A has none */
+    REPORT_DUE = 4096,     /* of B */
 };
 
 static const struct situation {
@@ -89,6 +90,10 @@ static const struct situation {
       .reports[B] = PROBLEM_NOT_SERVING },
     { "serving ok 0/0/0", STARTING, { [B1] = CONTACT_UNHEARD } },
     { "serving ok 0/0/0", 0, { [B] = CONTACT_UNHEARD } },
+    { "partly-down fail 8192/0/0 primary-unheard", STARTING | BRIEF | REPORT_DUE },
+    { "partly-down fail 8192/0/0 primary-unheard node-suspected", STARTING | BRIEF | REPORT_DUE,
+      { [B] = CONTACT_SILENT } },
+    { "serving ok 0/0/0", REPORT_DUE },
 
     /* No quorum. */
     { "down fail 16384/16384/0 no-quorum", NO_QUORUM | PARTIAL,
@@ -129,6 +134,7 @@ static struct health_facts facts_of(const struct situation *situation, int viewe
             .primary = i > B ? B ^ viewer : -1,
             .slot_count = i > B || (has & EMPTY) ? 0 : SLOT_COUNT / 2 - (i == A && (has & GAP)),
             .has_replica = i == B,
+            .is_report_due = i == B && (has & REPORT_DUE),
             .contact = situation->contacts[i],
             .contact_ms = since_ms,
             .failed_ms = since_ms,
