@@ -200,9 +200,8 @@ static struct health_problem judge_shard(const struct health_facts *facts, size_
             : facts->lacks_quorum && (told == PROBLEM_CUT_OFF || told == PROBLEM_NO_LEASE);
     const struct health_node *best = problem_kind_refuses(told) && !is_consequence ? primary : NULL;
     /* Without its report, a primary that refuses looks as if it served: "ok" must not begin. */
-    bool is_awaited =
-        (primary->contact == CONTACT_UNHEARD && !facts->has_been_ok) ||
-        (primary->is_report_due && primary->contact < CONTACT_SUSPECTED && !facts->was_ok);
+    bool is_awaited = (primary->contact == CONTACT_UNHEARD && !facts->has_been_ok) ||
+                      (primary->is_report_due && !facts->was_ok);
     if (best == NULL && primary->contact == CONTACT_HEARD && !is_awaited)
         return problem_seen(facts, index, PROBLEM_NONE);
     bool is_down = primary->contact >= CONTACT_CRASHED;

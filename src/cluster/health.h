@@ -23,7 +23,7 @@ struct health_node {
     ptrdiff_t primary; /* the index of a replica's; else -1 */
     unsigned slot_count;
     bool is_eir, is_connected, has_replica;
-    bool is_report_due; /* the node has just come back, and its report may still be on the way */
+    bool is_report_due; /* the node's report, or the voters' FAIL, may still be on the way */
     enum health_contact contact;
     time_ms contact_ms;                 /* since when it is not heard */
     time_ms failed_ms;                  /* since when it is FAIL */

@@ -9,6 +9,9 @@
 #include "cluster/recovery_view.h"
 #include <stdio.h>
 
+/* Node timeouts after which a voter that keeps restarting no longer delays "ok". */
+#define UNHEARD_TIMEOUTS_MAX 3
+
 /* A node that waits to be admitted knows no voters, and goes by what the members say. */
 static bool lacks_quorum(const struct cluster *cluster)
 {
@@ -25,22 +28,34 @@ static enum problem_kind exclusion_of(const struct cluster_status *status)
     return strcmp(status->why_not, why_not_admitted) == 0 ? PROBLEM_NOT_ADMITTED : PROBLEM_NONE;
 }
 
-static bool is_new(const struct cluster *cluster, const struct link *link)
+static bool is_new(const struct cluster *cluster, const struct link *link, time_ms grace_ms)
 {
     return link != NULL && link->state == LINK_READY &&
-           cluster->now_ms - link->created_ms <= cluster->options.node_timeout_ms;
+           cluster->now_ms - link->created_ms <= cluster->options.node_timeout_ms + grace_ms;
+}
+
+/* A voter that has just started needs a node timeout to suspect a missing node, and a moment to
+ * say so. Until then, the lack of a FAIL does not mean that others hear that node. */
+static bool has_new_voter(const struct cluster *cluster, time_ms timeout_ms)
+{
+    VOTERS_EACH(cluster, peer) if (is_new(cluster, peer->inbound, timeout_ms)) return true;
+    return false;
 }
 
 /* A report precedes the first PONG on the outbound link, but the peer's other links can overtake
  * it. Their age bounds the wait, since a peer may be reachable in one direction only. */
-static bool is_report_due(const struct cluster *cluster, const struct peer *peer)
+static bool is_report_due(const struct cluster *cluster, const struct peer *peer, bool is_voter_new)
 {
     if (peer->outbound != NULL && peer->outbound->has_pong) return false;
-    return is_new(cluster, peer->inbound) || is_new(cluster, peer->heartbeat.link);
+    time_ms unheard_max_ms = UNHEARD_TIMEOUTS_MAX * cluster->options.node_timeout_ms;
+    bool is_unheard = peer->answered_ms == 0;
+    if (is_unheard && is_voter_new && cluster->now_ms - peer->created_ms <= unheard_max_ms)
+        return true;
+    return is_new(cluster, peer->inbound, 0) || is_new(cluster, peer->heartbeat.link, 0);
 }
 
 static struct health_node describe(const struct cluster *cluster, const struct peer *peer,
-                                   time_ms timeout_ms)
+                                   time_ms timeout_ms, bool is_voter_new)
 {
     struct health_node node = { .name = event_peer(peer),
                                 .primary = peer->primary != NULL ? peer->primary->index : -1,
@@ -57,7 +72,7 @@ static struct health_node describe(const struct cluster *cluster, const struct p
                    : peer->answered_ms == 0         ? CONTACT_UNHEARD
                    : is_silent                      ? CONTACT_SILENT
                                                     : CONTACT_HEARD;
-    node.is_report_due = is_report_due(cluster, peer);
+    node.is_report_due = is_report_due(cluster, peer, is_voter_new);
     node.contact_ms = peer->evidence.closed_ms != 0 ? peer->evidence.closed_ms
                       : peer->ping_sent_ms != 0     ? peer->ping_sent_ms
                                                     : MAX(peer->failed_ms, peer->created_ms);
@@ -96,8 +111,9 @@ void health_facts_init(struct health_facts *facts, const struct cluster *cluster
         .exclusion = exclusion_of(&status),
         .lacks_quorum = lacks_quorum(cluster),
     };
+    bool is_voter_new = has_new_voter(cluster, facts->timeout_ms);
     PEERS_EACH(cluster, peer)
-    facts->nodes[peer->index] = describe(cluster, peer, facts->timeout_ms);
+    facts->nodes[peer->index] = describe(cluster, peer, facts->timeout_ms, is_voter_new);
     add_losses(facts, cluster);
 }
 

@@ -142,6 +142,24 @@ class Health(VotersCase):
                 replies += [client.ask("SET", key, "v") for key in KEYS.values()]
         self.assertEqual(replies.count("OK"), len(KEYS), replies)
 
+    def test_ok_does_not_begin_while_only_the_first_node_suspects_a_missing_primary(self):
+        cluster = self.start(3, 1, appendonly="yes", node_timeout_ms=5000)
+        first, second, missing = (cluster.primary_of(slot) for slot in sorted(KEYS))
+        missing_id = id_of(missing)
+        kill_all(cluster)
+        first.start()
+        wait_until(lambda: int(info(first)["cluster_slots_fail"]) > 0, 30)  # the silence timeout
+        second.start()
+        with first.client() as client:
+            wait_until(lambda: client.ask("SET", KEYS[0], "v") == "OK" or
+                       worst(first)["kind"] == "primary-down", 30)
+        wait_until(lambda: any(line.startswith(missing_id) and "fail" in line for line in
+                               first.call("CLUSTER", "NODES").decode().splitlines()), 30)
+        problems = [as_map(problem) for problem in health(first)["problems"]]
+        kinds = [problem["kind"] for problem in problems if problem["node"] == missing_id]
+        self.assertIn(kinds[0], ("primary-unheard", "primary-down"))
+        self.assertEqual(info(first)["cluster_state"], "fail")
+
     def restart_without_pongs(self, node_timeout_ms):
         """The other primaries answer the heartbeats of the restarted one, but not its PINGs."""
         cluster = self.start(3, 1, appendonly="yes", node_timeout_ms=node_timeout_ms)

@@ -93,6 +93,9 @@ static const struct situation {
     { "partly-down fail 8192/0/0 primary-unheard", STARTING | BRIEF | REPORT_DUE },
     { "partly-down fail 8192/0/0 primary-unheard node-suspected", STARTING | BRIEF | REPORT_DUE,
       { [B] = CONTACT_SILENT } },
+    { "partly-down fail 8192/8192/0 primary-unheard node-suspected", STARTING | REPORT_DUE,
+      { [B] = CONTACT_SUSPECTED } },
+    { "at-risk ok 0/0/8192 node-suspected", STARTING, { [B] = CONTACT_SUSPECTED } },
     { "serving ok 0/0/0", REPORT_DUE },
 
     /* No quorum. */
