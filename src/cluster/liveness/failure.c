@@ -167,11 +167,15 @@ void failure_tell_replica(struct cluster *cluster, struct peer *replica, uint16_
 
 /* Nobody is told that a node has failed by one who hears it: two candidates that tell each other
  * again what the other has just forgotten would keep their primary dead for ever. Nor is an old
- * FAIL passed on: while it is true the voters know it, and this node may have missed its end. */
+ * FAIL passed on: while it is true the voters know it, and this node may have missed its end. A
+ * FAIL that this node read just after a pause may have waited in the socket for all of it. */
 bool failure_is_news(const struct cluster *cluster, const struct peer *peer)
 {
     bool is_old = cluster->now_ms - peer->failed_ms > cluster->options.node_timeout_ms / 2;
-    return !is_old && !failure_is_answered(peer);
+    if (is_old || failure_is_answered(peer)) return false;
+    bool is_fresh = evidence_is_fresh(cluster, peer->failed_ms);
+    COVERAGE_MARK("fail-read-after-pause", !is_fresh);
+    return is_fresh;
 }
 
 void failure_pass_on(struct cluster *cluster, struct peer *leader, const struct peer *candidate)
