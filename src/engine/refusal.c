@@ -560,7 +560,8 @@ static const char *refused_by_state(const struct engine *engine, const struct se
     const struct permit *permit = &engine->permit;
     bool is_write = flags & CMD_WRITE;
     if (engine->room.is_lacking && flags & CMD_DENY_OOM) return out_of_memory;
-    bool is_deletion = is_write && !(flags & CMD_DENY_OOM);
+    /* A transaction that reads and deletes is a pop. */
+    bool is_deletion = is_write && !(flags & (CMD_DENY_OOM | CMD_IN_MISCONF | CMD_READ));
     if (permit->misconf != NULL && !permit->is_replica && (is_write || flags & CMD_IN_MISCONF) &&
         !(is_deletion && permit->takes_deletions))
         return permit->misconf;

@@ -157,6 +157,9 @@ static void entry_init(struct command_entry *entry, const struct command *row,
     uint32_t collections =
         ACL_LIST | ACL_SET | ACL_SORTED_SET | ACL_HASH | ACL_GEO | ACL_STREAM | ACL_JSON;
     if (row->flags & CMD_WRITE && entry->acl & collections) entry->flags |= CMD_EDITS;
+    /* A full disk lets only commands on whole keys pass. A pop would hand a job to a worker that
+     * can neither record its result nor put the job back. */
+    if (row->flags & CMD_WRITE && !(entry->acl & ACL_KEYSPACE)) entry->flags |= CMD_IN_MISCONF;
     words_load(bytes_text(row->name), entry->words);
     entry->word_size = size;
     derive_keys(entry);

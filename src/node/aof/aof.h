@@ -81,7 +81,7 @@ struct aof {
 
     const char *failure; /* static; why writes are refused, or NULL */
     time_ms failure_since_ms;
-    bool takes_deletions; /* commands that free memory are still accepted */
+    bool takes_deletions; /* commands that remove whole keys are still accepted */
     char misconf[128];
     uint64_t waits; /* how often writes began to wait */
     uint64_t inline_count;

@@ -406,6 +406,23 @@ TEST(a_full_disk_takes_deletions_and_then_a_rewrite_frees_it)
     ASK(WRITER, "SET a 1", "+OK\r\n");
 }
 
+/* A worker could not record the result of its job, or put the job back. */
+TEST(a_full_disk_hands_out_no_job)
+{
+    memory_disk_set_capacity(disk, 2 * MIB);
+    shell_start(&shell, disk, "appendfsync always");
+    ASK(WRITER, "RPUSH jobs a\r\nZADD later 1 a\r\nSET token a", ":1\r\n:1\r\n+OK\r\n");
+    for (unsigned key = 0; set_large(key)[0] == '+';) key++;
+    ASK(WRITER, "LPOP jobs", MISCONF("No space left on device"));
+    ASK(WRITER, "BRPOP jobs 1", MISCONF("No space left on device"));
+    ASK(WRITER, "ZREM later a", MISCONF("No space left on device"));
+    ASK(WRITER, "GETDEL token", MISCONF("No space left on device"));
+    const char *said = shell_ask(&shell, WRITER, "MULTI\r\nLRANGE jobs 0 -1\r\nDEL jobs\r\nEXEC\r\n");
+    ck_assert_ptr_nonnull(strstr(said, "-EXECABORT"));
+    ASK(WRITER, "EXISTS jobs later token", ":3\r\n");
+    ASK(WRITER, "UNLINK jobs\r\nEXPIRE later 0", ":1\r\n:1\r\n");
+}
+
 static void fail_bases(enum memory_disk_operation kind)
 {
     if (kind == MEMORY_DISK_RENAME &&
