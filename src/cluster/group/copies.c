@@ -228,7 +228,7 @@ static bool is_up_to_date(const struct cluster *cluster, const struct position *
         return position->offset >= primary->offset;
     time_ms timeout_ms = cluster->options.node_timeout_ms;
     bool has_failed_early = primary->failed_ms - primary->data_received_ms < timeout_ms;
-    bool is_stale = !evidence_is_fresh(cluster, primary->data_received_ms);
+    bool is_stale = !failure_input_is_fresh(cluster, primary->data_received_ms);
     COVERAGE_MARK("paused-replica-misjudges-failure",
                   is_stale && has_failed_early && peer_is_failed(primary) && !primary->failed_hard);
     if (primary->failed_hard || (has_failed_early && !is_stale))

@@ -17,18 +17,12 @@ bool evidence_is_young(const struct cluster *cluster, const struct peer *peer)
     return cluster->now_ms - peer->evidence.closed_ms < YOUNG_MS;
 }
 
-bool evidence_is_fresh(const struct cluster *cluster, time_ms read_ms)
-{
-    return cluster->resumed_ms == 0 ||
-           read_ms >= cluster->resumed_ms + cluster->promises.silence_ms / 2;
-}
-
 /* Before anything is taken from the header of the next process. */
 static void forget_process(struct cluster *cluster, struct peer *peer)
 {
     struct failover_facts facts = failover_facts_of(cluster, peer);
     /* The primary may have written on while this node was paused. */
-    bool is_stale = !evidence_is_fresh(cluster, promise_granted_ms(peer));
+    bool is_stale = !failure_input_is_fresh(cluster, promise_granted_ms(peer));
     peer->former_offset = peer_is_owner(peer) && !is_stale ? failover_offset_needed(&facts) : 0;
     peer->evidence = (struct evidence){ 0 };
     peer->minority_ms = 0;

@@ -130,6 +130,12 @@ static void tell_voters(struct cluster *cluster, struct peer *subject, uint8_t f
 
 /* --- FAIL --- */
 
+bool failure_input_is_fresh(const struct cluster *cluster, time_ms read_ms)
+{
+    return cluster->resumed_ms == 0 ||
+           read_ms >= cluster->resumed_ms + cluster->promises.silence_ms / 2;
+}
+
 static void set_failed(struct cluster *cluster, struct peer *peer)
 {
     ensure(peer != cluster->me);
@@ -173,7 +179,7 @@ bool failure_is_news(const struct cluster *cluster, const struct peer *peer)
 {
     bool is_old = cluster->now_ms - peer->failed_ms > cluster->options.node_timeout_ms / 2;
     if (is_old || failure_is_answered(peer)) return false;
-    bool is_fresh = evidence_is_fresh(cluster, peer->failed_ms);
+    bool is_fresh = failure_input_is_fresh(cluster, peer->failed_ms);
     COVERAGE_MARK("fail-read-after-pause", !is_fresh);
     return is_fresh;
 }

@@ -12,6 +12,9 @@ bool failure_hears_majority(const struct cluster *cluster, time_ms within_ms);
 /* The peer is marked FAIL but has answered since: only the timer keeps the mark. */
 bool failure_is_answered(const struct peer *peer);
 bool failure_is_news(const struct cluster *cluster, const struct peer *peer); /* of a failed peer */
+/* False for a message that was read before this node's last pause, or just after it: that one has
+ * waited in a socket. */
+bool failure_input_is_fresh(const struct cluster *cluster, time_ms read_ms);
 /* A voter reports `subject` as failing. */
 void failure_on_report(struct cluster *cluster, struct peer *subject, struct peer *reporter);
 /* A node withdraws that report. */
@@ -58,9 +61,6 @@ void evidence_on_link_down(struct cluster *cluster, struct peer *peer, enum clos
 void evidence_on_refused(struct cluster *cluster, struct peer *peer, enum close_cause cause);
 /* A link closed and the peer has been silent since: connects are retried quickly. */
 bool evidence_is_young(const struct cluster *cluster, const struct peer *peer);
-/* False for a message that was read before this node's last pause, or just after it: that one has
- * waited in a socket. */
-bool evidence_is_fresh(const struct cluster *cluster, time_ms read_ms);
 
 /* --- renewal.c: promises renewed in a few bytes --- */
 

@@ -417,7 +417,8 @@ TEST(a_full_disk_hands_out_no_job)
     ASK(WRITER, "BRPOP jobs 1", MISCONF("No space left on device"));
     ASK(WRITER, "ZREM later a", MISCONF("No space left on device"));
     ASK(WRITER, "GETDEL token", MISCONF("No space left on device"));
-    const char *said = shell_ask(&shell, WRITER, "MULTI\r\nLRANGE jobs 0 -1\r\nDEL jobs\r\nEXEC\r\n");
+    const char *said =
+        shell_ask(&shell, WRITER, "MULTI\r\nLRANGE jobs 0 -1\r\nDEL jobs\r\nEXEC\r\n");
     ck_assert_ptr_nonnull(strstr(said, "-EXECABORT"));
     ASK(WRITER, "EXISTS jobs later token", ":3\r\n");
     ASK(WRITER, "UNLINK jobs\r\nEXPIRE later 0", ":1\r\n:1\r\n");
