@@ -62,8 +62,9 @@ SECTIONS = [
         A replica is that of a cluster with one shard.
 
         Without pipelines, most of the time goes to the kernel and the client, and runs differ by a
-        tenth. The pipelines are sent by `eir-benchmark`, which takes less CPU time, so that the
-        server is the limit.""", [
+        tenth. Rows are measured at different times, so compare only within a row. The pipelines
+        are sent by `eir-benchmark`, which takes less CPU time, so that the server is the
+        limit.""", [
         Row(load.label, "rate-" + load.name, NUMBER, latency="p99-" + load.name)
         for load in rates.LOADS]),
     Section("CPU time per request", """
