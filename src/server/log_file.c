@@ -4,6 +4,7 @@
 #include "server/log_file.h"
 
 #include "base/buffer.h"
+#include "base/json.h"
 #include "base/memory.h"
 #include "os/append.h"
 #include "os/clock.h"
@@ -42,20 +43,6 @@ static const char *role_word(char role)
     }
 }
 
-/* A message as the value of a field: quotes and controls escaped for logfmt and JSON alike. */
-static void append_value(struct buffer *line, const char *message)
-{
-    buffer_append_byte(line, '"');
-    for (const char *at = message; *at != 0; at++) {
-        if (*at == '"' || *at == '\\') buffer_append_byte(line, '\\');
-        if ((unsigned char)*at < ' ')
-            buffer_printf(line, "\\u%04x", (unsigned char)*at);
-        else
-            buffer_append_byte(line, *at);
-    }
-    buffer_append_byte(line, '"');
-}
-
 static void print_line(const struct log_file *log_file, struct buffer *line, enum log_level level,
                        const char *message)
 {
@@ -72,7 +59,7 @@ static void print_line(const struct log_file *log_file, struct buffer *line, enu
     case CONFIG_LOG_LOGFMT:
         buffer_printf(line, "pid=%ld role=\"%s\" timestamp=\"%s\" level=%s message=", process_id(),
                       role_word(role), at, level_words[level]);
-        append_value(line, message);
+        json_append_string(line, bytes_text(message)); /* logfmt quotes as JSON does */
         buffer_append_text(line, "\n");
         return;
     case CONFIG_LOG_JSON:
@@ -80,7 +67,7 @@ static void print_line(const struct log_file *log_file, struct buffer *line, enu
                       "{\"pid\":%ld,\"role\":\"%s\",\"timestamp\":\"%s\",\"level\":\"%s\","
                       "\"message\":",
                       process_id(), role_word(role), at, level_words[level]);
-        append_value(line, message);
+        json_append_string(line, bytes_text(message));
         buffer_append_text(line, "}\n");
         return;
     }
