@@ -42,6 +42,7 @@ local_input_dep = declare_dependency(link_with: local_input_lib, include_directo
 backup_read_lib = static_library('eir_backup_read',
   files(
     'backup/archive.c',
+    'backup/gzip.c',
     'backup/input.c',
     'backup/listing.c',
     'backup/locate.c',
@@ -53,9 +54,9 @@ backup_read_lib = static_library('eir_backup_read',
     'common/duplicates.c',
   ),
   link_with: json_read_lib, include_directories: src_inc,
-  dependencies: [backup_format_dep, persist_dep, os_dep, archive_dep])
+  dependencies: [backup_format_dep, persist_dep, os_dep, archive_dep, zlib_dep])
 backup_read_dep = declare_dependency(link_with: backup_read_lib, include_directories: src_inc,
-  dependencies: [backup_format_dep, persist_dep, os_dep, archive_dep])
+  dependencies: [backup_format_dep, persist_dep, os_dep, archive_dep, zlib_dep])
 
 # The parsers of the tools' input, for unit tests and a fuzzer.
 tool_input_lib = static_library('eir_tool_input',

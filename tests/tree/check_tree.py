@@ -119,6 +119,7 @@ INCLUDES = [
     (r"lzf\.h|lz4|zstd", ["src/base/compress.c"]),
     (r"lua|lauxlib|lualib", ["src/script/"]),
     (r"archive", ["src/tools/backup/archive.c"]),
+    (r"zlib\.h", ["src/tools/backup/gzip.c"]),
     (r"histedit|editline|readline", ["src/tools/cli/prompt.c"]),
     (r"sys/uio\.h|arpa/inet\.h", ["src/"]),  # struct iovec; inet_pton, which only reads text
     (r"signal\.h", SYSTEM_DOOR + ["src/server/"]),  # the numbers; the calls have their own rule

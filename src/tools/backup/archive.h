@@ -3,20 +3,7 @@
 #ifndef EIR_TOOLS_BACKUP_ARCHIVE_H
 #define EIR_TOOLS_BACKUP_ARCHIVE_H
 
-#include "base/bytes.h"
-#include "base/err.h"
-
-/* Bytes that are read from start to end. Implementations embed this. */
-struct byte_source {
-    /* Lends the next bytes until the next call; none at the end. */
-    enum err (*read)(struct byte_source *source, struct bytes *bytes);
-    /* Passes over at most so many bytes, and returns their number. May be NULL. */
-    uint64_t (*skip)(struct byte_source *source, uint64_t count);
-    const char *why; /* after an error, if there is more to say than err_text */
-};
-
-/* After an error: a clause for the user. Borrowed. */
-const char *byte_source_why(const struct byte_source *source, enum err err);
+#include "tools/backup/byte_source.h"
 
 struct archive_member {
     const char *path; /* borrowed until the next member; NULL if the input is no archive */

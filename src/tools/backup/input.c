@@ -5,8 +5,7 @@
 #include "os/disk.h"
 #include "os/terminal.h"
 
-#define SLICE_SIZE (256 * KIB) /* a few milliseconds of a server's time */
-#define KEPT_MAX   (16 * MIB)  /* room for a stream's header, and for a block of any compressor */
+#define KEPT_MAX (16 * MIB) /* room for a stream's header, and for a block of any compressor */
 
 static enum err read_pipe(struct input *input)
 {
@@ -21,10 +20,10 @@ static enum err read_slice(struct byte_source *source, struct bytes *bytes)
 {
     struct input *input = CONTAINER_OF(source, struct input, source);
     buffer_clear(&input->slice);
-    char *room = buffer_reserve(&input->slice, SLICE_SIZE);
+    char *room = buffer_reserve(&input->slice, BYTE_SOURCE_SLICE_SIZE);
     enum err err = input->file == NULL ? read_pipe(input)
-                                       : file_read(input->file, input->offset, room, SLICE_SIZE,
-                                                   &input->slice.size);
+                                       : file_read(input->file, input->offset, room,
+                                                   BYTE_SOURCE_SLICE_SIZE, &input->slice.size);
     *bytes = buffer_bytes(&input->slice);
     input->offset += bytes->size;
     *input->done += bytes->size;

@@ -3,6 +3,7 @@ import glob
 import io
 import json
 import os
+import random
 import shutil
 import subprocess
 import sys
@@ -77,6 +78,7 @@ class TestCase(eirtest.TestCase):
 class Archives(TestCase):
     def test_each_form_gives_the_same_keys(self):
         for line in ("gzip < s.tar > f", "zstd -q < s.tar > f", "lz4 -q < s.tar > f",
+                     "(gzip < s.tar; head -c 5000 /dev/zero) > f",
                      "tar cf f --format=ustar b", "tar cf f --format=pax -C b .",
                      "tar czf f --format=gnu b", "tar c b | zstd -q > f", "tar c b | lz4 -q > f",
                      "d=x/$(printf %0120d 0); mkdir $d; cp -r b $d; tar cf f x",
@@ -96,6 +98,8 @@ class Archives(TestCase):
     def test_damage_is_found_before_anything_changes(self):
         for line, why in (
                 ("gzip < s.tar | head -c 600 > f", "cut short"),
+                ("gzip < s.tar | head -c -2 > f", "cut short"),
+                ("cp s.tar f; for i in $(seq 30); do gzip < f > g; mv g f; done", "too often"),
                 ("tar c b | zstd -q | head -c -20 > f", "cut short"),
                 ("tar c b | head -c 2000 > f", "cut short"),
                 ("cp -r b x; rm $(ls x/b/*.rdb | head -1); tar cf f x", "not found"),
@@ -110,6 +114,29 @@ class Archives(TestCase):
                 ("mkfifo f", "For a pipe, use -")):
             with self.subTest(line):
                 self.assert_refused(why, self.make(line))
+
+    def test_the_checksum_of_each_compression_is_checked(self):
+        """The snapshot has no checksum of its own, and compressors store noise as it is."""
+        noise = random.Random(1).randbytes(20000)
+        source = self.start_server(rdbchecksum="no")
+        source.call("SET", "key", noise)
+        source.call("SAVE")
+        shutil.copy(os.path.join(source.folder, "dump.rdb"), self.folder)
+        harm = "%s -c 'import sys; b = sys.stdin.buffer.read(); " % sys.executable + (
+            "sys.stdout.buffer.write(b[:9999] + bytes([b[9999] ^ 1]) + b[10000:])'")
+        for line in ("gzip < dump.rdb | HARM > f", "zstd -q < dump.rdb | HARM > f",
+                     "lz4 -q < dump.rdb | HARM > f", "tar c dump.rdb | gzip | HARM > f",
+                     "tar c dump.rdb | zstd -q | HARM > f", "tar c dump.rdb | lz4 -q | HARM > f",
+                     "gzip < dump.rdb | HARM | zstd -q > f", "gzip < dump.rdb | HARM | gzip > f",
+                     "gzip < dump.rdb | HARM > x/a.rdb.gz; tar cf f x",
+                     "mkdir f; gzip < dump.rdb | HARM > f/a.rdb.gz",
+                     "(head -c 100 dump.rdb | gzip; tail -c +101 dump.rdb | gzip) | HARM > f"):
+            with self.subTest(line):
+                self.assertIn("Keys: 1,", eir("verify", self.make(line.replace("HARM", "cat"))))
+                self.assert_refused("damaged", self.make(line.replace("HARM", harm)))
+        piped(self.make("gzip < dump.rdb | %s > f" % harm), "restore", place(self.target), "-",
+              status=1)
+        self.assertIsNone(self.target.call("GET", "key"))
 
     def test_an_archive_without_an_index_must_have_its_end(self):
         archive = io.BytesIO()

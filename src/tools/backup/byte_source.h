@@ -1,0 +1,25 @@
+/* Bytes that are read from start to end: a file, a pipe, or what a decompressor makes of one. */
+#ifndef EIR_TOOLS_BACKUP_BYTE_SOURCE_H
+#define EIR_TOOLS_BACKUP_BYTE_SOURCE_H
+
+#include "base/bytes.h"
+#include "base/err.h"
+
+#define BYTE_SOURCE_SLICE_SIZE (256 * KIB) /* a few milliseconds of a server's time */
+
+/* Implementations embed this. */
+struct byte_source {
+    /* Lends the next bytes until the next call; none at the end. */
+    enum err (*read)(struct byte_source *source, struct bytes *bytes);
+    /* Passes over at most so many bytes, and returns their number. May be NULL. */
+    uint64_t (*skip)(struct byte_source *source, uint64_t count);
+    const char *why; /* after an error, if there is more to say than err_text */
+};
+
+/* After an error: a clause for the user. Borrowed. */
+static inline const char *byte_source_why(const struct byte_source *source, enum err err)
+{
+    return source->why != NULL ? source->why : err_text(err);
+}
+
+#endif

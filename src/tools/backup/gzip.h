@@ -1,0 +1,13 @@
+/* Unpacking gzip, with its checksums. */
+#ifndef EIR_TOOLS_BACKUP_GZIP_H
+#define EIR_TOOLS_BACKUP_GZIP_H
+
+#include "tools/backup/byte_source.h"
+
+bool gzip_head_matches(struct bytes head);
+
+/* The content of `from`, which is borrowed. The last read fails if a checksum is wrong. */
+struct byte_source *gzip_source_create(struct byte_source *from);
+void gzip_source_destroy(struct byte_source *source); /* NULL is allowed */
+
+#endif
