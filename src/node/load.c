@@ -75,6 +75,16 @@ static enum err load_open(struct node *node, char *why)
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
 
+enum err load_check(struct node *node, char *why)
+{
+    struct load *load = node->load;
+    if (load->aof == NULL) return ERR_NONE;
+    /* A snapshot that cannot be read may be newer than the AOF, so it stops a start too. */
+    enum err err = node->load_stage == LOAD_AOF ? open_snapshot(node, why) : ERR_NONE;
+    if (err && err != ERR_NOT_FOUND && err != ERR_DIRECTORY) return err;
+    return aof_load_check(load->aof, why);
+}
+
 static void load_fini(struct node *node)
 {
     struct load *load = node->load;

@@ -20,6 +20,9 @@ struct load {
 /* Calls the services' `begin`, once, as soon as the data is loaded. */
 void load_begin_services(struct node *node);
 
+/* For a dry run, in place of loading: opens the files that the later stages would. */
+NODISCARD enum err load_check(struct node *node, char *why);
+
 struct load_progress {
     double percent;
     int64_t left_s;

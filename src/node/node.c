@@ -276,28 +276,13 @@ enum err node_create(const struct node_options *options, struct node_clock clock
     return err;
 }
 
-static const char *cluster_options_refusal(struct node *node)
-{
-    struct config *config = node->config;
-    const char *refusal = secret_configure(node);
-    if (refusal != NULL) return refusal;
-    /* Unless it is named, nodes.conf decides this. Nothing is refused that might start. */
-    if (node->secret->authenticator.count > 0 && !config->names_secret_required)
-        config->cluster_secret_required = true;
-    return share_start_obstacle(config);
-}
-
 enum err node_check(const struct node_options *options, struct node_clock clock, char *why)
 {
-    struct node *node = create_unopened(options, clock);
-    /* These two read the operator's files alone; the other services open those of the node. */
-    enum err err = renames_service.open(node, why);
-    if (!err) err = acl_store_service.open(node, why);
-    if (!err && node->config->cluster_enabled) {
-        const char *refusal = cluster_options_refusal(node);
-        if (refusal != NULL) snprintf(why, 256, "%s", refusal);
-        err = refusal != NULL ? ERR_INVALID : ERR_NONE;
-    }
+    struct node *node;
+    enum err err = node_create(options, clock, &node, why);
+    if (err) return err;
+    err = nodes_conf_check(node, why);
+    if (!err) err = load_check(node, why);
     node_destroy(node);
     return err;
 }

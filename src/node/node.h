@@ -14,8 +14,8 @@
  * that follow. On an error `why` (256 bytes) says which file, where, and why. */
 NODISCARD enum err node_create(const struct node_options *options, struct node_clock clock,
                                struct node **node, char *why);
-/* Whether node_create would accept the configuration, with its ACL and secret files. Reads no data,
- * and writes and locks nothing. Adopts the configuration, as node_create does. */
+/* Opens the files that a start opens, also those that it needs only after loading, but loads no
+ * data. The disk must be that of a dry run. Adopts the configuration, as node_create does. */
 NODISCARD enum err node_check(const struct node_options *options, struct node_clock clock,
                               char *why);
 void node_destroy(struct node *node);

@@ -58,34 +58,13 @@ const char *os_create_forecast(const char *path)
     return refusal;
 }
 
-/* For a file or directory that is created if it is missing. */
-static const char *forecast(const char *path, bool is_directory, int mode)
+const char *os_append_forecast(const char *path)
 {
     struct stat status;
     if (stat(path, &status) < 0)
         return errno == ENOENT ? os_create_forecast(path) : strerror(errno);
-    if (S_ISDIR(status.st_mode) != is_directory) return strerror(is_directory ? ENOTDIR : EISDIR);
-    return access(path, mode) == 0 ? NULL : strerror(errno);
-}
-
-const char *os_append_forecast(const char *path)
-{
-    return forecast(path, false, W_OK);
-}
-
-const char *os_lock_forecast(const char *path)
-{
-    return forecast(path, false, F_OK);
-}
-
-const char *os_directory_forecast(const char *path)
-{
-    return forecast(path, true, W_OK | X_OK);
-}
-
-const char *os_read_forecast(const char *path)
-{
-    return access(path, R_OK) == 0 || errno == ENOENT ? NULL : strerror(errno);
+    if (S_ISDIR(status.st_mode)) return strerror(EISDIR);
+    return access(path, W_OK) == 0 ? NULL : strerror(errno);
 }
 
 void os_remove_file(const char *path)

@@ -14,12 +14,8 @@ bool os_write_file(const char *path, struct bytes content);
 const char *os_append_refusal(const char *path);
 /* The same by permissions alone: no file is made or opened. */
 const char *os_append_forecast(const char *path);
-/* Likewise for making that name anew, for locking it, for writing in it as a directory, and for
- * reading it if it exists. */
+/* Likewise for making that name anew. */
 const char *os_create_forecast(const char *path);
-const char *os_lock_forecast(const char *path);
-const char *os_directory_forecast(const char *path);
-const char *os_read_forecast(const char *path);
 void os_remove_file(const char *path);
 /* Everything from standard input, for a configuration that comes through a pipe. */
 struct buffer;

@@ -175,7 +175,7 @@ static struct file *os_file_create(int fd)
     return &os_file->file;
 }
 
-static bool is_temporary(const char *name)
+bool os_disk_is_temporary(const char *name)
 {
     const char *slash = strrchr(name, '/');
     const char *dot = strrchr(name, '.');
@@ -204,7 +204,7 @@ static enum err os_disk_open(struct disk *disk, const char *name, enum disk_mode
     if (mode == DISK_READ && pipe_file_is_pipe(name)) return open_pipe(name, file);
     int fd = open(name, flags_of[mode] | O_CLOEXEC, 0644);
     /* A run as root may have left it, and would otherwise block this name for good. */
-    if (fd < 0 && errno == EACCES && mode == DISK_CREATE && is_temporary(name)) {
+    if (fd < 0 && errno == EACCES && mode == DISK_CREATE && os_disk_is_temporary(name)) {
         (void)unlink(name);
         fd = open(name, flags_of[mode] | O_CLOEXEC, 0644);
     }

@@ -6,6 +6,8 @@
 
 struct disk *os_disk_create(void);
 void os_disk_destroy(struct disk *disk);
+/* Such a file is replaced when it is to be created, and another user has left one. */
+bool os_disk_is_temporary(const char *name);
 /* Opens for reading. ERR_INVALID: it is a symbolic link, or no regular file. */
 NODISCARD enum err os_disk_open_regular(const char *name, struct file **file);
 /* An empty, private file without a name, to append to and to read. */

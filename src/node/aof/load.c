@@ -127,6 +127,21 @@ enum err aof_load_open(struct aof_load *load, struct node *node, char *why)
     return err;
 }
 
+/* The node continues the last increment. Without one, it makes a new file in the directory. */
+enum err aof_load_check(const struct aof_load *load, char *why)
+{
+    const struct aof_location *location = &load->replay.location;
+    const struct aof_part *last = aof_manifest_last_increment(&load->manifest);
+    struct aof_path path =
+        last != NULL ? aof_path(location, last->name) : aof_temporary_path(location, "manifest");
+    struct file *file = NULL;
+    enum err err =
+        disk_open(location->disk, path.text, last != NULL ? DISK_APPEND : DISK_CREATE, &file);
+    file_close(file);
+    if (err) snprintf(why, AOF_REASON_SIZE, "Can't write to %.160s: %s", path.text, err_text(err));
+    return err;
+}
+
 void aof_load_fini(struct aof_load *load, struct node *node)
 {
     aof_replay_fini(&load->replay, node);

@@ -22,6 +22,8 @@ void aof_load_warn_ignored(const struct node *node);
 
 /* Waits for the lock. `why` has AOF_REASON_SIZE. */
 NODISCARD enum err aof_load_open(struct aof_load *load, struct node *node, char *why);
+/* For a dry run, in place of all that follows: may the node write its AOF? */
+NODISCARD enum err aof_load_check(const struct aof_load *load, char *why);
 /* Call after the replay. True: the snapshot may be newer, and the keyspace was emptied to load
  * it. */
 bool aof_load_wants_snapshot(struct aof_load *load, struct node *node);

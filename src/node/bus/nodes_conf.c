@@ -212,6 +212,15 @@ bool nodes_conf_tidy(struct node *node)
     return true;
 }
 
+enum err nodes_conf_check(struct node *node, char *why)
+{
+    if (node->cluster == NULL) return ERR_NONE;
+    const char *name = node->config->cluster_config_file;
+    enum err err = disk_replace(node->options.disk, name, BYTES_EMPTY);
+    if (err) snprintf(why, 256, "Can't save %.100s: %s", name, err_text(err));
+    return err;
+}
+
 void nodes_conf_note_port(struct node *node, struct bytes text)
 {
     if (config_other_bus_port(node->config) == 0) return;

@@ -35,6 +35,8 @@ void nodes_conf_finish(struct node *node, bool are_files_synced);
 /* At startup: whether the last save was interrupted or has failed. Only its marker is kept.
  * Also fills the reserve. */
 bool nodes_conf_tidy(struct node *node);
+/* For a dry run: may the node save the file? It cannot take part in a cluster otherwise. */
+NODISCARD enum err nodes_conf_check(struct node *node, char *why);
 /* At startup: takes the bus port from the file's text, for node_saved_bus_port. */
 void nodes_conf_note_port(struct node *node, struct bytes text);
 

@@ -288,16 +288,11 @@ static void share_create(struct node *node)
     scripts_divert_changes(node->scripts, shared_functions_take);
 }
 
-const char *share_start_obstacle(const struct config *config)
-{
-    return shared_list_obstacle(config, bytes_text(config->cluster_share));
-}
-
 static enum err share_open(struct node *node, char *why)
 {
     if (node->cluster == NULL) return ERR_NONE;
     struct bytes list = bytes_text(node->config->cluster_share);
-    const char *obstacle = share_start_obstacle(node->config);
+    const char *obstacle = shared_list_obstacle(node->config, list);
     if (obstacle != NULL) {
         (void)snprintf(why, 256, "Cannot start: %s", obstacle);
         return ERR_INVALID;

@@ -27,8 +27,6 @@ bool share_takes_acl_load(struct call *call);
 void share_run_source(struct call *call);
 void share_run_cutover(struct call *call);
 
-/* NULL, or why a cluster node cannot start with this cluster-share. */
-const char *share_start_obstacle(const struct config *config);
 /* After a local CONFIG SET: NULL, or why it must be undone. `*blamed` is the name of an option. */
 const char *share_check_config(const struct node *node, const struct config *before,
                                const char **blamed);

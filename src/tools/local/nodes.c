@@ -167,9 +167,10 @@ bool nodes_check_options(struct local *local, const struct local_state *plan)
     struct local_state checked = *plan;
     checked.has_tls = plan->has_tls && local->state.has_tls;
     if (plan->options.count == 0 || !can_check(plan->server)) return true;
-    /* Relative paths mean the directory of a node, as they will at its start. */
-    char *directory = store_node_path(local, 0);
-    const char *place = directory_is_real(directory) ? directory : local->directory;
+    /* A new node starts in an empty directory at this depth, to which relative paths refer. The
+     * files of the stopped cluster must not count. */
+    char *directory = store_path(local, "check");
+    const char *place = directory_create_private(directory) ? local->directory : directory;
     struct local_node first = { .port = (uint16_t)plan->port };
     struct words argv = list_arguments(local, &checked, &first, place);
     struct buffer said = { 0 };
@@ -182,6 +183,7 @@ bool nodes_check_options(struct local *local, const struct local_state *plan)
                    (int)why.size, why.data);
     buffer_fini(&said);
     words_fini(&argv);
+    (void)!directory_remove(directory);
     memory_free(directory);
     return !err;
 }

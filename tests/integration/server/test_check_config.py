@@ -1,12 +1,16 @@
 """eir-server --check-config agrees with a start, and changes nothing."""
+import itertools
 import os
 import pathlib
+import shutil
+import socket
 import subprocess
 import tempfile
 
 import eirtest
 
 CLUSTER = "--cluster-enabled yes "
+UNPRIVILEGED = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] * (os.geteuid() == 0)
 FILES = {"good.acl": b"user app on >word ~* +get +config|get\n", "bad.acl": b"user app +nothing\n",
          "secret": b"one\n", "empty": b"", "bad.conf": b"maxmemory lots\n",
          "wide": "one".encode("utf-16"), "wide-lf": "one\n".encode("utf-16"),
@@ -18,6 +22,12 @@ def run(folder, *words, text="", prefix=()):
                           text=True, capture_output=True, timeout=30 * eirtest.PATIENCE,
                           check=False)
     return done.returncode, done.stdout + done.stderr
+
+
+def describe(folder):
+    paths = [os.path.join(parent, name) for parent, folders, files in os.walk(folder)
+             for name in folders + files]
+    return {path: (os.stat(path).st_ctime_ns, os.stat(path).st_size) for path in paths}
 
 
 class Check(eirtest.TestCase):
@@ -84,7 +94,7 @@ class Check(eirtest.TestCase):
         port = str(self.new_server().port)
         (self.place / "closed").mkdir(0o555)
         (self.place / "hidden").touch(0)
-        prefix = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] * (os.geteuid() == 0)
+        prefix = UNPRIVILEGED
         for words, name in ((CLUSTER + "--dir closed", "nodes.conf.lock"),
                             (CLUSTER + "--cluster-config-file hidden", "hidden"),
                             ("--appendonly yes --dir closed", "appendonlydir"),
@@ -97,6 +107,67 @@ class Check(eirtest.TestCase):
                     self.assertEqual(code, 1, said)
                     self.assertRegex(said, "Can't .*%s|can't open %s" % (name, name))
         self.assertEqual(run(self.place, "--dir", "closed", "--check-config", prefix=prefix)[0], 0)
+
+    def starts(self, folder, port, words):
+        """True when the server serves, and False when it exits first."""
+        server = subprocess.Popen([*UNPRIVILEGED, eirtest.eir_server(), *words], cwd=folder,
+                                  stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+        def has_loaded():
+            try:
+                with socket.create_connection(("127.0.0.1", port)) as client:
+                    client.sendall(b"DBSIZE\r\n")
+                    return client.recv(100).startswith(b":")
+            except OSError:
+                return False
+        try:
+            eirtest.wait_until(lambda: server.poll() is not None or has_loaded())
+            return server.poll() is None
+        finally:
+            server.kill()
+            server.wait()
+
+    def test_it_agrees_with_a_start_whatever_happens_to_a_file_of_the_node(self):
+        node = self.start_server(cluster_enabled="yes", appendonly="yes")
+        node.call("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        eirtest.wait_settled([node])
+        node.call("SET", "key", "value")
+        node.call("SAVE")
+        node.stop()
+        names = [path.relative_to(node.folder) for path in pathlib.Path(node.folder).rglob("*")]
+        self.assertIn(pathlib.Path("appendonlydir/appendonly.aof.manifest"), names)
+        harms = {"unreadable": lambda path: path.chmod(0),
+                 "read-only": lambda path: path.chmod(0o555),
+                 "missing": lambda path: shutil.rmtree(path) if path.is_dir() else path.unlink()}
+        words = ["--bind", "127.0.0.1", "--port", str(node.port), "--appendonly", "yes",
+                 *CLUSTER.split()]
+        for number, (name, harm) in enumerate(itertools.product(names, harms)):
+            with self.subTest(name=name, harm=harm):
+                folder = shutil.copytree(node.folder, self.place / str(number))
+                harms[harm](folder / name)
+                before = describe(folder)
+                code, said = run(folder, *words, "--check-config", prefix=UNPRIVILEGED)
+                self.assertEqual(describe(folder), before)
+                self.assertEqual(code, 0 if self.starts(folder, node.port, words) else 1, said)
+                if code != 0:
+                    self.assertIn(name.name, said)
+
+    def test_a_node_must_be_able_to_save_nodes_conf(self):
+        (self.place / "nodes.conf.lock").touch()
+        self.place.chmod(0o555)
+        code, said = run(self.place, *CLUSTER.split(), "--check-config", prefix=UNPRIVILEGED)
+        self.assertEqual((code, "Can't save nodes.conf" in said), (1, True), said)
+
+    def test_it_reads_nodes_conf(self):
+        code, said = run(self.place, *CLUSTER.split(), "--cluster-config-file", "bad.conf",
+                         "--check-config")
+        self.assertEqual((code, "corrupted cluster config file" in said), (1, True), said)
+
+    def test_an_aof_in_one_file_passes_and_stays_in_its_place(self):
+        (self.place / "appendonly.aof").write_bytes(b"*2\r\n$4\r\nINCR\r\n$1\r\na\r\n")
+        before = describe(self.place)
+        code, said = run(self.place, "--appendonly", "yes", "--check-config")
+        self.assertEqual((code, describe(self.place)), (0, before), said)
 
     def test_one_port_may_serve_on_two_addresses(self):
         code, said = run(self.place, *"--bind 127.0.0.1 --port 7000 --http-bind 127.0.0.2 "

@@ -154,6 +154,13 @@ esac
         self.local(*up, "maxmemory=100mb")
         self.assertFalse(os.path.exists(kept))
 
+    def test_the_files_of_a_stopped_cluster_do_not_count_against_a_new_one(self):
+        self.local("up", *ONE)
+        self.local("stop", "all")
+        self.write(self.folder, "node-0", "nodes.conf", text="damaged\n")
+        self.local("up", *ONE, "--option", "maxmemory=100mb")
+        self.assertNotIn("check", os.listdir(self.folder))
+
     def test_mistakes_are_named_and_leave_nothing(self):
         for words, said in ((["sideways"], "no verb"), (["kill"], "needs a NODE"),
                             (["up", "--shards", "0"], "must be from 1"),

@@ -1,0 +1,255 @@
+/* The disk of a dry run. It remembers which names were made, moved or removed, because a start
+ * opens them again afterwards. What is written to a file is dropped. */
+#include "os/dry_disk.h"
+
+#include "base/memory.h"
+#include "os/disk.h"
+#include "os/process.h"
+#include <errno.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum name_state { NAME_ABSENT, NAME_REAL, NAME_NEW_FILE, NAME_NEW_DIRECTORY };
+
+struct name {
+    struct name *next; /* owned */
+    char *text;        /* owned */
+    enum name_state state;
+    const char *real; /* borrowed from a name: where the real disk has the file */
+    ino_t inode;      /* of `text` when it was first opened; else 0 */
+};
+
+struct dry_disk {
+    struct disk disk;
+    struct disk *real;  /* owned */
+    struct name *names; /* owned: all that were asked about */
+};
+
+struct dry_file {
+    struct file file;
+    struct file *real; /* owned; NULL: the file is empty */
+};
+
+static enum err dry_append(struct file *file, struct bytes bytes)
+{
+    return ERR_NONE;
+}
+
+static enum err dry_resize(struct file *file, uint64_t size)
+{
+    return ERR_NONE;
+}
+
+static enum err dry_sync(struct file *file)
+{
+    return ERR_NONE;
+}
+
+static enum err dry_read(struct file *file, uint64_t offset, char *into, size_t capacity,
+                         size_t *got)
+{
+    struct file *real = CONTAINER_OF(file, struct dry_file, file)->real;
+    *got = 0;
+    return real != NULL ? file_read(real, offset, into, capacity, got) : ERR_NONE;
+}
+
+static enum err dry_size(struct file *file, uint64_t *size)
+{
+    struct file *real = CONTAINER_OF(file, struct dry_file, file)->real;
+    *size = 0;
+    return real != NULL ? file_size(real, size) : ERR_NONE;
+}
+
+static void dry_close(struct file *file)
+{
+    struct dry_file *dry = CONTAINER_OF(file, struct dry_file, file);
+    file_close(dry->real);
+    memory_free(dry);
+}
+
+static struct file *dry_file_adopt(struct file *real)
+{
+    static const struct file_ops ops = { .append = dry_append,
+                                         .read = dry_read,
+                                         .truncate = dry_resize,
+                                         .allocate = dry_resize,
+                                         .size = dry_size,
+                                         .sync = dry_sync,
+                                         .close = dry_close };
+    struct dry_file *dry = memory_alloc(sizeof(*dry));
+    *dry = (struct dry_file){ .file.ops = &ops, .real = real };
+    return &dry->file;
+}
+
+/* ---- names ---- */
+
+static struct dry_disk *dry_of(struct disk *disk)
+{
+    return CONTAINER_OF(disk, struct dry_disk, disk);
+}
+
+/* A name that cannot be looked up counts as real, so that opening it gives the reason. */
+static struct name *name_of(struct disk *disk, const char *text)
+{
+    struct dry_disk *dry = dry_of(disk);
+    for (struct name *name = dry->names; name != NULL; name = name->next)
+        if (strcmp(name->text, text) == 0) return name;
+    struct name *name = memory_alloc(sizeof(*name));
+    bool is_absent = access(text, F_OK) < 0 && errno == ENOENT;
+    *name = (struct name){ .next = dry->names,
+                           .text = memory_copy_text(text),
+                           .state = is_absent ? NAME_ABSENT : NAME_REAL };
+    name->real = name->text;
+    dry->names = name;
+    return name;
+}
+
+static enum err check_access(const char *path, int mode)
+{
+    return access(path, mode) == 0 ? ERR_NONE : err_from_errno(errno);
+}
+
+/* May the directory that holds this name be changed? */
+static enum err check_parent(struct disk *disk, const char *text)
+{
+    const char *slash = strrchr(text, '/');
+    size_t size = slash == NULL ? 0 : MAX((size_t)(slash - text), 1);
+    char *parent = bytes_copy_text(size > 0 ? bytes_of(text, size) : BYTES("."));
+    bool is_new = name_of(disk, parent)->state == NAME_NEW_DIRECTORY;
+    enum err err = is_new ? ERR_NONE : check_access(parent, W_OK | X_OK);
+    memory_free(parent);
+    return err;
+}
+
+static enum err set_state(struct disk *disk, struct name *name, enum name_state state)
+{
+    enum err err = check_parent(disk, name->text);
+    if (!err) name->state = state;
+    return err;
+}
+
+/* ---- the operations ---- */
+
+static enum err dry_open(struct disk *disk, const char *text, enum disk_mode mode,
+                         struct file **file)
+{
+    struct name *name = name_of(disk, text);
+    struct file *real = NULL;
+    enum err err = ERR_NONE;
+    switch (name->state) {
+    case NAME_NEW_FILE: break;
+    case NAME_NEW_DIRECTORY: return ERR_DIRECTORY;
+    case NAME_ABSENT:
+        err = mode == DISK_READ ? ERR_NOT_FOUND : set_state(disk, name, NAME_NEW_FILE);
+        break;
+    case NAME_REAL:
+        if (mode != DISK_READ) err = check_access(name->real, R_OK | W_OK);
+        struct stat about;
+        if (name->inode == 0 && stat(text, &about) == 0) name->inode = about.st_ino;
+        if (!err) err = disk_open(dry_of(disk)->real, name->real, DISK_READ, &real);
+        break;
+    }
+    if (!err) *file = dry_file_adopt(real);
+    return err;
+}
+
+static enum err dry_remove(struct disk *disk, const char *text)
+{
+    struct name *name = name_of(disk, text);
+    return name->state == NAME_ABSENT ? ERR_NOT_FOUND : set_state(disk, name, NAME_ABSENT);
+}
+
+/* The real disk replaces a lock or a temporary file that another user has left. */
+static enum err open_or_replace(struct disk *disk, const char *text, enum disk_mode mode,
+                                struct file **file)
+{
+    enum err err = dry_open(disk, text, mode, file);
+    if (err == ERR_PERMISSION) err = dry_remove(disk, text) ? err : ERR_NOT_FOUND;
+    return err == ERR_NOT_FOUND ? dry_open(disk, text, DISK_CREATE, file) : err;
+}
+
+static enum err dry_open_any(struct disk *disk, const char *text, enum disk_mode mode,
+                             struct file **file)
+{
+    bool is_replaceable = mode == DISK_CREATE && os_disk_is_temporary(text);
+    return (is_replaceable ? open_or_replace : dry_open)(disk, text, mode, file);
+}
+
+static enum err dry_lock(struct disk *disk, const char *text, struct file **file)
+{
+    return open_or_replace(disk, text, DISK_READ, file);
+}
+
+static enum err dry_rename(struct disk *disk, const char *from, const char *to, bool is_synced)
+{
+    struct name before = *name_of(disk, from);
+    enum err err = check_parent(disk, to);
+    if (!err) err = dry_remove(disk, from);
+    if (err) return err;
+    struct name *target = name_of(disk, to);
+    target->state = before.state;
+    target->real = before.real;
+    return ERR_NONE;
+}
+
+/* Only real names are listed. */
+static enum err dry_list(struct disk *disk, const char *directory,
+                         void (*visit)(void *context, const char *name), void *context)
+{
+    if (name_of(disk, directory)->state == NAME_NEW_DIRECTORY) return ERR_NONE;
+    return disk_list(dry_of(disk)->real, directory, visit, context);
+}
+
+static enum err dry_make_directory(struct disk *disk, const char *text)
+{
+    struct name *name = name_of(disk, text);
+    return name->state == NAME_ABSENT ? set_state(disk, name, NAME_NEW_DIRECTORY) : ERR_EXISTS;
+}
+
+static enum err dry_sync_name(struct disk *disk, const char *text)
+{
+    return ERR_NONE;
+}
+
+static struct disk_room dry_room(struct disk *disk, const char *directory)
+{
+    return disk_room(dry_of(disk)->real, directory);
+}
+
+struct disk *dry_disk_create(void)
+{
+    static const struct disk_ops ops = { .open = dry_open_any,
+                                         .rename = dry_rename,
+                                         .remove = dry_remove,
+                                         .list = dry_list,
+                                         .make_directory = dry_make_directory,
+                                         .lock = dry_lock,
+                                         .sync_name = dry_sync_name,
+                                         .room = dry_room };
+    struct dry_disk *dry = memory_alloc(sizeof(*dry));
+    *dry = (struct dry_disk){ .disk.ops = &ops, .real = os_disk_create() };
+    return &dry->disk;
+}
+
+void dry_disk_destroy(struct disk *disk)
+{
+    struct dry_disk *dry = dry_of(disk);
+    while (dry->names != NULL) {
+        struct name *name = dry->names;
+        dry->names = name->next;
+        memory_free(name->text);
+        memory_free(name);
+    }
+    os_disk_destroy(dry->real);
+    memory_free(dry);
+}
+
+const char *dry_disk_find_replaced(struct disk *disk)
+{
+    for (const struct name *name = dry_of(disk)->names; name != NULL; name = name->next) {
+        struct stat about;
+        if (name->inode != 0 && (stat(name->text, &about) < 0 || about.st_ino != name->inode))
+            return name->text;
+    }
+    return NULL;
+}
