@@ -4,10 +4,14 @@
 #include "os/clock.h"
 
 #include "base/ensure.h"
+#include "base/log.h"
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <sys/random.h>
 #include <sys/resource.h>
 #include <time.h>
+#include <unistd.h>
 
 static struct timespec clock_read(clockid_t id)
 {
@@ -40,12 +44,26 @@ uint64_t clock_ticks(void)
     return (uint64_t)at.tv_sec * 1000000000u + (uint64_t)at.tv_nsec;
 }
 
+static bool read_urandom(uint64_t *value)
+{
+    int fd = open("/dev/urandom", O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return false;
+    bool is_read = read(fd, value, sizeof(*value)) == sizeof(*value);
+    close(fd);
+    return is_read;
+}
+
+/* A sandbox may refuse getrandom. Challenges that can be guessed are worse than no server. */
 uint64_t clock_entropy(void)
 {
     uint64_t value = 0;
-    ssize_t got = getrandom(&value, sizeof(value), 0);
-    ensure(got == sizeof(value));
-    return value;
+    ssize_t got;
+    do {
+        got = getrandom(&value, sizeof(value), 0);
+    } while (got < 0 && errno == EINTR);
+    if (got == sizeof(value) || read_urandom(&value)) return value;
+    log_warning("Neither getrandom nor /dev/urandom gives random numbers. Exiting.");
+    _exit(1);
 }
 
 static time_us timeval_us(struct timeval at)
@@ -56,8 +74,7 @@ static time_us timeval_us(struct timeval at)
 static void usage_of(int who, time_us *user, time_us *system)
 {
     struct rusage usage;
-    int result = getrusage(who, &usage);
-    ensure(result == 0);
+    if (getrusage(who, &usage) != 0) usage = (struct rusage){ 0 }; /* a sandbox may refuse it */
     *user = timeval_us(usage.ru_utime);
     *system = timeval_us(usage.ru_stime);
 }
