@@ -1,0 +1,32 @@
+/* The pauses of an event loop: SIGSTOP, a frozen machine, a long command.
+ *
+ * A loop that does not run neither asks nor hears, so a timeout that blames a peer or the disk must
+ * leave that time out. Timestamps stay on the one monotonic clock, and only the subtraction knows
+ * of pauses. Whatever protects others from this process, such as a lease, subtracts plainly. */
+#ifndef EIR_BASE_PAUSES_H
+#define EIR_BASE_PAUSES_H
+
+#include "base/units.h"
+
+/* A longer time between two turns is a pause. The loop must plan no sleep that is as long. */
+#define PAUSE_MIN_MS 500
+/* Older pauses count as running time, so that a loop whose every turn is slow still finds a dead
+ * peer. A live one needs fewer turns: the longest exchanges have about six round trips. */
+#define PAUSES_KEPT 16
+
+/* All zero: no turn yet. */
+struct pauses {
+    time_ms turn_ms; /* when the last turn began */
+    unsigned count;
+    struct pause_span {
+        time_ms from_ms, until_ms;
+    } spans[PAUSES_KEPT]; /* the newest first */
+};
+
+void pauses_on_turn(struct pauses *pauses, time_ms now_ms);
+
+/* The time from `from_ms` to `until_ms` in which the loop ran. `pauses` may be NULL: it always did.
+ * A pause that no turn has followed yet is left out too. */
+time_ms pauses_running_ms(const struct pauses *pauses, time_ms from_ms, time_ms until_ms);
+
+#endif

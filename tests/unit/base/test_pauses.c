@@ -1,0 +1,42 @@
+/* Which time counts as a pause, and what is left of a wait without the pauses. */
+#include "base/pauses.h"
+#include "lib/unit.h"
+
+static struct pauses with_turns(const time_ms *turns, size_t count)
+{
+    struct pauses pauses = { 0 };
+    for (size_t i = 0; i < count; i++) pauses_on_turn(&pauses, turns[i]);
+    return pauses;
+}
+
+TEST(only_the_part_of_a_pause_that_lies_within_a_wait_is_left_out)
+{
+    static const time_ms turns[] = { 1000, 1500, 9000, 9100, 20000, 20300 };
+    static const struct {
+        time_ms from_ms, until_ms, running_ms;
+    } waits[] = {
+        { 200, 1000, 800 },    /* before the first turn */
+        { 1000, 1500, 500 },   /* a long sleep */
+        { 1500, 9000, 0 },     /* a pause */
+        { 1000, 20300, 900 },  /* two of them */
+        { 5000, 9100, 100 },   /* it begins within one, as after DEBUG SLEEP */
+        { 1200, 9050, 350 },   /* it ends before the last */
+        { 20000, 20400, 400 }, /* a short turn is under way */
+        { 20000, 30000, 300 }, /* a long one is */
+        { 25000, 30000, 0 },   { 20400, 20300, -100 },
+    };
+    struct pauses pauses = with_turns(turns, COUNT_OF(turns));
+    for (size_t i = 0; i < COUNT_OF(waits); i++)
+        ck_assert_int_eq(pauses_running_ms(&pauses, waits[i].from_ms, waits[i].until_ms),
+                         waits[i].running_ms);
+}
+
+TEST(a_wait_grows_although_every_turn_is_a_pause)
+{
+    struct pauses pauses = { 0 };
+    for (time_ms turn = 0; turn < 3 * PAUSES_KEPT; turn++) {
+        pauses_on_turn(&pauses, 1000 + turn * 1000);
+        ck_assert_int_eq(pauses_running_ms(&pauses, 1000, 1000 + turn * 1000),
+                         MAX(turn - PAUSES_KEPT, 0) * 1000);
+    }
+}
