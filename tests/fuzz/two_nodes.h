@@ -32,6 +32,7 @@ struct end {
 
 static struct {
     struct node *nodes[2];
+    struct memory_disk *disks[2];
     struct list jobs[2];
     struct end ends[ENDS_MAX];
     struct end *clients[CLIENTS];
@@ -202,10 +203,9 @@ static void start_node(int side, const char *own_lines)
                    "cluster-enabled yes\ncluster-silence-timeout 0\ncluster-node-timeout 600000\n"
                    "save \"\"\nport %d\n%s",
                    FIRST_PORT + side, own_lines);
-    static struct memory_disk *disks[2];
-    disks[side] = memory_disk_create();
+    world.disks[side] = memory_disk_create();
     struct node_options options = { .config = config_create(),
-                                    .disk = memory_disk_disk(disks[side]),
+                                    .disk = memory_disk_disk(world.disks[side]),
                                     .rows = admin_rows,
                                     .seed = 1 + (uint64_t)side,
                                     .ticks = no_ticks,
@@ -228,14 +228,14 @@ static void open_client(int index, int side, enum connection_kind kind)
     world.clients[index] = end_accept(side, kind, &names);
 }
 
-static void close_clients(void)
+static inline void close_clients(void)
 {
     for (int i = 0; i < CLIENTS; i++)
         if (world.clients[i] != NULL) world.clients[i]->is_closing = true;
     pass(6, 1);
 }
 
-static struct end *find_hop(unsigned skipped)
+static inline struct end *find_hop(unsigned skipped)
 {
     for (struct end *end = world.ends; end < world.ends + ENDS_MAX; end++)
         if (end->number != 0 && end->is_hop && skipped-- == 0) return end;
@@ -248,10 +248,11 @@ static void stop_nodes(void)
     for (int side = 0; side < 2; side++) {
         jobs_drop(&world.jobs[side]);
         node_destroy(world.nodes[side]);
+        memory_disk_destroy(world.disks[side]);
     }
 }
 
-static void start_nodes(const char *own_lines)
+static inline void start_nodes(const char *own_lines)
 {
     log_set_level(LOG_LEVEL_NOTHING);
     world.clock = (struct node_clock){ .now_ms = 100000, .wall_ms = 1700000000000 };
