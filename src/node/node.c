@@ -80,6 +80,7 @@
  * INFO's rates are zero, the cron rides on other turns and asks for one of its own less often. */
 #define CRON_REST_AFTER_MS  2000
 #define CRON_REST_PERIOD_MS 350
+_Static_assert(CRON_REST_PERIOD_MS < PAUSE_MIN_MS, "the sleep of an idle node is no pause");
 
 /* The services. Each function of a row is called in this order: within each phase of a turn
  * (core/service.h), and when the node is created, opened and destroyed. A comment says what the
@@ -418,6 +419,7 @@ void node_turn(struct node *node, struct node_clock clock, const struct node_inp
     node->clock = clock;
     node->effects = effects;
     node->turn++;
+    pauses_on_turn(&node->pauses, clock.now_ms);
     turns_begin(node);
     services_run_phase(node, PHASE_START);
     repl_perform(node);
@@ -473,6 +475,11 @@ time_ms node_deadline(const struct node *node)
     time_ms engine_ms = engine_deadline(node->engine);
     time_ms services_ms = services_deadline(node);
     return MIN(due_ms, MIN(engine_ms, services_ms));
+}
+
+const struct pauses *node_pauses(const struct node *node)
+{
+    return &node->pauses;
 }
 
 bool node_makes_snapshots(const struct node *node)

@@ -8,6 +8,7 @@
 #ifndef EIR_NODE_NODE_H
 #define EIR_NODE_NODE_H
 
+#include "base/pauses.h"
 #include "node/core/shell.h"
 
 /* Opens nodes.conf (locks it) and prepares loading; the data are loaded in slices by the turns
@@ -33,6 +34,8 @@ void node_turn(struct node *node, struct node_clock clock, const struct node_inp
  * ran out meanwhile, until there is a new one. */
 void node_before_send(struct node *node, struct node_clock clock, struct node_effects *effects);
 time_ms node_deadline(const struct node *node);
+/* For the shell's own timeouts; borrowed. */
+const struct pauses *node_pauses(const struct node *node);
 /* True while it has work of its own left (loading, expiry, a long batch): do not wait. */
 bool node_is_busy(const struct node *node);
 /* For a file or for replicas: long work beside the clients. */

@@ -312,7 +312,7 @@ static void drop_all_if_history_changed(struct primary *primary, time_ms now_ms,
 
 /* Why this replica must go by now, or NULL. */
 static const char *follower_fault(struct primary *primary, struct follower *follower,
-                                  time_ms now_ms)
+                                  const struct pauses *pauses, time_ms now_ms)
 {
     const struct primary_options *options = &primary->options;
     uint64_t taken = follower->given - MIN(follower->given, follower->output->size);
@@ -321,10 +321,10 @@ static const char *follower_fault(struct primary *primary, struct follower *foll
         follower->progress_ms = now_ms;
     }
     if (follower->state == FOLLOWER_SENDING &&
-        now_ms - follower->progress_ms >= options->timeout_ms)
+        pauses_running_ms(pauses, follower->progress_ms, now_ms) >= options->timeout_ms)
         return "it has stopped reading the snapshot";
     if (follower->state == FOLLOWER_ONLINE && !follower->is_plain_sync &&
-        now_ms - follower->acked_ms >= options->timeout_ms)
+        pauses_running_ms(pauses, follower->acked_ms, now_ms) >= options->timeout_ms)
         return "it sent no acknowledgement within repl-timeout";
 
     if (!is_over(primary, follower, options->output_soft_bytes)) {
@@ -332,15 +332,17 @@ static const char *follower_fault(struct primary *primary, struct follower *foll
         return NULL;
     }
     if (follower->soft_since_ms < 0) follower->soft_since_ms = now_ms;
-    if (now_ms - follower->soft_since_ms < options->output_soft_ms) return NULL;
+    if (pauses_running_ms(pauses, follower->soft_since_ms, now_ms) < options->output_soft_ms)
+        return NULL;
     return "its output buffer was over the soft limit of client-output-buffer-limit for too long";
 }
 
-static void watch(struct primary *primary, time_ms now_ms, struct repl_effects *effects)
+static void watch(struct primary *primary, const struct pauses *pauses, time_ms now_ms,
+                  struct repl_effects *effects)
 {
     LIST_EACH(&primary->followers, struct follower, follower, in_followers)
     {
-        const char *fault = follower_fault(primary, follower, now_ms);
+        const char *fault = follower_fault(primary, follower, pauses, now_ms);
         if (fault != NULL) {
             dismiss(primary, follower, fault, effects);
         } else if (follower->state == FOLLOWER_WAITING) {
@@ -359,11 +361,12 @@ static time_ms backlog_free_ms(const struct primary *primary)
     return primary->alone_since_ms + primary->options.backlog_ttl_ms;
 }
 
-static void timeout(struct primary *primary, time_ms now_ms, struct repl_effects *effects)
+static void timeout(struct primary *primary, const struct pauses *pauses, time_ms now_ms,
+                    struct repl_effects *effects)
 {
     if (now_ms >= primary->keep_alive_due_ms) {
         primary->keep_alive_due_ms = now_ms + KEEP_ALIVE_PERIOD_MS;
-        watch(primary, now_ms, effects);
+        watch(primary, pauses, now_ms, effects);
     }
     if (now_ms >= primary->ping_due_ms) {
         primary->ping_due_ms = now_ms + primary->options.ping_period_ms;
@@ -387,7 +390,7 @@ void primary_step(struct primary *primary, const struct primary_event *event,
 {
     drop_all_if_history_changed(primary, event->now_ms, effects);
     switch (event->type) {
-    case PRIMARY_TIMEOUT: timeout(primary, event->now_ms, effects); break;
+    case PRIMARY_TIMEOUT: timeout(primary, event->pauses, event->now_ms, effects); break;
     case PRIMARY_FLUSH: flush(primary, event->now_ms, effects); break;
     case PRIMARY_SNAPSHOT_STARTED:
     case PRIMARY_SNAPSHOT_SIZE:

@@ -18,6 +18,7 @@
 #define EIR_REPL_PRIMARY_H
 
 #include "base/database_set.h"
+#include "base/pauses.h"
 #include "repl/backlog.h"
 #include "repl/effects.h"
 
@@ -105,6 +106,7 @@ enum primary_event_type {
 struct primary_event {
     enum primary_event_type type;
     time_ms now_ms; /* monotonic */
+    const struct pauses *pauses; /* TIMEOUT: left out of timeouts; borrowed. NULL: none */
     uint64_t job;
     uint64_t size;
     struct bytes bytes; /* borrowed for this call */

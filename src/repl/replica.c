@@ -98,7 +98,8 @@ struct replica {
     struct resync reload; /* after a snapshot that could not be loaded */
 
     int64_t durable_offset;
-    time_ms due_ms; /* WAITING: next try; afterwards: give the link up */
+    time_ms due_ms; /* WAITING: next try; afterwards: see whether to give the link up */
+    time_ms silent_since_ms;
     time_ms drain_until_ms;
     time_ms beat_ms; /* next ACK, or newline while loading */
     time_ms settling_until_ms;
@@ -262,6 +263,12 @@ static void reject_link(struct replica *replica, const char *why, time_ms now_ms
 
 /* ---- a new link ---- */
 
+static void restart_timeout(struct replica *replica, time_ms now_ms)
+{
+    replica->silent_since_ms = now_ms;
+    replica->due_ms = now_ms + replica->options.timeout_ms;
+}
+
 static void connect(struct replica *replica, time_ms now_ms, struct repl_effects *effects)
 {
     ensure(replica->link == 0);
@@ -269,7 +276,7 @@ static void connect(struct replica *replica, time_ms now_ms, struct repl_effects
     stream_drop(&replica->stream);
     replica_move(replica, REPLICA_CONNECTING);
     replica->link = REPLICA_LINK | ++replica->links_so_far;
-    replica->due_ms = now_ms + replica->options.timeout_ms;
+    restart_timeout(replica, now_ms);
     if (attempt_log_begin(&replica->attempt_log, now_ms))
         repl_emit(effects, EVENT_PRIMARY_CONNECTING, .node = event_primary(replica));
     struct repl_effect *effect = repl_effect_add(effects, REPL_CONNECT);
@@ -460,7 +467,7 @@ static void go_online(struct replica *replica, int db, time_ms now_ms, struct re
     replica->asks_in_full = replica->has_diverged = replica->doubts_libraries = false;
     replica->link_down_ms = 0;
     replica->connected_ms = now_ms;
-    replica->due_ms = now_ms + replica->options.timeout_ms;
+    restart_timeout(replica, now_ms);
     replica->beat_ms = now_ms + replica->options.ack_period_ms;
     say_ack(replica, effects);
     repl_effect_add(effects, REPL_CHANGED);
@@ -695,7 +702,7 @@ static void replica_received(struct replica *replica, struct bytes bytes, time_m
 {
     uint64_t link = replica->link;
     replica->last_io_ms = now_ms;
-    replica->due_ms = now_ms + replica->options.timeout_ms;
+    restart_timeout(replica, now_ms);
     while (bytes.size > 0 && replica->link == link) {
         bool is_stream =
             replica->state == REPLICA_CONNECTED ||
@@ -722,7 +729,7 @@ static void link_up(struct replica *replica, const struct replica_event *event,
     replica->unpacker = unpacker_create(PACKED_STREAM);
     replica_move(replica, REPLICA_HANDSHAKE);
     replica->awaited = 1u << STEP_PING;
-    replica->due_ms = event->now_ms + replica->options.timeout_ms;
+    restart_timeout(replica, event->now_ms);
     say(replica, 1, &ping, effects);
     repl_effect_add(effects, REPL_CHANGED);
 }
@@ -783,7 +790,8 @@ static bool resync_when_due(struct replica *replica, time_ms now_ms, struct repl
     return true;
 }
 
-static void timeout(struct replica *replica, time_ms now_ms, struct repl_effects *effects)
+static void timeout(struct replica *replica, const struct pauses *pauses, time_ms now_ms,
+                    struct repl_effects *effects)
 {
     if (replica->state == REPLICA_IDLE) return;
     drain_timeout(replica, now_ms, effects);
@@ -791,6 +799,9 @@ static void timeout(struct replica *replica, time_ms now_ms, struct repl_effects
         connect_when_due(replica, now_ms, effects);
         return;
     }
+    if (now_ms >= replica->due_ms)
+        replica->due_ms = now_ms + replica->options.timeout_ms -
+                          pauses_running_ms(pauses, replica->silent_since_ms, now_ms);
     if (now_ms >= replica->due_ms) {
         lose_link(replica, "no data received within repl-timeout", now_ms, effects);
         return;
@@ -811,7 +822,7 @@ void replica_step(struct replica *replica, const struct replica_event *event,
 {
     bool is_of_link = event->link != 0 && event->link == replica->link;
     switch (event->type) {
-    case REPLICA_TIMEOUT: timeout(replica, event->now_ms, effects); break;
+    case REPLICA_TIMEOUT: timeout(replica, event->pauses, event->now_ms, effects); break;
     case REPLICA_LINK_UP:
         if (is_of_link) link_up(replica, event, effects);
         break;

@@ -19,6 +19,7 @@
 #define EIR_REPL_REPLICA_H
 
 #include "base/database_set.h"
+#include "base/pauses.h"
 #include "repl/backlog.h"
 #include "repl/effects.h"
 #include "resp/run.h"
@@ -109,6 +110,7 @@ enum replica_event_type {
 struct replica_event {
     enum replica_event_type type;
     time_ms now_ms; /* monotonic */
+    const struct pauses *pauses; /* TIMEOUT: left out of timeouts; borrowed. NULL: none */
     uint64_t link;
     struct output *output; /* borrowed until the link ends */
     struct bytes bytes;    /* borrowed for this call and its effects */

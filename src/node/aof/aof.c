@@ -245,7 +245,8 @@ static bool must_restart(const struct node *node)
     if (node->aof->status.is_broken) return true;
     if (aof_queued(node) / REPLICA_QUEUES < (uint64_t)node->config->aof_queue_limit_bytes)
         return false;
-    return aof_oldest_age_ms(node) >= AGE_LIMIT_MS &&
+    time_ms oldest_ms = node->clock.now_ms - aof_oldest_age_ms(node);
+    return node_waited_ms(node, oldest_ms) >= AGE_LIMIT_MS &&
            (node_is_replica(node) || !node->aof->is_relied_on);
 }
 

@@ -48,7 +48,8 @@ static time_ms waits_since_ms(const struct aof *aof)
 
 bool aof_is_stalled(const struct node *node)
 {
-    return waits_since_ms(node->aof) <= node->clock.now_ms - AOF_TIMEOUT_MS;
+    time_ms since_ms = waits_since_ms(node->aof);
+    return since_ms != TIME_NEVER && node_waited_ms(node, since_ms) >= AOF_TIMEOUT_MS;
 }
 
 /* The text of strerror, for the errors where Valkey prints that. */
@@ -101,5 +102,5 @@ void aof_check_health(struct node *node)
 unsigned aof_alarms(const struct node *node)
 {
     if (node->aof->failure == NULL) return 0;
-    return (unsigned)((node->clock.now_ms - node->aof->failure_since_ms) / AOF_TIMEOUT_MS);
+    return (unsigned)(node_waited_ms(node, node->aof->failure_since_ms) / AOF_TIMEOUT_MS);
 }

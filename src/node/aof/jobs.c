@@ -189,9 +189,15 @@ static bool run_inline(struct node *node, struct aof_job *job)
     job->batch = NULL;
     uint64_t began_ns = node->options.ticks();
     bool is_written = aof_writer_try_append(job->writer, &job->flush);
-    inline_writes_on_inline_append(writes, node->clock.now_ms, node->options.ticks() - began_ns);
+    uint64_t took_ns = node->options.ticks() - began_ns;
+    inline_writes_on_inline_append(writes, node->clock.now_ms, took_ns);
     node_mark(node, "AOF write");
-    if (!is_written) return false;
+    if (!is_written) {
+        /* A turn that hangs here is a pause for all others, but the disk has had that time. */
+        time_ms took_ms = (time_ms)(took_ns / 1000000);
+        if (took_ms > PAUSE_MIN_MS) node->aof->moved_ms -= took_ms;
+        return false;
+    }
     node->aof->inline_count++;
     job->status = aof_writer_status(job->writer);
     node_job_ran(node, &job->work);

@@ -70,7 +70,7 @@ static void aof_reload_turn(struct node *node)
     enum aof_flushing flushing = aof_flush(node);
     bool is_ready =
         flushing == AOF_FLUSHED && node->aof->jobs == 0 && node_keyspace_is_consistent(node);
-    bool is_late = node->clock.now_ms - pending->asked_ms >= AOF_TIMEOUT_MS;
+    bool is_late = node_waited_ms(node, pending->asked_ms) >= AOF_TIMEOUT_MS;
     if (!is_ready && !is_late && flushing != AOF_FLUSH_FAILED) return;
 
     struct session *session = engine_session_find(node->engine, pending->session_id);

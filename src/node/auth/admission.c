@@ -36,7 +36,8 @@ struct link_admission {
     bool has_begun; /* a round, or the check of its address */
     bool is_checked;
     connection_number checks; /* the accepted link that this one was opened to check; else 0 */
-    time_ms created_ms, due_ms;
+    time_ms created_ms;
+    time_ms held_ms; /* from then on it has only HOLD_MS; 0: it has all of SECRET_ROUND_MS */
 };
 
 static struct admission *admission_of(const struct node *node)
@@ -56,7 +57,6 @@ static struct link_admission *state_of(const struct node *node, struct link *lin
     link->admission->round.proof =
         (struct auth){ .kind = AUTH_BY_KEY, .is_caller = is_outbound(link) };
     link->admission->created_ms = node->clock.now_ms;
-    link->admission->due_ms = node->clock.now_ms + SECRET_ROUND_MS;
     return link->admission;
 }
 
@@ -98,7 +98,13 @@ static void record_key(struct node *node, struct link *link)
 
 static void shorten_hold(const struct node *node, struct link_admission *state)
 {
-    state->due_ms = MIN(state->created_ms + SECRET_ROUND_MS, node->clock.now_ms + HOLD_MS);
+    state->held_ms = node->clock.now_ms;
+}
+
+static bool is_overdue(const struct node *node, const struct link_admission *state)
+{
+    if (state->held_ms != 0 && node_waited_ms(node, state->held_ms) >= HOLD_MS) return true;
+    return node_waited_ms(node, state->created_ms) >= SECRET_ROUND_MS;
 }
 
 void admission_receive(struct node *node, struct link *link, struct bytes message)
@@ -248,7 +254,7 @@ bool admission_review(struct node *node, struct link *link)
     if (state->checks != 0) return review_check(node, link);
     record_key(node, link);
     try_to_admit(node, link);
-    if (link->is_admitted || node->clock.now_ms < state->due_ms) return true;
+    if (link->is_admitted || !is_overdue(node, state)) return true;
     warn(node, link);
     return false;
 }
@@ -258,7 +264,7 @@ bool admission_review(struct node *node, struct link *link)
 static void restart_clock(const struct node *node, struct link_admission *state)
 {
     state->created_ms = node->clock.now_ms;
-    state->due_ms = node->clock.now_ms + SECRET_ROUND_MS;
+    state->held_ms = 0;
 }
 
 static void suspend(const struct node *node, struct link *link)

@@ -84,12 +84,13 @@ bool secret_check_link(struct node *node, struct link *link)
         auth_begin(&secret->proof, &node->secret->authenticator, &out);
         secret_send(node, link, &out);
         secret->version = node->secret->version;
-        secret->due_ms = node->clock.now_ms + SECRET_ROUND_MS;
+        secret->awaited_ms = node->clock.now_ms;
     }
-    if (is_blocked && secret->due_ms == 0) secret->due_ms = node->clock.now_ms + SECRET_ROUND_MS;
+    if (is_blocked && secret->awaited_ms == 0) secret->awaited_ms = node->clock.now_ms;
     /* A peer that knows only a withdrawn secret must not stay authenticated by not answering. */
-    if (secret->due_ms == 0 || node->clock.now_ms < secret->due_ms) return true;
-    secret->due_ms = 0;
+    if (secret->awaited_ms == 0 || node_waited_ms(node, secret->awaited_ms) < SECRET_ROUND_MS)
+        return true;
+    secret->awaited_ms = 0;
     secret->proof.is_proved = false;
     return handle_failed_round(node, link, "it does not answer the challenge");
 }
@@ -134,7 +135,7 @@ bool secret_receive(struct node *node, struct link *link, struct bytes message)
     enum auth_result result =
         auth_receive(&secret->proof, &node->secret->authenticator, message, &out);
     secret_send(node, link, &out);
-    if (result != AUTH_CONTINUES) secret->due_ms = 0;
+    if (result != AUTH_CONTINUES) secret->awaited_ms = 0;
     if (result == AUTH_WRONG)
         return handle_failed_round(node, link, "its response to the challenge is wrong");
     if (result == AUTH_REFUSED)
@@ -183,7 +184,7 @@ size_t secret_count_unproved(const struct node *node)
         if (!node_link_is_open_bus(link) || link->is_for_heartbeats) continue;
         /* A link that is authenticating again counts too: between the steps of a secret rotation,
          * the operator waits for this count to reach 0. */
-        count += !is_proved(link) || link->secret->due_ms != 0 ||
+        count += !is_proved(link) || link->secret->awaited_ms != 0 ||
                  link->secret->version != node->secret->version;
     }
     return count;
@@ -206,7 +207,7 @@ bool secret_is_proving(const struct node *node, const struct link *link)
     const struct link_secret *secret = link->secret;
     if (secret != NULL && secret->password.proof.phase != AUTH_IDLE) return true;
     if (node->secret->authenticator.count == 0 || !link->takes_logins) return false;
-    return secret == NULL || secret->version != node->secret->version || secret->due_ms != 0;
+    return secret == NULL || secret->version != node->secret->version || secret->awaited_ms != 0;
 }
 
 void secret_prove_password(struct node *node, struct link *link, enum auth_kind kind)

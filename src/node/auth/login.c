@@ -71,7 +71,7 @@ bool login_prepare(struct node *node, struct login *login, const struct node_id 
         return true;
     if (node->secret->authenticator.count == 0 && node->config->requirepass.size == 0) return true;
     if (login->since_ms == 0) login->since_ms = node->clock.now_ms;
-    time_ms waited_ms = node->clock.now_ms - login->since_ms;
+    time_ms waited_ms = node_waited_ms(node, login->since_ms);
     struct link *link = link_to(node, peer);
     if (link == NULL) return waited_ms >= LINK_TIMEOUT_MS;
     /* An earlier release lets a connection with a ticket replicate, but not import slots. */

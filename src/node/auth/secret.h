@@ -35,7 +35,7 @@ struct link_secret {
     struct auth proof;
     bool was_asked;      /* a message of a round for the secret has come */
     uint64_t version;    /* of the values for which the last round began */
-    time_ms due_ms;      /* a round must succeed by then; 0: none is awaited */
+    time_ms awaited_ms;  /* since when a round has been awaited; 0: none is */
     struct buffer early; /* received messages that wait for authentication */
     struct buffer late;  /* messages to send that wait for it */
     struct password_round password, primaryauth;

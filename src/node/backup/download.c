@@ -278,8 +278,8 @@ static void downloads_turn(struct node *node)
             answer(node, download, &session->writer);
             session_has_output(node->engine, session);
             session_unblock(node->engine, session);
-        } else if (!download->is_awaited && (node->clock.now_ms - download->read_ms) / 1000 >=
-                                                node->config->repl_timeout_s) {
+        } else if (!download->is_awaited &&
+                   node_waited_ms(node, download->read_ms) / 1000 >= node->config->repl_timeout_s) {
             download_fail(node, download, "its client has read nothing for repl-timeout");
         }
     }

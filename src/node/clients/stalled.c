@@ -62,7 +62,7 @@ static void close_stalled(struct node *node, struct link *link, size_t all)
     (void)snprintf(cause, sizeof(cause),
                    "it has not read its replies for %lld s; %zu bytes were queued for it and %zu "
                    "for all clients, more than the limit of %zu",
-                   (long long)(node->clock.now_ms - link->stalled_since_ms) / 1000,
+                   (long long)node_waited_ms(node, link->stalled_since_ms) / 1000,
                    link->memory_counted, all, bound_of(node));
     node_emit(node, EVENT_CLIENT_STALLED, .count = (int64_t)session->id, .cause = cause,
               .name = bytes_text(session->address), .quote = bytes_text(session->name));
@@ -86,7 +86,7 @@ void stalled_close_over_bound(struct node *node)
         {
             if (all <= bound) return;
             stalled_note_progress(node, link);
-            if (node->clock.now_ms - link->stalled_since_ms < STALLED_MS) continue;
+            if (node_waited_ms(node, link->stalled_since_ms) < STALLED_MS) continue;
             if (link->session->close == SESSION_CLOSES_NOW) continue;
             close_stalled(node, link, all);
             all -= MIN(all, link->memory_counted);

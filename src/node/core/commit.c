@@ -602,8 +602,11 @@ static bool is_overdue(const struct node *node, const struct uncommitted_reply *
     const struct commit *commit = node->commit;
     if (reply->write <= commit->last_lost_write) return true;
     /* If the disk had been failing for the whole timeout already, the client is told at once. */
-    if (commit->failed_since_ms <= reply->since_ms - AOF_TIMEOUT_MS) return true;
-    return node->clock.now_ms - reply->since_ms >= AOF_TIMEOUT_MS;
+    if (commit->failed_since_ms != TIME_NEVER &&
+        pauses_running_ms(&node->pauses, commit->failed_since_ms, reply->since_ms) >=
+            AOF_TIMEOUT_MS)
+        return true;
+    return node_waited_ms(node, reply->since_ms) >= AOF_TIMEOUT_MS;
 }
 
 /* The link's first uncommitted reply, if it has this dependency and can be replaced now. The output
@@ -649,7 +652,7 @@ static enum verdict judge_barrier(struct node *node, struct link *link)
 {
     struct session *session = link->session;
     const struct uncommitted_reply *reply = find_replaceable(node, link, DEPENDS_ON_BARRIER);
-    bool is_late = reply != NULL && node->clock.now_ms - reply->since_ms >= BARRIER_TIMEOUT_MS;
+    bool is_late = reply != NULL && node_waited_ms(node, reply->since_ms) >= BARRIER_TIMEOUT_MS;
     if (is_late || (reply != NULL && reply->barrier == BARRIER_LOST))
         fail_unconfirmed(node, session, DEPENDS_ON_BARRIER, error_unconfirmed);
     else if (reply != NULL && reply->barrier == BARRIER_EXPIRED)

@@ -256,10 +256,20 @@ void permit_resume(struct node *node, enum wait_reason reason)
     services_role_changed(node);
 }
 
+/* A link outlasts a pause of this node, but the data have aged in real time. */
+static bool has_stale_data(const struct node *node)
+{
+    struct replica_view view;
+    replica_look(node->replica, &view);
+    if (view.state != REPLICA_CONNECTED) return view.state != REPLICA_IDLE;
+    return node->clock.now_ms - view.last_io_ms >= node->config->repl_timeout_s * 1000;
+}
+
 void permit_refresh_cheap(struct node *node)
 {
     struct permit *permit = engine_permit(node->engine);
     permit->lacks_replicas = !primary_may_write(node->primary, node->clock.now_ms);
+    permit->is_stale = !node->config->replica_serve_stale_data && has_stale_data(node);
     note_lease_refusal(node, permit);
     if (node->config->cluster_slot_stats_enabled)
         engine_count_slots_for(node->engine, primary_count_online(node->primary));
@@ -292,8 +302,6 @@ void permit_refresh(struct node *node)
     bool is_copy = node->cluster != NULL && config->synchronous.copies > 0;
     permit->is_replica_read_only = config->replica_read_only || follows_source(node) || is_copy;
     permit->follows_source = follows_source(node);
-    permit->is_stale =
-        permit->is_replica && view.state != REPLICA_CONNECTED && !config->replica_serve_stale_data;
     if (node->cluster != NULL) {
         cluster_refresh(node, permit);
         permit_refresh_cluster(node);

@@ -11,6 +11,18 @@ struct engine_clock node_engine_clock(const struct node *node)
                                   .rest_us = node->clock.rest_us };
 }
 
+time_ms node_waited_ms(const struct node *node, time_ms since_ms)
+{
+    return pauses_running_ms(&node->pauses, since_ms, node->clock.now_ms);
+}
+
+time_ms node_wait_ends_ms(const struct node *node, time_ms since_ms, time_ms timeout_ms)
+{
+    /* Not by the node's clock, which may be in a pause that the next turn will leave out. */
+    time_ms turn_ms = MAX(node->pauses.turn_ms, since_ms);
+    return turn_ms + timeout_ms - pauses_running_ms(&node->pauses, since_ms, turn_ms);
+}
+
 bool node_is_replica(const struct node *node)
 {
     return !replica_is_idle(node->replica);

@@ -7,6 +7,7 @@
 #ifndef EIR_NODE_CORE_STATE_H
 #define EIR_NODE_CORE_STATE_H
 
+#include "base/pauses.h"
 #include "base/prng.h"
 #include "engine/call.h"
 #include "node/clients/clients.h"
@@ -60,6 +61,7 @@ struct node {
     struct clients clients;
     struct traffic traffic;
     struct turns turns;
+    struct pauses pauses;
 
     /* The other parts. Where no header is named, it has the part's name. */
     struct aof *aof;
@@ -122,6 +124,11 @@ static inline struct node *node_of(const struct call *call)
 }
 
 struct engine_clock node_engine_clock(const struct node *node);
+/* The time since then in which this node ran: what a timeout counts that blames a peer, a client or
+ * the disk. Leases, ages of data and timeouts that a client has asked for count real time. */
+time_ms node_waited_ms(const struct node *node, time_ms since_ms);
+/* When node_waited_ms reaches `timeout_ms`, unless there is another pause. */
+time_ms node_wait_ends_ms(const struct node *node, time_ms since_ms, time_ms timeout_ms);
 bool node_is_replica(const struct node *node);
 bool node_is_loading(const struct node *node);
 /* Whether the current shutdown ends with a snapshot. */

@@ -27,7 +27,7 @@ static bool may_give_up(struct node *node, struct ask_barrier *barrier)
 {
     struct cluster_status status;
     cluster_status(node->cluster, &status);
-    if (node->clock.now_ms - barrier->raised_ms < REPLICA_ACK_TIMEOUT_MS) {
+    if (node_waited_ms(node, barrier->raised_ms) < REPLICA_ACK_TIMEOUT_MS) {
         barrier->lease_until_ms = status.lease_until_ms;
         return false;
     }

@@ -347,7 +347,7 @@ static void pause_or_throttle(struct node *node, struct slot_job *job, const str
     lock_slots(node, job, waits ? SLOT_THROTTLED : SLOT_UNLOCKED);
     int64_t limit = node->config->client_output_buffer_limit.of[CONFIG_CLIENT_REPLICA].hard_bytes;
     if (limit > 0 && stream->changes.size > (uint64_t)limit &&
-        node->clock.now_ms - export->throttle.progress_ms > STOPPED_MS)
+        node_waited_ms(node, export->throttle.progress_ms) > STOPPED_MS)
         slot_job_decide(job, END_MEMORY,
                         "The target has stopped reading, and the %zu bytes of changes queued for "
                         "it exceed the client-output-buffer-limit of replicas",
@@ -396,8 +396,8 @@ static bool is_target_silent(const struct node *node, const struct slot_job *job
     if (job->state != EXPORT_PAUSED || !job->export->is_eir) return false;
     struct lease_view lease;
     cluster_lease_view(node->cluster, &lease);
-    time_ms ack_due_ms = MAX(job->heard_ms, job->changed_ms) + SLOT_JOB_ACK_MS;
-    return lease.silence_ms > 0 && node->clock.now_ms - ack_due_ms > lease.silence_ms;
+    time_ms silent_ms = node_waited_ms(node, MAX(job->heard_ms, job->changed_ms));
+    return lease.silence_ms > 0 && silent_ms - SLOT_JOB_ACK_MS > lease.silence_ms;
 }
 
 static void check_outcome(struct node *node, struct slot_job *job, const struct link *link)
@@ -428,7 +428,7 @@ static void check_outcome(struct node *node, struct slot_job *job, const struct 
             job, END_CONNECTION,
             "Connection lost to target. Check CLUSTER GETSLOTMIGRATIONS on the target node "
             "for more information.");
-    else if (now_ms - job->heard_ms > config->repl_timeout_s * 1000)
+    else if (node_waited_ms(node, job->heard_ms) > config->repl_timeout_s * 1000)
         fail_unless_granted(job, END_TIMEOUT, "Timed out after too long with no interaction");
     else if (job->state == EXPORT_PAUSED &&
              now_ms - job->changed_ms >= 2 * config->cluster_manual_failover_timeout_ms)

@@ -130,14 +130,14 @@ static bool copies_are_ready(struct node *node, struct slot_job *job)
      * cut. */
     if (!commit_is_synced_by_policy(node, import->offset)) return false;
     const struct node_id *late = commit_find_lagging_successor(node, import->offset);
-    if (late != NULL && node->clock.now_ms - job->changed_ms >= replicas_awaited_ms(node, job))
+    if (late != NULL && node_waited_ms(node, job->changed_ms) >= replicas_awaited_ms(node, job))
         slot_job_decide(job, END_REFUSED,
                         "Replica %.40s of the target has not acknowledged the imported keys, and "
                         "could be elected without them. Try again when it is in sync",
                         late->hex);
     if (late != NULL) return false;
     if (commit_is_in_sync(node, import->offset)) return true;
-    if (node->clock.now_ms - job->changed_ms >= replicas_awaited_ms(node, job))
+    if (node_waited_ms(node, job->changed_ms) >= replicas_awaited_ms(node, job))
         slot_job_decide(job, END_REFUSED,
                         "Fewer in-sync copies of the target than cluster-sync-copies have "
                         "acknowledged the imported keys");
@@ -376,7 +376,7 @@ static void check_outcome(struct node *node, struct slot_job *job, const struct 
         slot_job_decide(job, END_CONNECTION,
                         "Connection lost to source. Check CLUSTER GETSLOTMIGRATIONS on the source "
                         "node for more information.");
-    else if (node->clock.now_ms - job->heard_ms > node->config->repl_timeout_s * 1000)
+    else if (node_waited_ms(node, job->heard_ms) > node->config->repl_timeout_s * 1000)
         slot_job_decide(job, END_TIMEOUT, "Timed out after too long with no interaction");
     slot_handover_check_group(node, job);
 }

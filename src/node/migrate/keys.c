@@ -450,7 +450,7 @@ static void check_progress(struct node *node, struct key_migration *migration)
         migration->unsent = link->output.size;
         migration->moved_ms = node->clock.now_ms;
     }
-    if (link == NULL || node->clock.now_ms - migration->moved_ms >= migration->timeout_ms)
+    if (link == NULL || node_waited_ms(node, migration->moved_ms) >= migration->timeout_ms)
         abort_migration(node, migration);
 }
 
@@ -503,7 +503,8 @@ time_ms key_migrations_deadline(const struct node *node)
         /* The timeout counts from the last byte sent, and only a turn can observe that progress. */
         const struct link *link = node_link_find(node, migration->route->connection);
         if (link != NULL && link->output.size != migration->unsent) return node->clock.now_ms + 1;
-        due_ms = MIN(due_ms, migration->moved_ms + migration->timeout_ms);
+        time_ms late_ms = node_wait_ends_ms(node, migration->moved_ms, migration->timeout_ms);
+        due_ms = MIN(due_ms, late_ms);
     }
     return due_ms;
 }

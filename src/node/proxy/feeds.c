@@ -131,8 +131,7 @@ static void feed_ended(struct node *node, struct proxy_hop *feed, enum hop_end e
     bool was_open = feed->phase == HOP_OPEN;
     if (end == HOP_IN_DOUBT && peer->slot_count > 0) close_subscribers(node, why);
     /* It has stopped in order, and this node will soon hear of its successor. */
-    if (end == HOP_NOT_RUN && was_open)
-        peer->feed_excused_ms = node->clock.now_ms + proxy_timeout_ms(node);
+    if (end == HOP_NOT_RUN && was_open) peer->feed_stopped_ms = node->clock.now_ms;
     bool is_urgent = was_open || peer->slot_count > 0 || !feed->link->is_up;
     peer->feed_retry_ms = node->clock.now_ms + (is_urgent ? RETRY_MS : RETRY_REFUSED_MS);
     peer->feed = NULL;
@@ -184,7 +183,8 @@ static const struct proxy_peer *find_lagging(const struct node *node, uint64_t n
     for (size_t i = 0; i < proxy->peer_count; i++) {
         const struct proxy_peer *peer = proxy->peers[i];
         if (peer->slot_count == 0 || peer->is_failed || peer->feed_synced >= number) continue;
-        if (peer->feed_synced > 0 || node->clock.now_ms >= peer->feed_excused_ms) return peer;
+        if (peer->feed_synced > 0 || peer->feed_stopped_ms == 0) return peer;
+        if (node_waited_ms(node, peer->feed_stopped_ms) >= proxy_timeout_ms(node)) return peer;
     }
     return NULL;
 }

@@ -259,7 +259,7 @@ static void repeat_fanout(struct node *node, struct proxy_client *client)
 static bool awaits_key(struct node *node, struct proxy_peer *peer, const struct part *part)
 {
     return part->slot == PART_NO_SLOT && peer != NULL && peer->why_not == NULL &&
-           node->clock.now_ms - part->request->since_ms < proxy_timeout_ms(node) / 2 &&
+           node_waited_ms(node, part->request->since_ms) < proxy_timeout_ms(node) / 2 &&
            relay_find_key(node, &peer->id, &peer->asked_ms) == NULL;
 }
 
@@ -484,7 +484,7 @@ static void expire(struct node *node, struct proxy_client *client)
 {
     const struct pipeline *pipeline = &client->pipeline;
     if (pipeline->stalled_ms == 0 || pipeline->is_broken) return;
-    if (node->clock.now_ms - pipeline->stalled_ms < proxy_timeout_ms(node)) return;
+    if (node_waited_ms(node, pipeline->stalled_ms) < proxy_timeout_ms(node)) return;
     drop_overdue_hops(node, client);
     if (pipeline->must_resend && pipeline->sent_count == 0) fail_waiting(node, client);
 }
@@ -535,7 +535,7 @@ static time_ms next_timer_ms(const struct node *node, const struct proxy_client 
 {
     const struct pipeline *pipeline = &client->pipeline;
     if (pipeline->stalled_ms == 0 || pipeline->is_broken) return TIME_NEVER;
-    time_ms expiry_ms = pipeline->stalled_ms + proxy_timeout_ms(node);
+    time_ms expiry_ms = node_wait_ends_ms(node, pipeline->stalled_ms, proxy_timeout_ms(node));
     if (pipeline->must_resend && pipeline->sent_count == 0 && !list_link_is_in(&client->in_queue))
         return MIN(pipeline->resend_ms, expiry_ms);
     return node->clock.now_ms < expiry_ms ? expiry_ms : TIME_NEVER;

@@ -188,7 +188,7 @@ void proxy_hops_drop_overdue(struct node *node)
 {
     LIST_EACH(&node->proxy->opening, struct proxy_hop, hop, in_proxy)
     {
-        if (node->clock.now_ms - hop->active_ms < proxy_timeout_ms(node)) return;
+        if (node_waited_ms(node, hop->active_ms) < proxy_timeout_ms(node)) return;
         fail_attempt(node, hop, BYTES("the primary does not answer on its client port"));
     }
 }
@@ -201,7 +201,7 @@ bool proxy_hops_close_idle(struct node *node, size_t look_count, time_ms idle_ms
         list_remove(&hop->in_proxy);
         list_append(open, &hop->in_proxy);
         bool is_used = hop->client == NULL || hop->is_watching || !list_is_empty(&hop->sent);
-        if (is_used || node->clock.now_ms - hop->active_ms < idle_ms) continue;
+        if (is_used || node_waited_ms(node, hop->active_ms) < idle_ms) continue;
         end_hop(node, hop, HOP_NOT_RUN, "the hop was idle");
         return true;
     }

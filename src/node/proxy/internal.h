@@ -56,7 +56,7 @@ struct proxy_peer {
     struct proxy_hop *feed; /* NULL: none */
     uint64_t feed_synced;   /* it has the subscriptions up to this number; 0: not yet */
     time_ms feed_retry_ms;
-    time_ms feed_excused_ms; /* until then it is known to have no events */
+    time_ms feed_stopped_ms; /* for proxy-timeout from then it has no events; 0: never */
 };
 
 enum hop_end {

@@ -167,7 +167,7 @@ static void drop_stale_hops(struct node *node, struct proxy_peer *peer)
 {
     LIST_EACH(&peer->hops, struct proxy_hop, hop, in_peer)
     {
-        time_ms silent_ms = node->clock.now_ms - MAX(hop->active_ms, peer->emptied_ms);
+        time_ms silent_ms = node_waited_ms(node, MAX(hop->active_ms, peer->emptied_ms));
         if (hop->incarnation == 0) hop->incarnation = peer->incarnation;
         /* A host that reboots quickly is never marked, and has closed nothing. */
         if (hop->incarnation != peer->incarnation)
@@ -188,7 +188,8 @@ static void review_peer(struct node *node, struct proxy_peer *peer, size_t index
     bool is_suspected = view.flags & NODE_PFAIL;
     if (!is_suspected || peer->suspected_ms == 0) peer->suspected_ms = is_suspected ? now_ms : 0;
     /* The others may still reach a primary that only this node suspects. */
-    bool is_awaited = peer->slot_count > 0 && now_ms - peer->suspected_ms < proxy_timeout_ms(node);
+    bool is_awaited =
+        peer->slot_count > 0 && node_waited_ms(node, peer->suspected_ms) < proxy_timeout_ms(node);
     peer->is_failed = view.flags & NODE_FAIL || (is_suspected && !is_awaited);
     bool has_restarted = view.incarnation != 0 && view.incarnation != peer->incarnation;
     if (has_restarted) peer->incarnation = view.incarnation;

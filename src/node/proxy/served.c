@@ -396,7 +396,7 @@ static bool is_idle(const struct node *node, const struct session *session)
     if (session->output.size > 0 || session->input.size > 0 || session->flags & SESSION_MULTI)
         return false;
     return session->command_count > 0 ||
-           node->clock.now_ms - session->created_ms >= FIRST_REQUEST_MS;
+           node_waited_ms(node, session->created_ms) >= FIRST_REQUEST_MS;
 }
 
 bool served_close_idle(struct node *node, size_t look_count)

@@ -68,7 +68,7 @@ static void relay_received(struct node *node, struct link *link, struct bytes by
 
 static bool has_waited(const struct node *node, const struct relayed *relayed, time_ms duration_ms)
 {
-    return node->clock.now_ms - relayed->since_ms >= duration_ms;
+    return node_waited_ms(node, relayed->since_ms) >= duration_ms;
 }
 
 /* `echo SET a 1 | nc ...` closes its side at once, and waits for the reply. A client that closes
@@ -83,7 +83,7 @@ static void relay_ended(struct node *node, struct link *link)
     else if (relayed->state == RELAYED_DRAINING || relayed->state == RELAYED_CLOSING)
         return;
     else if (relayed->state >= RELAYED_ARRIVING || relayed->early.size == 0 ||
-             has_waited(node, relayed, HALF_CLOSE_MS))
+             node->clock.now_ms - relayed->since_ms >= HALF_CLOSE_MS)
         relayed_close(node, relayed);
 }
 

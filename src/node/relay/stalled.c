@@ -14,13 +14,13 @@ static bool is_stalled(struct node *node, struct relayed *relayed, const struct 
 {
     if (link->output.size != relayed->unsent) relayed->progress_ms = node->clock.now_ms;
     relayed->unsent = link->output.size;
-    return node->clock.now_ms - relayed->progress_ms >= STALLED_MS;
+    return node_waited_ms(node, relayed->progress_ms) >= STALLED_MS;
 }
 
 static void probe_if_due(struct node *node, struct relayed *relayed)
 {
     struct relay *relay = node->relay;
-    time_ms waited_ms = node->clock.now_ms - relayed->probed_ms;
+    time_ms waited_ms = node_waited_ms(node, relayed->probed_ms);
     if (waited_ms >= RELAY_WAIT_MS) relayed_drop_probe(node, relayed);
     if (waited_ms < STALLED_MS || relay->probe_count == PROBES_MAX) return;
     ptrdiff_t index = cluster_peer_find(node->cluster, &relayed->primary);

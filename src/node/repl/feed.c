@@ -150,7 +150,9 @@ void feed_facts(struct node *node)
 
 static void feed_step(struct node *node, enum primary_event_type type)
 {
-    struct primary_event event = { .type = type, .now_ms = node->clock.now_ms };
+    struct primary_event event = { .type = type,
+                                   .now_ms = node->clock.now_ms,
+                                   .pauses = &node->pauses };
     primary_step(node->primary, &event, node->repl_effects);
 }
 

@@ -287,6 +287,7 @@ void follow_timer(struct node *node)
     if (node->follow->has_pending_aux) return; /* they are older than the stream */
     if (replica_deadline(node->replica) > node->clock.now_ms) return;
     struct replica_event event = follow_event(node, REPLICA_TIMEOUT);
+    event.pauses = &node->pauses;
     follow_step(node, &event);
 }
 

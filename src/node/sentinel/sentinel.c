@@ -295,7 +295,7 @@ static void sentinel_cron(struct node *node)
     time_ms idle_ms = node->config->timeout_s * 1000;
     LIST_EACH(&service_of(node)->connections, struct connection, connection, all)
     {
-        time_ms silent_ms = node->clock.now_ms - connection->heard_ms;
+        time_ms silent_ms = node_waited_ms(node, connection->heard_ms);
         bool may_close = connection->client.subscription_count == 0;
         bool is_idle = !connection->link->is_closing && !list_link_is_in(&connection->queue);
         if (connection->link->is_closing && silent_ms > CLOSING_MS)

@@ -114,6 +114,17 @@ TEST(a_slow_disk_holds_up_the_loop_once)
     ck_assert(writes_inline());
 }
 
+/* The worker's retry hangs too, and gets no ten seconds of its own. */
+TEST(an_append_that_hangs_on_the_loop_counts_against_the_disk)
+{
+    append_ns = (uint64_t)11000 * 1000000;
+    memory_disk_fail(disk, MEMORY_DISK_APPEND, 1, ERR_IO);
+    shell_say(&shell, WRITER, "SET key value\r\n");
+    memory_disk_set_stalled(disk, true);
+    shell.now_ms += 11000;
+    ck_assert_ptr_nonnull(strstr(shell_ask(&shell, OPERATOR, "SET key value\r\n"), "MISCONF"));
+}
+
 TEST(a_large_batch_goes_to_the_worker)
 {
     static char command[100000];

@@ -1,0 +1,118 @@
+/* The machine of two nodes freezes at each step of an exchange between them, for longer than any
+ * timeout but cluster-node-timeout. The exchange must end as it does without the pause. This finds
+ * timeouts that count a pause, without a list of them. */
+#include "fuzz/two_nodes.h"
+#include "lib/unit.h"
+#include "node/migrate/migrate.h"
+
+#define FROZEN_MS 120000
+#define STEP_MS   40 /* so that the cron of each node runs during the exchange, too */
+#define STEPS     24
+
+#define SECRET   "cluster-secret 0123456789abcdef0123456789abcdef\nprotected-mode no\n"
+#define MEET     "CLUSTER MEET 127.0.0.1 7001\r\n"
+#define ALL      "CLUSTER ADDSLOTSRANGE 0 16383\r\n"
+#define PASSWORD "requirepass word\n"
+#define AUTH     "AUTH word\r\n"
+
+static void check_node(const struct node *node)
+{
+    (void)node;
+}
+
+/* Node 0 has all slots. On the client port, the id of the other node ends the request. */
+static const struct exchange {
+    const char *name, *options, *setup;
+    int side;
+    enum connection_kind kind;
+    const char *request;
+    int holder; /* the node that has the key in the end */
+} exchanges[] = {
+    { "proxy", SECRET "cluster-consensus yes\nproxy-port 6379", ALL MEET, 1, CONNECTION_PROXIED,
+      "SET a 1", 0 },
+    { "relay", SECRET "cluster-client-mode standalone", ALL MEET, 1, CONNECTION_RELAYED, "SET a 1",
+      0 },
+    { "slot migration", SECRET PASSWORD, AUTH ALL MEET "SET a 1\r\n", 0, CONNECTION_CLIENT,
+      AUTH "CLUSTER MIGRATESLOTS SLOTSRANGE 15495 15495 NODE ", 1 },
+    { "full sync", SECRET PASSWORD "repl-diskless-sync-delay 0", AUTH ALL MEET "SET a 1\r\n", 1,
+      CONNECTION_CLIENT, AUTH "CLUSTER REPLICATE ", 1 },
+};
+
+static void start(const struct exchange *exchange)
+{
+    memset(&world, 0, sizeof(world));
+    log_set_level(LOG_LEVEL_NOTHING);
+    world.clock = (struct node_clock){ .now_ms = 100000, .wall_ms = 1700000000000 };
+    start_node(0, exchange->options);
+    start_node(1, exchange->options);
+    pass(10, 10);
+    open_client(0, 0, CONNECTION_CLIENT);
+    buffer_append_text(&world.clients[0]->inbox, exchange->setup);
+    pass(300, 100);
+}
+
+static void stop(void)
+{
+    for (struct end *end = world.ends; end < world.ends + ENDS_MAX; end++)
+        if (end->number != 0) end_destroy(end);
+    stop_nodes();
+}
+
+static unsigned count_open(void)
+{
+    unsigned count = 0;
+    for (const struct end *end = world.ends; end < world.ends + ENDS_MAX; end++)
+        count += end->number != 0 && !end->is_closing;
+    return count;
+}
+
+/* The first turn has no input, as when a signal has interrupted the loop's wait. Returns how many
+ * connections the nodes close in it. */
+static unsigned freeze(void)
+{
+    unsigned open_count = count_open();
+    world.clock.now_ms += FROZEN_MS;
+    world.clock.wall_ms += FROZEN_MS;
+    for (int side = 0; side < 2; side++) {
+        struct node_effects effects;
+        node_effects_init(&effects);
+        node_turn(world.nodes[side], world.clock, NULL, 0, &effects);
+        jobs_gather(&world.jobs[side], &effects);
+        for (size_t i = 0; i < effects.count; i++) perform(side, &effects.items[i]);
+        node_effects_fini(&effects);
+    }
+    return open_count - MIN(open_count, count_open());
+}
+
+/* A handover blocks writers, so it is given up by real time. */
+static bool is_handing_over(void)
+{
+    LIST_EACH(&world.nodes[0]->migrations->jobs.exports, struct slot_job, job, running_link)
+    {
+        if (job->state >= EXPORT_PAUSED) return true;
+    }
+    return false;
+}
+
+TEST_LOOP(an_exchange_between_nodes_outlasts_a_pause_at_any_step, 0, (int)COUNT_OF(exchanges))
+{
+    const struct exchange *exchange = &exchanges[_i];
+    for (int frozen_at = 0; frozen_at < STEPS; frozen_at++) {
+        start(exchange);
+        open_client(1, exchange->side, exchange->kind);
+        struct buffer *inbox = &world.clients[1]->inbox;
+        buffer_append_text(inbox, exchange->request);
+        if (exchange->kind == CONNECTION_CLIENT)
+            buffer_append_text(inbox, world.nodes[!exchange->side]->node_id);
+        buffer_append_text(inbox, "\r\n");
+        pass(frozen_at, STEP_MS);
+        while (is_handing_over()) pass(1, STEP_MS);
+        unsigned closed_count = freeze();
+        pass(STEPS, STEP_MS);
+        ck_assert_msg(keyspace_count(world.nodes[exchange->holder]->keyspace, 0) == 1,
+                      "%s fails after a pause at step %d", exchange->name, frozen_at);
+        ck_assert_msg(closed_count == 0, "%s: a pause at step %d closes a connection",
+                      exchange->name, frozen_at);
+        stop();
+    }
+}
