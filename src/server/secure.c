@@ -294,7 +294,9 @@ void secure_end_overdue(struct server *server)
 {
     LIST_EACH(&server->encryption.handshakes, struct handshake, handshake, in_list)
     {
-        if (server->clock.now_ms - handshake->begun_ms < HANDSHAKE_MS) return;
+        time_ms waited_ms =
+            pauses_running_ms(node_pauses(server->node), handshake->begun_ms, server->clock.now_ms);
+        if (waited_ms < HANDSHAKE_MS) return;
         fail(server, connection_find(server, handshake->number), "the handshake timed out");
     }
 }

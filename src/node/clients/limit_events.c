@@ -55,7 +55,7 @@ static void watch_aof(struct node *node, struct limit_events *watches)
     uint64_t clients = wait_totals(node->engine, WAIT_AOF_BACKLOG).clients;
     if (clients == 0 || watches->aof_waits_since_ms == 0)
         watches->aof_waits_since_ms = clients > 0 ? now_ms : 0;
-    if (clients == 0 || now_ms - watches->aof_waits_since_ms < AOF_STALL_MS) return;
+    if (clients == 0 || node_waited_ms(node, watches->aof_waits_since_ms) < AOF_STALL_MS) return;
     if (now_ms < watches->aof.quiet_until_ms) return;
     watches->aof.quiet_until_ms = now_ms + REPEAT_MS;
     node_emit(node, EVENT_AOF_STALLS_WRITES, .count = (int64_t)clients,

@@ -107,7 +107,7 @@ static void check_soft(struct node *node)
             link->over_soft_since_ms = 0;
             continue;
         }
-        if (node->clock.now_ms - link->over_soft_since_ms <= limit->soft_seconds * 1000) {
+        if (node_waited_ms(node, link->over_soft_since_ms) <= limit->soft_seconds * 1000) {
             node->limits->over_soft.items[kept++] = link->number;
             continue;
         }
@@ -147,7 +147,7 @@ static void check_idle(struct node *node)
         if (is_transferring(session) || session->intercept.forwarded_count > 0 ||
             session_depends_on(node->engine, session, DEPENDS_ON_BARRIER))
             session->active_ms = MAX(session->active_ms, node->clock.now_ms - 1);
-        if (node->clock.now_ms - session->active_ms <= timeout_ms) continue;
+        if (node_waited_ms(node, session->active_ms) <= timeout_ms) continue;
         if (session->kind != SESSION_CLIENT || session_is_subscriber(session)) continue;
         if (session->flags & SESSION_MONITOR || is_moving_backup(node, session)) continue;
         if (session->intercept.origin == ORIGIN_HOP || session->intercept.origin == ORIGIN_FEED)

@@ -118,7 +118,7 @@ static void update_misconf(struct node *node)
 unsigned snapshots_alarms(const struct node *node)
 {
     time_ms since_ms = node->snapshots->refuses_since_ms;
-    return since_ms == 0 ? 0 : (unsigned)((node->clock.now_ms - since_ms) / ALARM_MS);
+    return since_ms == 0 ? 0 : (unsigned)(node_waited_ms(node, since_ms) / ALARM_MS);
 }
 
 static void snapshots_configure(struct node *node, enum config_stage stage, uint32_t areas)
