@@ -18,14 +18,33 @@ static bool write_to(const char *path, int flags, struct bytes content)
     return err == ERR_NONE;
 }
 
-void os_append_line(const char *path, struct bytes line)
+static int open_to_append(const char *path)
 {
-    if (path[0] != 0) {
-        write_to(path, O_WRONLY | O_CREAT | O_APPEND, line);
-        return;
-    }
-    enum err err = process_write_all(STDOUT_FILENO, line.data, line.size);
-    (void)err;
+    return open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+}
+
+void os_append_line(const char *path, int kept, struct bytes line)
+{
+    int opened = path[0] != 0 ? open_to_append(path) : -1;
+    /* In one step, since other threads and the crash handler may be writing to it. */
+    if (opened >= 0 && kept > 0) (void)dup3(opened, kept, O_CLOEXEC);
+    int fd = path[0] == 0 ? STDOUT_FILENO : opened >= 0 ? opened : kept;
+    if (opened >= 0 || fd > 0) (void)!process_write_all(fd, line.data, line.size);
+    if (opened >= 0) close(opened);
+}
+
+int os_append_keep(const char *path)
+{
+    int fd = path[0] != 0 ? open_to_append(path) : -1;
+    if (fd < 0) return 0;
+    int kept = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    close(fd);
+    return MAX(kept, 0);
+}
+
+void os_append_release(int kept)
+{
+    if (kept > 0) close(kept);
 }
 
 void os_tell_terminal(struct bytes text)
@@ -41,7 +60,7 @@ bool os_write_file(const char *path, struct bytes content)
 
 const char *os_append_refusal(const char *path)
 {
-    int fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+    int fd = open_to_append(path);
     if (fd < 0) return strerror(errno);
     close(fd);
     return NULL;

@@ -82,7 +82,10 @@ static void line_end(struct line *line)
 
 void crash_write(struct bytes text)
 {
-    os_append_line(crash.watcher != NULL ? crash.watcher->log_path : "", text);
+    if (crash.watcher != NULL)
+        os_append_line(crash.watcher->log_path, crash.watcher->log_kept, text);
+    else
+        os_append_line("", 0, text);
 }
 
 static void write_text(const char *text)

@@ -53,9 +53,11 @@ struct client {
 struct http {
     struct http_pages pages;
     struct loop *loop;     /* owned */
-    struct worker *thread; /* owned; NULL: not started */
+    struct worker *thread; /* owned */
+    bool is_started;
     struct client clients[CLIENTS_MAX];
     atomic_size_t clients_allowed;
+    atomic_size_t ceiling; /* of the descriptors of all but the first CLIENTS_MIN */
     atomic_bool is_ending;
     _Atomic(void *) delivered[HTTP_SOURCES_MAX]; /* owned; NULL: nothing new */
 };
@@ -172,10 +174,11 @@ static bool is_evicted_before(const struct client *a, const struct client *b)
     return a->state != b->state ? a->state < b->state : a->until_ms < b->until_ms;
 }
 
-static struct client *find_place(struct http *http)
+static struct client *find_place(struct http *http, int fd)
 {
     struct client *first = &http->clients[0];
-    size_t allowed = atomic_load(&http->clients_allowed);
+    bool is_spare = (size_t)fd < atomic_load(&http->ceiling);
+    size_t allowed = is_spare ? atomic_load(&http->clients_allowed) : CLIENTS_MIN;
     for (size_t i = 0; i < allowed; i++) {
         if (http->clients[i].state == CLIENT_NONE) return &http->clients[i];
         if (is_evicted_before(&http->clients[i], first)) first = &http->clients[i];
@@ -186,7 +189,7 @@ static struct client *find_place(struct http *http)
 
 static void accept_client(struct http *http, loop_handle handle)
 {
-    struct client *client = find_place(http);
+    struct client *client = find_place(http, loop_descriptor(http->loop, handle));
     *client = (struct client){ .state = CLIENT_READING, .handle = handle };
     client->until_ms = clock_now_ms() + REQUEST_TIMEOUT_MS;
     loop_set_tag(http->loop, handle, (uint64_t)(client - http->clients) + 1);
@@ -274,11 +277,16 @@ static void serve(void *context)
 
 struct http *http_create(const struct http_pages *pages)
 {
+    struct loop *loop = loop_create_small();
+    if (loop == NULL) return NULL;
     struct http *http = memory_alloc_zero(sizeof(*http));
     http->pages = *pages;
-    http->loop = loop_create_small();
+    http->loop = loop;
     http->clients_allowed = CLIENTS_MIN;
-    return http;
+    http->thread = worker_try_create("eir-http");
+    if (http->thread != NULL) return http;
+    http_destroy(http);
+    return NULL;
 }
 
 void http_destroy(struct http *http)
@@ -286,7 +294,7 @@ void http_destroy(struct http *http)
     if (http == NULL) return;
     atomic_store(&http->is_ending, true);
     loop_wake(http->loop);
-    if (http->thread != NULL) worker_destroy(http->thread);
+    worker_destroy(http->thread);
     for (size_t i = 0; i < CLIENTS_MAX; i++)
         if (http->clients[i].state != CLIENT_NONE) client_close(http, &http->clients[i]);
     /* No client waits; this frees the pages. */
@@ -297,19 +305,25 @@ void http_destroy(struct http *http)
 
 enum err http_listen(struct http *http, const struct socket_address *address)
 {
-    ensure(http->thread == NULL);
+    ensure(!http->is_started);
     loop_handle handle;
     return loop_listen(http->loop, address, CLIENTS_MAX, TAG_LISTENER, &handle);
 }
 
 void http_start(struct http *http)
 {
-    http->thread = worker_create("eir-http");
+    http->is_started = true;
     worker_submit(http->thread, serve, http);
 }
 
-void http_set_spare_files(struct http *http, size_t count)
+enum err http_take_shortage(struct http *http)
 {
+    return loop_take_shortage(http->loop);
+}
+
+void http_set_spare_files(struct http *http, size_t count, size_t ceiling)
+{
+    atomic_store(&http->ceiling, ceiling);
     atomic_store(&http->clients_allowed,
                  CLIENTS_MIN + MIN(count, (size_t)(CLIENTS_MAX - CLIENTS_MIN)));
 }

@@ -42,15 +42,18 @@ struct http_pages {
     void *context;
 };
 
+/* NULL: there is no thread for it, or no descriptors. */
 struct http *http_create(const struct http_pages *pages);
 void http_destroy(struct http *http); /* closes open connections; NULL is allowed */
 
 /* Call it before http_start, once for each address. */
 NODISCARD enum err http_listen(struct http *http, const struct socket_address *address);
 void http_start(struct http *http);
-/* Thread-safe. Sets how many spare file descriptors the server may use. With none, it uses only
- * four from the process's reserve. */
-void http_set_spare_files(struct http *http, size_t count);
+/* Thread-safe. Sets how many spare file descriptors the server may use, all below `ceiling`. Beside
+ * those it uses only four, from the process's reserve. */
+void http_set_spare_files(struct http *http, size_t count, size_t ceiling);
+/* Thread-safe. As loop_take_shortage. */
+enum err http_take_shortage(struct http *http);
 
 /* Thread-safe. Delivers the object that waiting clients need. Returns the previously delivered
  * object if it was not consumed yet, which the caller owns again; otherwise NULL. */

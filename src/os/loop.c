@@ -5,6 +5,7 @@
 #include "os/loop_internal.h"
 #include "os/socket.h"
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/eventfd.h>
@@ -46,8 +47,15 @@ void loop_enter(struct loop *loop)
 
 struct loop *loop_create(enum loop_choice choice)
 {
-    struct loop *loop = create(LOOP_FOR_SERVER);
+    struct loop *loop = loop_try_create(choice);
     ensure(loop != NULL);
+    return loop;
+}
+
+struct loop *loop_try_create(enum loop_choice choice)
+{
+    struct loop *loop = create(LOOP_FOR_SERVER);
+    if (loop == NULL) return NULL;
     loop->wants_uring =
         choice != LOOP_EPOLL && uring_is_allowed(loop->why_epoll, sizeof(loop->why_epoll));
     loop_enter(loop);
@@ -57,8 +65,7 @@ struct loop *loop_create(enum loop_choice choice)
 struct loop *loop_create_small(void)
 {
     struct loop *loop = create(LOOP_SMALL);
-    ensure(loop != NULL);
-    loop_enter(loop);
+    if (loop != NULL) loop_enter(loop);
     return loop;
 }
 
@@ -83,6 +90,7 @@ void loop_destroy(struct loop *loop)
         if (loop->places[handle].kind != PLACE_FREE) place_free(loop, handle);
     close(loop->epoll_fd);
     memory_free(loop->places);
+    number_list_fini(&loop->paused);
     read_fini(loop);
     memory_free(loop);
 }
@@ -106,6 +114,25 @@ enum err loop_listen(struct loop *loop, const struct socket_address *address, in
     *handle = place_take(loop, fd, PLACE_LISTENER, tag);
     place_watch(loop, *handle, EPOLLIN);
     return ERR_NONE;
+}
+
+void loop_reserve(struct loop *loop, size_t from_ordinary, size_t from_preferred)
+{
+    loop->reserved[false] = from_ordinary;
+    loop->reserved[true] = from_preferred;
+}
+
+enum err loop_take_shortage(struct loop *loop)
+{
+    if (atomic_load_explicit(&loop->shortage, memory_order_relaxed) == ERR_NONE) return ERR_NONE;
+    return atomic_exchange(&loop->shortage, ERR_NONE);
+}
+
+bool loop_has_descriptor_below(const struct loop *loop, size_t ceiling)
+{
+    int lowest = fcntl(loop->wake_fd, F_DUPFD_CLOEXEC, 0);
+    if (lowest >= 0) close(lowest);
+    return lowest >= 0 && (size_t)lowest < ceiling;
 }
 
 enum err loop_connect(struct loop *loop, const struct socket_address *address, const char *source,
@@ -178,6 +205,11 @@ void loop_set_tag(struct loop *loop, loop_handle handle, uint64_t tag)
 void loop_set_keepalive(struct loop *loop, loop_handle handle, int seconds)
 {
     socket_set_keepalive(loop_place(loop, handle)->fd, seconds);
+}
+
+int loop_descriptor(struct loop *loop, loop_handle handle)
+{
+    return loop_place(loop, handle)->fd;
 }
 
 int loop_names(const struct loop *loop, loop_handle handle, struct socket_address *remote,
@@ -272,6 +304,7 @@ size_t loop_wait(struct loop *loop, int timeout_ms, struct loop_event *events, s
     ensure(capacity >= 4 * ACCEPTS_A_TURN);
     loop->wait_number++;
     place_free_closed(loop);
+    if (loop->paused.count > 0) timeout_ms = place_resume_due(loop, timeout_ms);
     if (loop->is_epoll_pending || read_is_wanted(loop)) timeout_ms = 0;
 
     /* Some of the room for each, so that none can keep the others from being heard. */

@@ -33,7 +33,7 @@ struct socket_address {
 };
 
 enum loop_event_type {
-    LOOP_ACCEPTED,  /* handle: the new connection; tag: of the listener */
+    LOOP_ACCEPTED,  /* handle: the new connection (but see loop_reserve); tag: of the listener */
     LOOP_CONNECTED, /* an outbound connection is up */
     LOOP_RECEIVED,  /* bytes: valid until the next loop_wait */
     LOOP_SENT,      /* count bytes of an earlier loop_send are gone: call it again for the rest */
@@ -63,7 +63,10 @@ enum loop_choice {
 };
 
 struct loop *loop_create(enum loop_choice choice);
-/* For few connections that say little: epoll, and rounds of one read and one accept. */
+/* NULL: there are no descriptors for it. */
+struct loop *loop_try_create(enum loop_choice choice);
+/* For few connections that say little: epoll, and rounds of one read and one accept. May be NULL,
+ * likewise. */
 struct loop *loop_create_small(void);
 /* For the connections of another thread, with the back end of `main_loop` if it can be had. Its
  * memory is not counted. NULL: there are no descriptors for it. That thread calls loop_enter first
@@ -79,6 +82,15 @@ const char *loop_why_epoll(const struct loop *loop);
 /* Listens on a numeric address or a unix path. */
 NODISCARD enum err loop_listen(struct loop *loop, const struct socket_address *address, int backlog,
                                uint64_t tag, loop_handle *handle);
+/* Keeps the connections of ordinary and of preferred listeners out of so many of the highest
+ * descriptors that the process may have. One that arrives there is not taken into the loop: its
+ * LOOP_ACCEPTED has no handle, and `count` is its descriptor, which the caller owns. */
+void loop_reserve(struct loop *loop, size_t from_ordinary, size_t from_preferred);
+/* Whether the next descriptor of the process would be below this number. */
+bool loop_has_descriptor_below(const struct loop *loop, size_t ceiling);
+/* From any thread: what the kernel has lacked since the last call, or ERR_NONE. A listener that
+ * cannot accept, or a socket that epoll cannot watch, is paused and tried ten times a second. */
+enum err loop_take_shortage(struct loop *loop);
 /* LOOP_CONNECTED or LOOP_CLOSED follows, unless it fails at once (no event then); `source` is NULL
  * or an address to bind to. */
 NODISCARD enum err loop_connect(struct loop *loop, const struct socket_address *address,
@@ -96,6 +108,8 @@ NODISCARD enum err loop_signals(struct loop *loop, const int *signals, size_t co
 
 void loop_set_tag(struct loop *loop, loop_handle handle, uint64_t tag);
 void loop_set_keepalive(struct loop *loop, loop_handle handle, int seconds);
+/* Only to be compared. -1: it has ended. */
+int loop_descriptor(struct loop *loop, loop_handle handle);
 /* Both ends of a connection that is up; returns its descriptor, which is only to be printed. */
 int loop_names(const struct loop *loop, loop_handle handle, struct socket_address *remote,
                struct socket_address *local);

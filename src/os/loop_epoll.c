@@ -4,6 +4,7 @@
  * learn that it is empty again, which is 3% of a GET. They are not read here but put in line
  * (loop_read.c), and stand there again for whatever a round leaves unread. */
 #include "os/loop_internal.h"
+#include "os/process.h"
 #include "os/socket.h"
 #include <sys/signalfd.h>
 #include <unistd.h>
@@ -42,6 +43,9 @@ static size_t place_accept(struct loop *loop, loop_handle handle, struct loop_ev
     size_t count = 0;
     uint64_t tag = loop->places[handle].tag;
     bool is_preferred = loop->places[handle].is_preferred;
+    size_t reserved = loop->reserved[is_preferred];
+    /* Read each time, since the limit can be lowered from outside. */
+    size_t limit = reserved > 0 ? process_file_limit() : SIZE_MAX;
     while (count < capacity && count < loop->accepts_max) {
         int fd;
         enum err err = socket_accept(loop->places[handle].fd, &fd);
@@ -49,9 +53,16 @@ static size_t place_accept(struct loop *loop, loop_handle handle, struct loop_ev
             place_closed(loop, handle, ERR_CLOSED, &events[count++]);
             break;
         }
-        if (err) break; /* none left, or a connection that is gone already */
+        /* The connection stays in the backlog, so the listener would be ready in every wait. */
+        if (err == ERR_NO_FILES || err == ERR_NO_MEMORY) place_pause(loop, handle, err);
+        if (err) break; /* else none left, or a connection that is gone already */
         struct loop_event *event = &events[count++];
         *event = (struct loop_event){ .type = LOOP_ACCEPTED, .tag = tag };
+        if ((size_t)fd + reserved >= limit) {
+            event->handle = LOOP_HANDLE_NONE;
+            event->count = (size_t)fd;
+            break; /* a listener borrows one descriptor of the reserve at most */
+        }
         event->handle = place_take(loop, fd, PLACE_STREAM, 0);
         loop->places[event->handle].is_preferred = is_preferred;
         socket_begin(loop, event->handle);

@@ -14,6 +14,7 @@
 #include "base/ensure.h"
 #include "base/number_list.h"
 #include "os/loop.h"
+#include <stdatomic.h>
 #include <sys/epoll.h>
 
 #define ACCEPTS_A_TURN 16
@@ -35,6 +36,7 @@ struct place {
     uint32_t generation; /* tells events of an earlier user of this place */
     uint32_t interest;   /* what epoll watches */
     bool is_watched;     /* by epoll */
+    bool is_paused;      /* epoll shall watch `interest` once the pause is over */
     bool is_held;
     bool is_settling; /* held for a move: the next loop will read what is left, and the end */
     bool allows_half_close;
@@ -92,6 +94,10 @@ struct loop {
     int ready_count;
     int ready_next;
     size_t accepts_max; /* of a listener in one round */
+    size_t reserved[2]; /* by is_preferred: see loop_reserve */
+    struct number_list paused; /* tickets */
+    time_ms resume_ms;         /* of all that are paused */
+    _Atomic enum err shortage;
 
     /* io_uring */
     struct uring *uring;   /* owned; NULL: epoll does everything */
@@ -124,6 +130,10 @@ void place_free(struct loop *loop, loop_handle handle);
 /* What epoll shall tell of it; 0: nothing but errors. */
 void place_watch(struct loop *loop, loop_handle handle, uint32_t interest);
 void place_unwatch(struct loop *loop, loop_handle handle);
+/* The kernel lacks something that it needs: epoll keeps silent about it for a while. */
+void place_pause(struct loop *loop, loop_handle handle, enum err cause);
+/* Ends the pauses if that is due. Returns the timeout, shortened to the end of any others. */
+int place_resume_due(struct loop *loop, int timeout_ms);
 /* Hands out LOOP_CLOSED. The place is not given to another connection before the caller has seen
  * the whole batch: an event before this one may still make it send or close here. */
 void place_closed(struct loop *loop, loop_handle handle, enum err cause, struct loop_event *event);

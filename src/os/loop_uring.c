@@ -118,10 +118,16 @@ static int buffers_register(struct uring *uring, unsigned count, unsigned size, 
     return 0;
 }
 
-/* After each call that submits: nothing of the messages is referred to any more. */
+/* After each call that submits: nothing of the messages is referred to any more. A kernel that is
+ * short of memory leaves requests in the ring, and the caller is about to reuse what they name. */
 static void submitted(struct uring *uring, int result)
 {
-    ensure(result >= 0 || result == -EBUSY || result == -EAGAIN || result == -EINTR);
+    while (result == -EAGAIN || result == -ENOMEM ||
+           (result >= 0 && io_uring_sq_ready(&uring->ring) > 0)) {
+        if (result < 0) process_wait(1000);
+        result = io_uring_submit(&uring->ring);
+    }
+    ensure(result >= 0 || result == -EBUSY || result == -EINTR);
     uring->slice_count = 0;
     uring->message_count = 0;
 }

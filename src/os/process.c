@@ -38,6 +38,11 @@ enum err process_working_directory(char *path, size_t capacity)
     return getcwd(path, capacity) == NULL ? err_from_errno(errno) : ERR_NONE;
 }
 
+size_t process_file_limit(void)
+{
+    return process_raise_file_limit(0);
+}
+
 size_t process_raise_file_limit(size_t wanted)
 {
     struct rlimit limit;

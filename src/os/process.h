@@ -12,6 +12,7 @@ NODISCARD enum err process_change_directory(const char *path);
 NODISCARD enum err process_working_directory(char *path, size_t capacity);
 /* Raises the limit of open files to at least `wanted` where allowed; returns what it is now. */
 size_t process_raise_file_limit(size_t wanted);
+size_t process_file_limit(void);
 /* Installed in the machine; what a container allows says os/memory_limit.h. */
 size_t process_memory_total(void);
 /* "Linux 6.1.0-20-amd64 x86_64"; `text` holds `capacity` bytes. */

@@ -180,12 +180,18 @@ struct resolver *resolver_create(void (*wake)(void *context), void *context)
     list_init(&resolver->answered);
     pthread_mutex_init(&resolver->mutex, NULL);
     pthread_cond_init(&resolver->asked, NULL);
-    pthread_detach(worker_thread("eir-resolve", resolver_run, resolver));
+    pthread_t thread;
+    if (!worker_try_thread("eir-resolve", resolver_run, resolver, &thread)) {
+        resolver_free(resolver);
+        return NULL;
+    }
+    pthread_detach(thread);
     return resolver;
 }
 
 void resolver_destroy(struct resolver *resolver)
 {
+    if (resolver == NULL) return;
     pthread_mutex_lock(&resolver->mutex);
     resolver->is_abandoned = true;
     pthread_cond_signal(&resolver->asked);

@@ -24,7 +24,7 @@ void resolved_fini(struct resolved *resolved);
 /* For names that stand for many machines: whoever asks begins with another one. */
 void resolved_shuffle(struct resolved *resolved, uint64_t seed);
 
-/* `wake` is called from another thread when an answer waits. */
+/* `wake` is called from another thread when an answer waits. NULL: there is no thread for it. */
 struct resolver *resolver_create(void (*wake)(void *context), void *context);
 /* Does not wait for a name server that does not answer; `wake` is not called any more. */
 void resolver_destroy(struct resolver *resolver);

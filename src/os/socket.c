@@ -129,10 +129,21 @@ bool socket_has_ip6(void)
 enum err socket_accept(int listener, int *fd)
 {
     *fd = accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
-    if (*fd < 0) return err_from_errno(errno);
+    if (*fd < 0) return errno == ENOBUFS ? ERR_NO_MEMORY : err_from_errno(errno);
     int yes = 1;
     setsockopt(*fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes)); /* fails on a unix socket */
     return ERR_NONE;
+}
+
+bool socket_move_below(int *fd, size_t ceiling)
+{
+    if ((size_t)*fd < ceiling) return true;
+    int lowest = fcntl(*fd, F_DUPFD_CLOEXEC, 0);
+    if (lowest < 0) return false;
+    bool fits = (size_t)lowest < ceiling;
+    close(fits ? *fd : lowest);
+    if (fits) *fd = lowest;
+    return fits;
 }
 
 enum err socket_connect_begin(const struct socket_address *address, const char *source, int *fd)

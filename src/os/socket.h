@@ -11,6 +11,8 @@ bool socket_is_numeric(const struct socket_address *address);
 bool socket_has_ip6(void);
 NODISCARD enum err socket_listen(const struct socket_address *address, int backlog, int *fd);
 NODISCARD enum err socket_accept(int listener, int *fd);
+/* Gives the socket a descriptor below `ceiling`. False: none is free, and *fd is as it was. */
+bool socket_move_below(int *fd, size_t ceiling);
 /* Starts connecting without waiting; `source` is NULL or the address to connect from. */
 NODISCARD enum err socket_connect_begin(const struct socket_address *address, const char *source,
                                         int *fd);

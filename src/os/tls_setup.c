@@ -259,7 +259,7 @@ static bool make_accepting(struct tls_setup *setup, const struct tls_options *op
                            struct buffer *why)
 {
     SSL_CTX *context = setup->accepting = openssl.SSL_CTX_new(openssl.TLS_server_method());
-    ensure(context != NULL);
+    if (context == NULL) return refuse(why, "Failed to initialize TLS", "OpenSSL");
     openssl.SSL_CTX_set1_cert_store(context, openssl.SSL_CTX_get_cert_store(setup->connecting));
     if (!take_common(context, options, why) || !take_identity(context, &options->server, why) ||
         !take_dh(context, options->dh_file, why))

@@ -125,13 +125,12 @@ struct worker *worker_create(const char *name)
 
 struct worker *worker_create_nice(const char *name)
 {
-    struct worker *worker = worker_start(name, true);
-    ensure(worker != NULL);
-    return worker;
+    return worker_start(name, true);
 }
 
 void worker_destroy(struct worker *worker)
 {
+    if (worker == NULL) return;
     pthread_mutex_lock(&worker->mutex);
     worker->is_ending = true;
     pthread_cond_signal(&worker->wake);

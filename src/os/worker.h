@@ -11,9 +11,9 @@ struct worker *worker_create(const char *name);
 /* NULL where the system has no thread to give. */
 struct worker *worker_try_create(const char *name);
 /* One that leaves the core to the loop whenever both want it, where the system lets it: for what
- * need not be in time. */
+ * need not be in time. May be NULL, likewise. */
 struct worker *worker_create_nice(const char *name);
-/* Runs everything that is queued, then joins the thread. */
+/* Runs everything that is queued, then joins the thread. NULL is allowed. */
 void worker_destroy(struct worker *worker);
 /* Runs job(context) on the thread, in order; it must touch nothing that the loop's thread owns. */
 void worker_submit(struct worker *worker, void (*job)(void *context), void *context);

@@ -2,6 +2,7 @@
 #include "server/internal.h"
 
 #include "base/ensure.h"
+#include "base/log.h"
 #include "base/memory.h"
 #include "node/bus/heartbeat_links.h"
 #include "os/socket.h"
@@ -10,35 +11,6 @@
 /* The relay tells a slow client from a stalled one by what the socket takes. Without a limit, a
  * full socket takes nothing until the client has read a third of its buffer, which is megabytes. */
 #define RELAYED_UNSENT_MAX (32 * KIB)
-
-/* What NODE_RESPOND has brought, while a send is still on its way: the session tickets of TLS. */
-struct handoff {
-    struct lease_grant *grant; /* owned */
-    struct buffer first;
-};
-
-static void handoff_destroy(struct handoff *handoff)
-{
-    if (handoff == NULL) return;
-    lease_grant_destroy(handoff->grant);
-    buffer_fini(&handoff->first);
-    memory_free(handoff);
-}
-
-static void connection_forget(struct server *server, struct connection *connection)
-{
-    if (connection->thread != 0) {
-        io_order_close(server, connection);
-        io_connection_gone(server, connection);
-    } else if (connection->handle != LOOP_HANDLE_NONE) {
-        if (connection->secure != NULL) secure_shutdown(server, connection);
-        loop_close(server->loop, connection->handle);
-    }
-    secure_destroy(connection->secure);
-    handoff_destroy(connection->handoff);
-    dialing_destroy(connection->dialing);
-    *connection = (struct connection){ .handle = LOOP_HANDLE_NONE };
-}
 
 struct connection *connection_put(struct server *server, connection_number number,
                                   loop_handle handle)
@@ -57,16 +29,6 @@ struct connection *connection_put(struct server *server, connection_number numbe
     if (connection->handoff != NULL) connection_forget(server, connection);
     *connection = (struct connection){ .number = number, .handle = handle };
     return connection;
-}
-
-void connection_end(struct server *server, connection_number number)
-{
-    struct connection *connection = connection_find(server, number);
-    if (connection == NULL) return;
-    struct node_input *input = server_add_input(server, NODE_CLOSED);
-    input->connection = number;
-    input->cause = connection->has_said_goodbye ? CLOSE_BY_PEER : CLOSE_LOCAL;
-    connection_forget(server, connection);
 }
 
 void connection_end_secure(struct server *server, connection_number number)
@@ -157,6 +119,12 @@ static bool wants_tls(struct server *server, const struct connection *connection
     return config->tls_cluster || bus_gate_requires_tls(server, connection->peer);
 }
 
+static bool has_room_to_dial(struct server *server, const struct connection *connection)
+{
+    bool is_hop = connection_kind_is_hop(connection->kind);
+    return descriptors_make_room(server, is_hop ? BUDGET_CLIENT : BUDGET_LINK);
+}
+
 void connection_open(struct server *server, const struct node_effect *effect)
 {
     struct socket_address address = { .port = effect->port };
@@ -177,6 +145,7 @@ void connection_open(struct server *server, const struct node_effect *effect)
         err = ERR_UNSUPPORTED; /* a CONFIG SET is half done: never in the clear instead */
 
     if (!err && is_name) dialing_begin(server, connection, effect->host, effect->port);
+    if (!err && !is_name && !has_room_to_dial(server, connection)) err = ERR_NO_FILES;
     if (!err && !is_name) err = dial(server, &address, effect->connection, &connection->handle);
     if (!err) return;
     connection_forget(server, connection);
@@ -190,8 +159,11 @@ void connection_resolved(struct server *server, struct resolved *resolved)
         resolved_fini(resolved);
         return;
     }
-    enum err cause;
-    if (dialing_resolved(server, connection, resolved, &cause)) return;
+    enum err cause = ERR_NO_FILES;
+    if (!has_room_to_dial(server, connection))
+        resolved_fini(resolved);
+    else if (dialing_resolved(server, connection, resolved, &cause))
+        return;
     connection_number number = connection->number;
     connection_forget(server, connection);
     connection_fail(server, number, cause);
@@ -213,6 +185,8 @@ void connection_close_flushed(struct server *server, connection_number number)
         connection->is_unjudged = false;
         connection->is_up = true;
     }
+    if (connection_is_of_client(connection) && secure_is_in_handshake(connection))
+        descriptors_add_surplus(server, connection);
     connection_send(server, number);
 }
 
@@ -247,15 +221,26 @@ void connection_prefer(struct server *server, connection_number number)
         loop_prefer(server->loop, connection->handle);
 }
 
+/* Without the thread the link is closed. Its peer calls again, and that is the next attempt. */
+static bool start_responder(struct server *server)
+{
+    if (server->responder == NULL) server->responder = heartbeat_responder_create();
+    if (server->responder == NULL && !server->lacks_responder)
+        log_warning("Failed to start the thread that answers heartbeats; trying again. Check the "
+                    "limits on threads, memory and open files");
+    server->lacks_responder = server->responder == NULL;
+    return server->responder != NULL;
+}
+
 static void hand_over_if_idle(struct server *server, struct connection *connection)
 {
     const struct handoff *handoff = connection->handoff;
     if (handoff == NULL || connection->is_sending) return;
-    int fd = connection->is_up ? loop_take_socket(server->loop, connection->handle) : -1;
+    bool can_move = connection->is_up && start_responder(server);
+    int fd = can_move ? loop_take_socket(server->loop, connection->handle) : -1;
     if (fd >= 0) {
         connection->handle = LOOP_HANDLE_NONE;
         struct tls_link *tls = connection->secure ? secure_take_link(connection->secure) : NULL;
-        if (server->responder == NULL) server->responder = heartbeat_responder_create();
         heartbeat_responder_adopt(server->responder, fd, tls, lease_grant_share(handoff->grant),
                                   buffer_bytes(&handoff->first));
     }
@@ -318,7 +303,7 @@ static enum connection_kind kind_of_listener(uint64_t tag)
     return tag == TAG_BUS_LISTENER ? CONNECTION_BUS : CONNECTION_CLIENT;
 }
 
-void connection_accepted(struct server *server, const struct loop_event *event)
+static void accept_placed(struct server *server, const struct loop_event *event)
 {
     const struct config *config = node_config(server->node);
     enum connection_kind kind = kind_of_listener(event->tag);
@@ -346,6 +331,25 @@ void connection_accepted(struct server *server, const struct loop_event *event)
     int64_t keepalive_s = config->tcp_keepalive_s;
     if (keepalive_s > 0 && !names->is_unix)
         loop_set_keepalive(server->loop, event->handle, (int)keepalive_s);
+    if (kind == CONNECTION_BUS) descriptors_add_surplus(server, connection);
+}
+
+void connection_accepted(struct server *server, const struct loop_event *event)
+{
+    struct loop_event placed = *event;
+    if (event->handle == LOOP_HANDLE_NONE) {
+        bool is_bus = event->tag == TAG_BUS_LISTENER;
+        bool is_plain =
+            event->tag == TAG_CLIENT_LISTENER || node_config(server->node)->tls_port == 0;
+        struct bytes refusal =
+            is_plain && !is_bus ? BYTES("-ERR max number of clients reached\r\n") : BYTES_EMPTY;
+        int fd = (int)event->count;
+        if (!descriptors_admit(server, is_bus ? BUDGET_CALLER : BUDGET_CLIENT, refusal, &fd))
+            return;
+        placed.handle = loop_put_socket(server->loop, fd, 0);
+        if (is_bus) loop_prefer(server->loop, placed.handle);
+    }
+    accept_placed(server, &placed);
 }
 
 static enum close_cause close_cause_of(enum err err)
@@ -426,7 +430,7 @@ static void connection_received(struct server *server, struct connection *connec
 {
     if (connection->is_unjudged && !judge(server, connection, event)) return;
     if (connection->secure != NULL) {
-        secure_received(server, connection, event->bytes);
+        if (secure_received(server, connection, event->bytes)) connection_send(server, event->tag);
     } else if (!connection->closes_when_sent) {
         struct node_input *input = server_add_input(server, NODE_RECEIVED);
         input->connection = event->tag;

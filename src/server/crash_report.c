@@ -1,5 +1,6 @@
 /* The server's part of a crash report: the state of its node. Also arms the watchdog. */
 #include "server/internal.h"
+#include "server/log_file.h"
 
 #include "admin/admin.h"
 #include "base/buffer.h"
@@ -33,11 +34,12 @@ void crash_report_delays(struct server *server, bool is_working)
     server->watches_delay = period_ms > 0;
 }
 
-void crash_report_begin(struct server *server, const char *log_path)
+void crash_report_begin(struct server *server)
 {
     server->crash_watcher = (struct crash_watcher){
         .program = "Eir " EIR_VERSION,
-        .log_path = log_path,
+        .log_path = log_file_path(server->log_file),
+        .log_kept = log_file_kept(server->log_file),
         .is_wanted = is_wanted,
         .write_state = write_state,
         .context = server,

@@ -136,13 +136,19 @@ static void *heartbeat_responder_run(void *context)
 
 struct heartbeat_responder *heartbeat_responder_create(void)
 {
+    struct loop *loop = loop_create_small();
+    if (loop == NULL) return NULL;
     struct heartbeat_responder *responder = memory_alloc_zero(sizeof(*responder));
-    responder->loop = loop_create_small();
+    responder->loop = loop;
     pthread_mutex_init(&responder->mutex, NULL);
     list_init(&responder->arrivals);
     list_init(&responder->links);
-    responder->thread = worker_thread("eir-heartbeat", heartbeat_responder_run, responder);
-    return responder;
+    if (worker_try_thread("eir-heartbeat", heartbeat_responder_run, responder, &responder->thread))
+        return responder;
+    pthread_mutex_destroy(&responder->mutex);
+    loop_destroy(loop);
+    memory_free(responder);
+    return NULL;
 }
 
 void heartbeat_responder_destroy(struct heartbeat_responder *responder)

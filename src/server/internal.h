@@ -9,6 +9,7 @@
 #include "os/loop.h"
 #include "os/resolve.h"
 #include "os/worker.h"
+#include "server/descriptors.h"
 #include "server/io_threads.h"
 #include "server/secure.h"
 
@@ -28,6 +29,12 @@
 #define EVENTS_A_TURN 256
 #define LISTENERS_MAX 100 /* 16 addresses for each of six ports; a unix socket */
 #define SLICES_A_SEND 64
+
+/* What NODE_RESPOND has brought, while a send is still on its way: the session tickets of TLS. */
+struct handoff {
+    struct lease_grant *grant; /* owned */
+    struct buffer first;
+};
 
 struct connection {
     connection_number number; /* 0: the place is free */
@@ -95,6 +102,7 @@ struct server {
 
     struct listener listeners[LISTENERS_MAX];
     size_t listener_count;
+    struct descriptors descriptors;
     struct buffer lingering; /* see lingering.c */
     struct pages *pages; /* owned; NULL: no http-port */
 
@@ -123,6 +131,7 @@ struct server {
     char unknown_host[256]; /* the last name that had no address, and when that was said */
     time_ms unknown_said_ms;
     bool misses_source; /* bind-source-addr did not fit, and that was said */
+    bool lacks_responder; /* it could not be started, and that was said */
     bool wants_exit;
     int exit_code;
 };
@@ -167,8 +176,6 @@ void connection_open(struct server *server, const struct node_effect *effect);
 /* The answer to a name, which is adopted. */
 void connection_resolved(struct server *server, struct resolved *resolved);
 void connection_close(struct server *server, connection_number number);
-/* The same when it is the shell's idea: the node hears of it. */
-void connection_end(struct server *server, connection_number number);
 /* TLS will decrypt nothing more of it. A client that has said goodbye still gets its replies. */
 void connection_end_secure(struct server *server, connection_number number);
 void connection_close_flushed(struct server *server, connection_number number);
@@ -181,12 +188,22 @@ void connection_to_responder(struct server *server, const struct node_effect *ef
 void connection_accepted(struct server *server, const struct loop_event *event);
 void connection_event(struct server *server, const struct loop_event *event);
 
+/* ---- closing.c ---- */
+
+void handoff_destroy(struct handoff *handoff); /* NULL is allowed */
+/* Closes it and frees its place. The node is not told. */
+void connection_forget(struct server *server, struct connection *connection);
+/* The same when it is the shell's idea: the node hears of it. */
+void connection_end(struct server *server, connection_number number);
+
 /* ---- lingering.c ---- */
 
 /* Closes a socket whose output the kernel has, in such a way that the peer gets all of it. */
 void lingering_adopt(struct server *server, loop_handle handle);
 void lingering_event(struct server *server, const struct loop_event *event);
 void lingering_close_overdue(struct server *server);
+/* Closes the oldest with a descriptor below `ceiling`. False: there is none. */
+bool lingering_close_one(struct server *server, size_t ceiling);
 
 /* ---- encryption.c ---- */
 
@@ -243,7 +260,7 @@ bool listeners_open_http(struct server *server, bool is_start);
 
 /* ---- pages.c ---- */
 
-struct pages *pages_create(struct server *server);
+struct pages *pages_create(struct server *server); /* NULL: as http_create */
 void pages_destroy(struct pages *pages); /* NULL is allowed */
 struct http *pages_http(struct pages *pages);
 /* At the end of a turn: tells what changed, and prints what was asked for. */
@@ -252,7 +269,7 @@ void pages_turn(struct pages *pages, struct node *node, time_ms now_ms);
 /* ---- crash_report.c ---- */
 
 /* From now on a crash leaves a report in the log, if crash-log-enabled says so. */
-void crash_report_begin(struct server *server, const char *log_path);
+void crash_report_begin(struct server *server);
 
 /* With watchdog-period: work that takes longer has its stack logged. */
 void crash_report_delays(struct server *server, bool is_working);

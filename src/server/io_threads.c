@@ -16,14 +16,13 @@
          */
 /* Heartbeats are answered beside a thread that hangs, so nobody else would replace this node. */
 #define STALLED_MS_MAX 30000
-#define FILES_EACH     ((size_t)3) /* epoll, eventfd and ring */
 
 /* The descriptors that clients and the node's own files may need are not for threads. */
 static size_t count_by_files(const struct config *config)
 {
     size_t taken = (size_t)config->maxclients + NODE_FILES_RESERVED;
-    size_t limit = process_raise_file_limit(taken + FILES_EACH * NODE_IO_THREADS_MAX);
-    return 1 + (limit - MIN(limit, taken)) / FILES_EACH;
+    size_t limit = process_raise_file_limit(taken + BUDGET_EACH_THREAD * NODE_IO_THREADS_MAX);
+    return 1 + (limit - MIN(limit, taken)) / BUDGET_EACH_THREAD;
 }
 
 /* More threads than the cores or the quota allow would get the whole process throttled, and with it
@@ -127,6 +126,10 @@ static void take_report(struct server *server, struct connection *connection,
     case IO_TLS_ENDED:
         connection->has_said_goodbye = report->value != 0;
         number_list_add(&server->encryption.ending, connection->number);
+        return;
+    case IO_TLS_WROTE: /* rare, so the connection comes back for it */
+        connection->must_return = true;
+        io_order_send(server, connection);
         return;
     default: ensure_unreachable();
     }

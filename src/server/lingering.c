@@ -5,7 +5,7 @@
 #include "server/internal.h"
 
 #define LINGER_MS 10000
-/* The node no longer counts these sockets, so they take half of the reserved files at most. */
+/* The node no longer counts these sockets. Fewer stay if descriptors are short (descriptors.c). */
 #define LINGERING_MAX 1024
 
 /* server->lingering holds these, the oldest first. */
@@ -51,4 +51,15 @@ void lingering_close_overdue(struct server *server)
     const struct lingering *oldest = (const struct lingering *)server->lingering.data;
     while (server->lingering.size > 0 && oldest->until_ms <= server->clock.now_ms)
         close_at(server, 0);
+}
+
+bool lingering_close_one(struct server *server, size_t ceiling)
+{
+    const struct lingering *items = (const struct lingering *)server->lingering.data;
+    for (size_t i = 0; i < server->lingering.size / sizeof(*items); i++) {
+        if ((size_t)loop_descriptor(server->loop, items[i].handle) >= ceiling) continue;
+        close_at(server, i);
+        return true;
+    }
+    return false;
 }

@@ -360,7 +360,11 @@ bool listeners_open_http(struct server *server, bool is_start)
     server->pages = NULL;
     if (config->http.port == 0) return true;
     server->pages = pages_create(server);
-    if (listeners_add_port(server, (uint16_t)config->http.port, FOR_PAGES)) {
+    if (server->pages == NULL) {
+        log_warning("Failed to start the thread of http-port. Check the limits on threads, memory "
+                    "and open files");
+    } else if (listeners_add_port(server, (uint16_t)config->http.port, FOR_PAGES)) {
+        descriptors_review(server);
         pages_turn(server->pages, server->node, server->clock.now_ms);
         http_start(pages_http(server->pages));
         return true;

@@ -1,9 +1,12 @@
 server_lib = static_library('eir_server',
   files(
+    'budget.c',
     'bus_gate.c',
     'check.c',
+    'closing.c',
     'connections.c',
     'crash_report.c',
+    'descriptors.c',
     'dialing.c',
     'encryption.c',
     'face.c',

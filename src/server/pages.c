@@ -16,7 +16,6 @@
 #include "admin/status/status.h"
 #include "base/memory.h"
 #include "os/clock.h"
-#include "os/process.h"
 #include "os/worker.h"
 #include <stdatomic.h>
 #include <stdio.h>
@@ -46,7 +45,6 @@ struct pages {
     struct readiness readiness;
     _Atomic time_ms turned_ms; /* when the loop last ran */
     time_ms facts_due_ms;      /* used only by the loop */
-    int64_t maxclients;        /* the value for which spare files were counted */
 };
 
 /* ---- on the HTTP thread ------------------------------------------------------------------ */
@@ -174,7 +172,9 @@ struct pages *pages_create(struct server *server)
         .context = pages,
     };
     pages->http = http_create(&answers);
-    return pages;
+    if (pages->http != NULL) return pages;
+    pages_destroy(pages);
+    return NULL;
 }
 
 void pages_destroy(struct pages *pages)
@@ -189,17 +189,6 @@ void pages_destroy(struct pages *pages)
 struct http *pages_http(struct pages *pages)
 {
     return pages->http;
-}
-
-/* Gives HTTP only the descriptors that clients and the node's files do not need. Raising maxclients
- * also raises the process's limit. */
-static void share_files(struct pages *pages, int64_t maxclients)
-{
-    if (maxclients == pages->maxclients) return;
-    pages->maxclients = maxclients;
-    size_t taken = (size_t)maxclients + NODE_FILES_RESERVED;
-    size_t limit = process_raise_file_limit(taken);
-    http_set_spare_files(pages->http, limit > taken ? limit - taken : 0);
 }
 
 static void publish_readiness(struct pages *pages, struct node *node)
@@ -222,7 +211,6 @@ void pages_turn(struct pages *pages, struct node *node, time_ms now_ms)
         publish_readiness(pages, node);
         atomic_store(&pages->audience, status_audience_of(node));
         atomic_store(&pages->turned_ms, now_ms);
-        share_files(pages, node_config(node)->maxclients);
     }
     if (wanted & 1u << SOURCE_STATUS && !status_is_ready(node)) wanted &= ~(1u << SOURCE_STATUS);
     if (wanted == 0) return;

@@ -172,12 +172,12 @@ static void decrypt(struct server *server, struct connection *connection, struct
     input->bytes.size = plain->size - start;
 }
 
-void secure_received(struct server *server, struct connection *connection, struct bytes bytes)
+bool secure_received(struct server *server, struct connection *connection, struct bytes bytes)
 {
     struct handshake *handshake = connection->secure->handshake;
     if (handshake == NULL) {
         decrypt(server, connection, BYTES_EMPTY, bytes);
-        return;
+        return tls_wire(connection->secure->link)->size > 0;
     }
     buffer_append(&handshake->pending, bytes);
     if (!handshake->is_on_worker) {
@@ -186,6 +186,7 @@ void secure_received(struct server *server, struct connection *connection, struc
         handshake->is_suspended = true;
         loop_hold(server->loop, connection->handle, true);
     }
+    return false;
 }
 
 void secure_lend(struct server *server)

@@ -35,7 +35,9 @@ void secure_begin(struct server *server, struct connection *connection,
 bool secure_delays_connected(const struct connection *connection);
 /* True from secure_begin until the handshake has succeeded. */
 bool secure_is_in_handshake(const struct connection *connection);
-void secure_received(struct server *server, struct connection *connection, struct bytes bytes);
+/* Returns true if OpenSSL has answered by itself, as when it refuses to renegotiate. The peer may
+ * be waiting for that, so it must be sent without a reply of the node. */
+bool secure_received(struct server *server, struct connection *connection, struct bytes bytes);
 /* Takes back a finished handshake job. Returns its connection if that may have bytes to send. */
 connection_number secure_handshake_done(struct server *server, struct node_job *job);
 /* Encrypts and sends the node's output for the connection. Returns true when all is sent. */

@@ -5,7 +5,6 @@
 #include "server/server.h"
 
 #include "admin/admin.h"
-#include "base/ensure.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/slabs.h"
@@ -27,8 +26,6 @@
 
 /* A wait that ends this much late means that we were stopped, or the machine slept. */
 #define GAP_MS 200
-/* Files beside the clients' sockets: listeners, disk, pipes and the links of a large bus. */
-#define FILES_RESERVED 2048
 
 static struct node_clock server_read_clock(void)
 {
@@ -54,6 +51,7 @@ static void server_apply(struct server *server, uint32_t areas)
     else if (!face_show(server->face, config, server->face->role))
         failed = CONFIG_AREA_PROCESS;
     io_threads_configure(server); /* it cannot fail, and a rollback comes here again */
+    descriptors_review(server);
     server_add_input(server, NODE_APPLIED)->count = failed;
 }
 
@@ -225,6 +223,7 @@ static void server_turn(struct server *server)
     if (server->encryption.is_used) encryption_after_turn(server);
     if (server->io != NULL) io_threads_after_turn(server);
     if (server->lingering.size > 0) lingering_close_overdue(server);
+    descriptors_after_turn(server);
     if (server->pages != NULL) pages_turn(server->pages, server->node, server->clock.now_ms);
     node_turn_done(server->node);
 
@@ -349,41 +348,35 @@ static void settle_pages(const struct config *config)
                    "pages to those that large-pages requests");
 }
 
-/* A connection over the system's limit would hang unanswered: fewer clients are promised then. */
-static bool limit_clients(struct config *config)
+/* The loop and the threads that every server has. */
+static bool server_start_threads(struct server *server, const struct config *config)
 {
-    size_t clients = (size_t)config->maxclients;
-    size_t files = process_raise_file_limit(clients + FILES_RESERVED);
-    if (files >= clients + NODE_FILES_RESERVED) return true;
-    if (files <= NODE_FILES_RESERVED) {
-        log_warning("Only %zu files may be open, which is not enough to start; increase "
-                    "'ulimit -n' to at least %zu",
-                    files, clients + NODE_FILES_RESERVED);
+    static const int signals[] = { SIGTERM, SIGINT, SIGCHLD };
+    server->loop = loop_try_create(loop_choice_of(config->loop_backend));
+    enum err err = ERR_NO_FILES;
+    if (server->loop != NULL) err = loop_signals(server->loop, signals, COUNT_OF(signals));
+    if (err) {
+        log_warning("Failed to create the event loop: %s. Exiting.", err_text(err));
         return false;
     }
-    config->maxclients = (int64_t)(files - NODE_FILES_RESERVED);
-    log_warning("Only %zu files may be open: maxclients has been reduced to %lld; if you need "
-                "more, increase 'ulimit -n'",
-                files, (long long)config->maxclients);
-    return true;
+    report_loop(server->loop, config->loop_backend);
+    server->freeing = worker_try_create("eir-free");
+    server->touching = worker_create_nice("eir-touch");
+    server->resolver = resolver_create(server_wake, server);
+    if (server->freeing != NULL && server->touching != NULL && server->resolver != NULL)
+        return true;
+    log_warning("Failed to start a thread: check the limits on threads and memory. Exiting.");
+    return false;
 }
 
 static bool server_open(struct server *server, struct config *config)
 {
     process_prepare_signals();
-    crash_report_begin(server, log_file_path(server->log_file));
+    crash_report_begin(server);
     settle_pages(config);
     memory_use_background_thread(config->jemalloc_bg_thread); /* after signals: it inherits them */
-    if (!limit_clients(config)) return false;
+    if (!descriptors_init(server, config) || !server_start_threads(server, config)) return false;
     server->disk = os_disk_create();
-    server->loop = loop_create(loop_choice_of(config->loop_backend));
-    report_loop(server->loop, config->loop_backend);
-    static const int signals[] = { SIGTERM, SIGINT, SIGCHLD };
-    enum err err = loop_signals(server->loop, signals, COUNT_OF(signals));
-    ensure(err == ERR_NONE);
-    server->freeing = worker_create("eir-free");
-    server->touching = worker_create_nice("eir-touch");
-    server->resolver = resolver_create(server_wake, server);
     server->queues = worker_queues_create(server->loop);
     encryption_init(server);
     node_effects_init(&server->effects);
@@ -392,6 +385,7 @@ static bool server_open(struct server *server, struct config *config)
     log_file_set_node(server->log_file, server->node);
     (void)face_show(server->face, node_config(server->node), FACE_PRIMARY);
     io_threads_configure(server);
+    descriptors_review(server);
     if (!encryption_configure(server)) {
         log_warning("Failed to configure TLS, for the reason above. Exiting.");
         return false;
@@ -426,8 +420,9 @@ static void server_close(struct server *server)
     resolver_destroy(server->resolver);
     resolved_fini(&server->resolved);
     listeners_close(server);
-    loop_destroy(server->loop);
+    if (server->loop != NULL) loop_destroy(server->loop);
     os_disk_destroy(server->disk);
+    descriptors_fini(server);
     buffer_fini(&server->lingering);
     memory_free(server->connections);
     memory_free(server->inputs);

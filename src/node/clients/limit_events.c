@@ -8,6 +8,8 @@
 
 #define REPEAT_MS    (10 * 60 * 1000)
 #define AOF_STALL_MS 1000
+/* The shell tries a paused listener ten times in this time. */
+#define SHORTAGE_OVER_MS 1000
 
 struct limit_watch {
     uint64_t told; /* the counter at the last event */
@@ -15,9 +17,27 @@ struct limit_watch {
 };
 
 struct limit_events {
-    struct limit_watch rejected, evicted, refused, aof;
+    struct limit_watch rejected, evicted, refused, aof, descriptors;
     time_ms aof_waits_since_ms; /* 0: no write waits for it */
+    uint64_t given_up;          /* connections, for lack of descriptors */
+    size_t descriptor_limit;
+    enum err shortage; /* reported since the last cron */
+    bool is_short;
+    time_ms short_since_ms, short_seen_ms;
 };
+
+void limit_events_on_given_up(struct node *node, size_t descriptor_limit)
+{
+    struct limit_events *watches = service_state(node, &limit_events_service);
+    watches->given_up++;
+    watches->descriptor_limit = descriptor_limit;
+}
+
+void limit_events_on_shortage(struct node *node, enum err cause)
+{
+    struct limit_events *watches = service_state(node, &limit_events_service);
+    watches->shortage = cause;
+}
 
 /* By how much the counter has grown since the last event, if the next one is due; else 0. */
 static int64_t take_growth(const struct node *node, struct limit_watch *watch, uint64_t counter)
@@ -62,11 +82,41 @@ static void watch_aof(struct node *node, struct limit_events *watches)
               .duration_ms = now_ms - watches->aof_waits_since_ms);
 }
 
+static const char *shortage_text(enum err cause)
+{
+    if (cause == ERR_NO_FILES) return "too many open files. Check 'ulimit -n' and fs.file-max";
+    if (cause == ERR_NO_SPACE) return "epoll is full. Raise fs.epoll.max_user_watches";
+    return "the kernel is out of memory";
+}
+
+static void watch_descriptors(struct node *node, struct limit_events *watches)
+{
+    time_ms now_ms = node->clock.now_ms;
+    int64_t count = take_growth(node, &watches->descriptors, watches->given_up);
+    if (count > 0)
+        node_emit(node, EVENT_DESCRIPTORS_SHORT, .count = count,
+                  .total = (int64_t)watches->descriptor_limit);
+    if (watches->shortage) {
+        if (!watches->is_short) {
+            node_emit(node, EVENT_ACCEPTS_PAUSED, .cause = shortage_text(watches->shortage));
+            watches->short_since_ms = now_ms;
+        }
+        watches->is_short = true;
+        watches->short_seen_ms = now_ms;
+        watches->shortage = ERR_NONE;
+    } else if (watches->is_short && now_ms - watches->short_seen_ms >= SHORTAGE_OVER_MS) {
+        watches->is_short = false;
+        node_emit(node, EVENT_ACCEPTS_RESUMED,
+                  .duration_ms = watches->short_seen_ms - watches->short_since_ms);
+    }
+}
+
 static void limit_events_cron(struct node *node)
 {
     struct limit_events *watches = service_state(node, &limit_events_service);
     int64_t count = take_growth(node, &watches->rejected, node->traffic.connections_rejected);
     if (count > 0) node_emit(node, EVENT_CONNECTIONS_REJECTED, .count = count);
+    watch_descriptors(node, watches);
     watch_memory(node, watches);
     watch_aof(node, watches);
 }

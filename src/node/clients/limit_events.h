@@ -2,6 +2,16 @@
 #ifndef EIR_NODE_CLIENTS_LIMIT_EVENTS_H
 #define EIR_NODE_CLIENTS_LIMIT_EVENTS_H
 
+#include "base/err.h"
+#include <stddef.h>
+
+struct node;
+
+/* From the shell: it has closed a connection, or not opened one, to stay within this limit. */
+void limit_events_on_given_up(struct node *node, size_t descriptor_limit);
+/* From the shell, again and again while it lasts: the kernel lacks this, so connections wait. */
+void limit_events_on_shortage(struct node *node, enum err cause);
+
 extern const struct service limit_events_service;
 
 #endif

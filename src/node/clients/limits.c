@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "base/subnet.h"
+#include "cluster/view.h"
 #include "engine/wait/uncommitted.h"
 #include "node/clients/client_memory.h"
 #include "node/core/events.h"
@@ -181,6 +182,24 @@ int64_t limits_free_reserve(const struct node *node)
     if (config->priority_subnets[0] == '\0') return 0;
     int64_t reserved = MIN(config->maxclients_reserved, config->maxclients - 1);
     return MAX(reserved - node->limits->priority_count, 0);
+}
+
+size_t limits_peer_count(const struct node *node)
+{
+    return node->cluster != NULL ? cluster_peer_count(node->cluster) - 1 : 0;
+}
+
+bool limits_is_peer_link(const struct node *node, uint64_t connection)
+{
+    const struct link *link = node_link_find(node, connection);
+    struct node_id id;
+    return link != NULL && node_link_is_open_bus(link) && link->is_admitted &&
+           cluster_link_peer(node->cluster, link->bus_link, &id);
+}
+
+void limits_count_rejected(struct node *node)
+{
+    node->traffic.connections_rejected++;
 }
 
 static void limits_configure(struct node *node, enum config_stage stage, uint32_t areas)

@@ -26,6 +26,13 @@ void limits_remove_client(struct node *node, struct session *session);
 /* The places that are kept for priority clients and are still free. */
 int64_t limits_free_reserve(const struct node *node);
 
+/* For the shell's budget of descriptors: how many other nodes are known, and whether one of them
+ * has shown that this connection of the bus is its own. */
+size_t limits_peer_count(const struct node *node);
+bool limits_is_peer_link(const struct node *node, uint64_t connection);
+/* The shell has refused a client that the node never saw. */
+void limits_count_rejected(struct node *node);
+
 extern const struct service limits_service;
 
 #endif

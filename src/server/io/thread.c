@@ -246,7 +246,10 @@ static void on_received(struct io_thread *thread, struct served *served, struct 
     enum err err = tls_receive(served->link, bytes, &thread->plain);
     report_bytes(thread, served, buffer_bytes(&thread->plain));
     buffer_trim(&thread->plain, PLAIN_KEPT_MAX);
-    if (err) report_value(thread, served, IO_TLS_ENDED, err == ERR_CLOSED);
+    if (err)
+        report_value(thread, served, IO_TLS_ENDED, err == ERR_CLOSED);
+    else if (tls_wire(served->link)->size > 0)
+        report_value(thread, served, IO_TLS_WROTE, 0);
 }
 
 static void on_sent(struct io_thread *thread, struct served *served, size_t count)

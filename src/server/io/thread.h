@@ -20,6 +20,7 @@ enum io_message_type {
     IO_SENT,      /* value: so many of the bytes are gone; the rest is dropped */
     IO_ENDED,     /* as LOOP_ENDED */
     IO_TLS_ENDED, /* nothing more will be decrypted; value: whether the peer has said goodbye */
+    IO_TLS_WROTE, /* the link has output of its own, which only the main thread sends unasked */
     IO_CLOSED,    /* value: the enum err of LOOP_CLOSED */
     IO_RETURNED,  /* data: struct io_socket */
 };

@@ -1,0 +1,54 @@
+/* The division of the limit of open files (budget.h). */
+#include "server/budget.h"
+
+#include "base/ensure.h"
+#include "base/units.h"
+
+/* For what opens at one time: a snapshot, the files of an AOF rewrite, nodes.conf, the metadata,
+ * their directories, a log line, the heartbeat responder's loop, and four clients of http-port. */
+#define FILES_KEPT 16
+/* A link of the bus and one for heartbeats, in each direction. */
+#define LINKS_EACH_PEER 2
+/* To the primary, and to the target of a migration. */
+#define OTHER_LINKS 2
+/* Nodes that are about to join. */
+#define OTHER_CALLERS 8
+/* Asked for beyond maxclients, so that lingering and refused connections seldom have to go. */
+#define SPARE_WANTED 2048
+#define SURPLUS_MIN  16
+#define SURPLUS_MAX  1024
+
+static size_t links_needed(const struct budget_needs *needs)
+{
+    return LINKS_EACH_PEER * needs->peer_count + OTHER_LINKS;
+}
+
+static size_t callers_needed(const struct budget_needs *needs)
+{
+    return needs->has_bus ? LINKS_EACH_PEER * needs->peer_count + OTHER_CALLERS : 0;
+}
+
+/* The links are counted twice, because open ones mostly have low numbers, and leave their reserve
+ * unused. */
+size_t budget_wanted(const struct budget_needs *needs)
+{
+    size_t links = links_needed(needs) + callers_needed(needs);
+    return needs->maxclients + MAX(SPARE_WANTED, 2 * links);
+}
+
+/* However low the limit is, clients and what is already open have half of it. */
+struct budget budget_divide(const struct budget_needs *needs, size_t limit)
+{
+    size_t files = FILES_KEPT + BUDGET_EACH_THREAD * needs->threads_to_start;
+    struct budget budget = { .limit = limit };
+    size_t *ceilings = budget.ceilings;
+    ceilings[BUDGET_LINK] = limit - MIN(files, limit / 4);
+    ceilings[BUDGET_CALLER] = ceilings[BUDGET_LINK] - MIN(links_needed(needs), limit / 8);
+    ceilings[BUDGET_CLIENT] = ceilings[BUDGET_CALLER] - MIN(callers_needed(needs), limit / 8);
+    ensure(ceilings[BUDGET_CLIENT] >= limit / 2);
+
+    /* Both kinds count against maxclients while they are open, and must not fill it. */
+    budget.refused_max = MAX(SURPLUS_MIN, MIN(needs->maxclients / 4, SURPLUS_MAX));
+    budget.callers_max = budget.refused_max + callers_needed(needs);
+    return budget;
+}

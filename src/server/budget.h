@@ -1,0 +1,43 @@
+/* How the limit of open files is divided among its users.
+ *
+ * The kernel always hands out the lowest free descriptor. So nothing has to be counted: each kind
+ * of connection has a ceiling on the numbers of its descriptors, and what lies above stays free for
+ * the others, whichever thread has a socket and whatever phase it is in.
+ *
+ *   0                                CLIENT          CALLER          LINK          limit
+ *   | clients, hops, and all others  | inbound bus   | outbound links | files, log  |
+ */
+#ifndef EIR_SERVER_BUDGET_H
+#define EIR_SERVER_BUDGET_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#define BUDGET_EACH_THREAD ((size_t)3) /* of an I/O thread: epoll, eventfd and ring */
+
+enum budget_use {
+    BUDGET_CLIENT, /* accepted on a port for applications, or opened on behalf of such a client */
+    BUDGET_CALLER, /* accepted on the bus port */
+    BUDGET_LINK,   /* opened by this node: to the bus, its primary, or the target of a migration */
+    BUDGET_USE_COUNT
+};
+
+struct budget_needs {
+    size_t maxclients;
+    bool has_bus;
+    size_t peer_count;
+    size_t threads_to_start;
+};
+
+struct budget {
+    size_t limit;
+    size_t ceilings[BUDGET_USE_COUNT]; /* a descriptor of that use is below this number */
+    size_t refused_max;                /* clients that wait for a handshake to get their error */
+    size_t callers_max;                /* after so many later ones, a caller must be a peer */
+};
+
+/* The limit to ask the system for. */
+size_t budget_wanted(const struct budget_needs *needs);
+struct budget budget_divide(const struct budget_needs *needs, size_t limit);
+
+#endif

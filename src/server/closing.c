@@ -1,0 +1,38 @@
+/* The end of a connection: releases its socket, and whatever else the shell holds for it. */
+#include "server/internal.h"
+
+#include "base/memory.h"
+#include "node/bus/heartbeat_links.h"
+
+void handoff_destroy(struct handoff *handoff)
+{
+    if (handoff == NULL) return;
+    lease_grant_destroy(handoff->grant);
+    buffer_fini(&handoff->first);
+    memory_free(handoff);
+}
+
+void connection_forget(struct server *server, struct connection *connection)
+{
+    if (connection->thread != 0) {
+        io_order_close(server, connection);
+        io_connection_gone(server, connection);
+    } else if (connection->handle != LOOP_HANDLE_NONE) {
+        if (connection->secure != NULL) secure_shutdown(server, connection);
+        loop_close(server->loop, connection->handle);
+    }
+    secure_destroy(connection->secure);
+    handoff_destroy(connection->handoff);
+    dialing_destroy(connection->dialing);
+    *connection = (struct connection){ .handle = LOOP_HANDLE_NONE };
+}
+
+void connection_end(struct server *server, connection_number number)
+{
+    struct connection *connection = connection_find(server, number);
+    if (connection == NULL) return;
+    struct node_input *input = server_add_input(server, NODE_CLOSED);
+    input->connection = number;
+    input->cause = connection->has_said_goodbye ? CLOSE_BY_PEER : CLOSE_LOCAL;
+    connection_forget(server, connection);
+}

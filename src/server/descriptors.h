@@ -1,0 +1,35 @@
+/* Keeps the connections of a server within its budget of descriptors. */
+#ifndef EIR_SERVER_DESCRIPTORS_H
+#define EIR_SERVER_DESCRIPTORS_H
+
+#include "base/bytes.h"
+#include "base/number_list.h"
+#include "server/budget.h"
+
+struct config;
+struct connection;
+struct server;
+
+struct descriptors {
+    struct budget budget;
+    size_t asked;               /* the highest limit that was asked of the system */
+    time_ms review_ms;          /* when the budget is next due */
+    struct number_list refused; /* clients that get an error after their handshake; oldest first */
+    struct number_list callers; /* the latest connections to the bus port; oldest first */
+};
+
+/* Raises the limit, or lowers maxclients to fit it. False: it is too low to start (logged). */
+bool descriptors_init(struct server *server, struct config *config);
+void descriptors_fini(struct server *server);
+/* Divides the limit anew. */
+void descriptors_review(struct server *server);
+void descriptors_after_turn(struct server *server);
+/* Takes a socket that was accepted in the reserve (loop_reserve). True: it has found room, and *fd
+ * is its new descriptor. False: it is closed, after `refusal` was sent. */
+bool descriptors_admit(struct server *server, enum budget_use use, struct bytes refusal, int *fd);
+/* Whether a connection may be opened now. */
+bool descriptors_make_room(struct server *server, enum budget_use use);
+/* Notes a connection that maxclients does not limit: of the bus port, or a refused client. */
+void descriptors_add_surplus(struct server *server, const struct connection *connection);
+
+#endif

@@ -1,0 +1,35 @@
+/* Tests how the limit of open files is divided. */
+#include "server/budget.h"
+
+#include "base/units.h"
+#include "lib/unit.h"
+
+static const size_t peer_counts[] = { 0, 2, 99, 999 };
+
+TEST_LOOP(the_wanted_limit_has_room_for_all_clients_and_all_links, 0, COUNT_OF(peer_counts))
+{
+    size_t peers = peer_counts[_i];
+    struct budget_needs needs = { .maxclients = 10000, .has_bus = true, .peer_count = peers };
+    struct budget budget = budget_divide(&needs, budget_wanted(&needs));
+    const size_t *ceilings = budget.ceilings;
+    /* maxclients includes two of the four links of each peer. */
+    ck_assert_uint_gt(ceilings[BUDGET_CLIENT], needs.maxclients + 2 * peers + 100);
+    ck_assert_uint_gt(ceilings[BUDGET_CALLER] - ceilings[BUDGET_CLIENT], 2 * peers);
+    ck_assert_uint_gt(ceilings[BUDGET_LINK] - ceilings[BUDGET_CALLER], 2 * peers);
+    ck_assert_uint_gt(budget.callers_max, 2 * peers);
+}
+
+TEST(any_limit_is_divided_in_order_and_leaves_clients_half)
+{
+    struct budget_needs needs = {
+        .maxclients = 10000, .has_bus = true, .peer_count = 99, .threads_to_start = 15
+    };
+    for (size_t limit = 0; limit < 4000; limit++) {
+        struct budget budget = budget_divide(&needs, limit);
+        const size_t *ceilings = budget.ceilings;
+        ck_assert(limit / 2 <= ceilings[BUDGET_CLIENT] &&
+                  ceilings[BUDGET_CLIENT] <= ceilings[BUDGET_CALLER] &&
+                  ceilings[BUDGET_CALLER] <= ceilings[BUDGET_LINK] &&
+                  ceilings[BUDGET_LINK] + MIN(limit / 4, 16) <= limit);
+    }
+}
