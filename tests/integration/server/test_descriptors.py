@@ -196,6 +196,17 @@ class NoneLeft(eirtest.TestCase):
         self.assertRegex(server.log(), eirtest.CRASH)
 
 
+class Starts(eirtest.TestCase):
+    def refusal_under(self, *limits):
+        server = self.new_server(loop_backend="epoll")
+        server.words = [*limits, server.program, *server.arguments()]
+        server.program = shutil.which("prlimit")
+        return self.refuse_to_start(server)
+
+    def test_too_few_descriptors_are_an_error(self):
+        self.assertIn("Only 20 files may be open", self.refusal_under("--nofile=20"))
+
+
 class Renegotiation(EncryptedCase):
     def expect_refusal(self, **options):
         server = self.start_encrypted(**options)
@@ -210,6 +221,7 @@ class Renegotiation(EncryptedCase):
         for count in range(1, 6):  # by the last, an I/O thread has the connection
             client.stdin.write(b"PING\n")
             wait_until(lambda count=count: output.read_bytes().count(b"+PONG") == count)
+        server.call("PING")  # the end of the last send is over, which would carry the refusal
         client.stdin.write(b"R\n")
         wait_until(lambda: b"no renegotiation" in output.read_bytes(), 5)
 
