@@ -5,6 +5,7 @@
 #include "os/process.h"
 #include <errno.h>
 #include <fcntl.h>
+#include <stdatomic.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -23,28 +24,39 @@ static int open_to_append(const char *path)
     return open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
 }
 
-void os_append_line(const char *path, int kept, struct bytes line)
+void os_spare_take(struct os_spare *spare)
 {
-    int opened = path[0] != 0 ? open_to_append(path) : -1;
-    /* In one step, since other threads and the crash handler may be writing to it. */
-    if (opened >= 0 && kept > 0) (void)dup3(opened, kept, O_CLOEXEC);
-    int fd = path[0] == 0 ? STDOUT_FILENO : opened >= 0 ? opened : kept;
-    if (opened >= 0 || fd > 0) (void)!process_write_all(fd, line.data, line.size);
-    if (opened >= 0) close(opened);
+    if (spare == NULL || atomic_load(&spare->fd) > 0) return;
+    int fd = open("/", O_PATH | O_CLOEXEC);
+    int none = 0;
+    if (fd == 0 || (fd > 0 && !atomic_compare_exchange_strong(&spare->fd, &none, fd))) close(fd);
 }
 
-int os_append_keep(const char *path)
+void os_spare_release(struct os_spare *spare)
 {
-    int fd = path[0] != 0 ? open_to_append(path) : -1;
-    if (fd < 0) return 0;
-    int kept = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
-    close(fd);
-    return MAX(kept, 0);
+    int fd = spare != NULL ? atomic_exchange(&spare->fd, 0) : 0;
+    if (fd > 0) close(fd);
 }
 
-void os_append_release(int kept)
+/* Keeping the file itself open would also keep its blocks, after an operator has removed it from
+ * a full disk. */
+void os_append_line(const char *path, struct os_spare *spare, struct bytes line)
 {
-    if (kept > 0) close(kept);
+    if (path[0] == 0) {
+        (void)!process_write_all(STDOUT_FILENO, line.data, line.size);
+        return;
+    }
+    int fd = open_to_append(path);
+    if (fd < 0 && (errno == EMFILE || errno == ENFILE)) {
+        os_spare_release(spare);
+        fd = open_to_append(path);
+        if (fd < 0) os_tell_terminal(line); /* the limit is below the spare's number */
+    }
+    if (fd >= 0) {
+        (void)!process_write_all(fd, line.data, line.size);
+        close(fd);
+    }
+    os_spare_take(spare);
 }
 
 void os_tell_terminal(struct bytes text)

@@ -4,12 +4,16 @@
 
 #include "base/bytes.h"
 
-/* An empty path is standard output. Failures are ignored: the caller has nowhere to tell them.
- * `kept` follows the file that was opened last, and gets the line if none can be opened now. */
-void os_append_line(const char *path, int kept, struct bytes line);
-/* A descriptor for that purpose, or 0 for none. */
-int os_append_keep(const char *path);
-void os_append_release(int kept);
+/* A descriptor that is held only to be closed when no other is left. Any thread may use it. */
+struct os_spare {
+    _Atomic int fd; /* owned; 0: none */
+};
+void os_spare_take(struct os_spare *spare);
+void os_spare_release(struct os_spare *spare);
+
+/* An empty path is standard output. `spare` may be NULL. Failures are ignored: the caller has
+ * nowhere to tell them. */
+void os_append_line(const char *path, struct os_spare *spare, struct bytes line);
 /* To standard error. */
 void os_tell_terminal(struct bytes text);
 /* Replaces or creates a small file (a pid file); false when that failed. */

@@ -83,9 +83,9 @@ static void line_end(struct line *line)
 void crash_write(struct bytes text)
 {
     if (crash.watcher != NULL)
-        os_append_line(crash.watcher->log_path, crash.watcher->log_kept, text);
+        os_append_line(crash.watcher->log_path, crash.watcher->log_spare, text);
     else
-        os_append_line("", 0, text);
+        os_append_line("", NULL, text);
 }
 
 static void write_text(const char *text)

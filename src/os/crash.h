@@ -7,7 +7,7 @@
 struct crash_watcher {
     const char *program;  /* name and version, for the report; borrowed */
     const char *log_path; /* borrowed; empty: standard output */
-    int log_kept;         /* borrowed; see os_append_line */
+    struct os_spare *log_spare; /* borrowed; see os_append_line */
     /* Whether a report is wanted now; without one the signal just kills. */
     bool (*is_wanted)(void *context);
     /* Adds the program's state to the report with crash_write. It need not be async-signal-safe: if

@@ -39,7 +39,7 @@ void crash_report_begin(struct server *server)
     server->crash_watcher = (struct crash_watcher){
         .program = "Eir " EIR_VERSION,
         .log_path = log_file_path(server->log_file),
-        .log_kept = log_file_kept(server->log_file),
+        .log_spare = log_file_spare(server->log_file),
         .is_wanted = is_wanted,
         .write_state = write_state,
         .context = server,

@@ -1,7 +1,7 @@
 /* Where log lines go: the sink that base/log.c calls.
  *
- * The file is opened for every line, so that it can be moved away under a running server. The
- * last one stays open too, for the lines that say why no file can be opened. */
+ * The file is opened for every line, so that it can be moved away under a running server. A
+ * spare descriptor makes room for the lines that say why no file can be opened. */
 #include "server/log_file.h"
 
 #include "base/buffer.h"
@@ -16,7 +16,7 @@
 
 struct log_file {
     char *path; /* owned; empty: standard output */
-    int kept;   /* owned; see os_append_line */
+    struct os_spare spare;
     enum config_log_format format;
     enum config_log_time time;
     char *ident;             /* owned; NULL: the system log hears nothing */
@@ -84,7 +84,7 @@ static void log_file_write(void *context, enum log_level level, const char *mess
     struct buffer line = { 0 };
     print_line(log_file, &line, level, message);
     /* A log that cannot be written is no reason to stop serving. */
-    os_append_line(log_file->path, log_file->kept, buffer_bytes(&line));
+    os_append_line(log_file->path, &log_file->spare, buffer_bytes(&line));
     buffer_fini(&line);
     bool is_kept = level == LOG_LEVEL_WARNING && !log_file->has_started;
     if (is_kept && log_file->start.size < START_SIZE_MAX)
@@ -96,7 +96,7 @@ struct log_file *log_file_open(const struct config *config)
 {
     struct log_file *log_file = memory_alloc_zero(sizeof(*log_file));
     log_file->path = memory_copy_text(config->logfile);
-    log_file->kept = os_append_keep(log_file->path);
+    if (log_file->path[0] != '\0') os_spare_take(&log_file->spare);
     log_file->is_on_terminal = config->logfile[0] == '\0' && manager_of(config) != HOST_PARENT;
     log_file->format = config->log_format;
     log_file->time = config->log_timestamp_format;
@@ -119,9 +119,9 @@ const char *log_file_path(const struct log_file *log_file)
     return log_file->path;
 }
 
-int log_file_kept(const struct log_file *log_file)
+struct os_spare *log_file_spare(struct log_file *log_file)
 {
-    return log_file->kept;
+    return &log_file->spare;
 }
 
 void log_file_end_start(struct log_file *log_file)
@@ -139,7 +139,7 @@ void log_file_tell_start(const struct log_file *log_file)
 void log_file_close(struct log_file *log_file)
 {
     log_set_sink(NULL, NULL);
-    os_append_release(log_file->kept);
+    os_spare_release(&log_file->spare);
     memory_free(log_file->path);
     memory_free(log_file->ident);
     buffer_fini(&log_file->start);

@@ -14,7 +14,7 @@ struct log_file *log_file_open(const struct config *config);
 void log_file_set_node(struct log_file *log_file, const struct node *node);
 /* Empty: standard output. Valid as long as the log is open. */
 const char *log_file_path(const struct log_file *log_file);
-int log_file_kept(const struct log_file *log_file); /* for os_append_line */
+struct os_spare *log_file_spare(struct log_file *log_file); /* for os_append_line */
 /* The start went well: its warnings need not be told anywhere else. */
 void log_file_end_start(struct log_file *log_file);
 /* The start has failed: whoever sits at the terminal reads there what the log was told of it. */

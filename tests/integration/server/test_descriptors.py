@@ -18,6 +18,7 @@ from pages import ask
 
 LIMIT, RESERVED = 160, 32
 FLOOD = LIMIT + 20
+NONE_LEFT = 4  # the standard three, and the spare of the log file
 DISK_DEADLINE_SECONDS = 10
 
 
@@ -30,7 +31,7 @@ def set_limit(server, count):
 
 @contextlib.contextmanager
 def without_descriptors(server):
-    before = set_limit(server, 3)
+    before = set_limit(server, NONE_LEFT)
     yield
     set_limit(server, before)
 
@@ -186,11 +187,21 @@ class NoneLeft(eirtest.TestCase):
                                   eirtest.ReplyError)
         client.call("CONFIG", "SET", "http-port", free_port())
 
+    def test_a_log_file_that_is_removed_gives_its_room_back(self):
+        server = self.start_server(logfile="own.log")
+        folder = "/proc/%d/fd" % server.process.pid
+
+        def names():
+            return subprocess.run(["ls", "-l", folder], capture_output=True, text=True,
+                                  check=False).stdout
+        os.remove(os.path.join(server.folder, "own.log"))
+        wait_until(lambda: "socket:" in names() and "own.log" not in names())
+
     def test_the_crash_report_reaches_the_latest_log_file(self):
         server = use_log_file(self.new_server()).start()
         os.rename(server.log_path, server.log_path + ".1")
         server.call("DEBUG", "LOG", "rotated")
-        set_limit(server, 3)
+        set_limit(server, NONE_LEFT)
         server.signal(signal.SIGABRT)
         server.process.wait(60)
         self.assertRegex(server.log(), eirtest.CRASH)
