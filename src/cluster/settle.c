@@ -1,6 +1,10 @@
 /* The frame around every step: what opens it, and what is done before it ends. Notices are handed
  * to those whom they concern, due deadlines are served, then what was asked for once is done
- * once: state, save, broadcast, CHANGED. */
+ * once: state, save, broadcast, CHANGED.
+ *
+ * So the step's input comes before the deadlines that are due, and no rule may presume that its
+ * deadline is still ahead. The other order would suspect a peer whose answer is at hand, and decide
+ * on facts that the input is about to replace. */
 #include "cluster/settle.h"
 
 #include "cluster/group/group.h"

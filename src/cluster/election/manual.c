@@ -58,10 +58,17 @@ bool manual_is_running(const struct cluster *cluster)
 
 /* --- the replica's half --- */
 
+/* Input is handled before the deadlines that are due (settle.c). What comes too late must not move
+ * the failover on: its timeout follows in the same step. */
+static bool is_waiting_in(const struct cluster *cluster, enum manual_state state)
+{
+    return cluster->manual.state == state && cluster->now_ms < cluster->manual.until_ms;
+}
+
 static void stand_when_caught_up(struct cluster *cluster)
 {
     struct manual_failover *manual = &cluster->manual;
-    if (manual->state != MANUAL_CATCHES) return;
+    if (!is_waiting_in(cluster, MANUAL_CATCHES)) return;
     if (!position_is_attached(cluster) || cluster->facts.offset < manual->target) return;
     /* Beyond the target without a stream: the primary has restarted with less. */
     if (cluster->facts.offset > manual->target && !cluster->facts.link_is_up) return;
@@ -180,7 +187,7 @@ void manual_on_header(struct cluster *cluster, struct peer *sender,
                       const struct cluster_message *message)
 {
     ensure(sender != cluster->me);
-    if (cluster->manual.state != MANUAL_ASKED || sender != cluster->me->primary) return;
+    if (!is_waiting_in(cluster, MANUAL_ASKED) || sender != cluster->me->primary) return;
     if (!(message->message_flags & MESSAGE_PAUSED)) return;
     catch_up(cluster, message->offset);
 }

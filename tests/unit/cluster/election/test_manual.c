@@ -1,5 +1,6 @@
 /* Manual failover and the hand-over of a node that stops: quick, and never two executors. */
 #include "cluster/election/manual.h"
+#include "cluster/state/rules.h"
 #include "unit/cluster/toy_story.h"
 
 static const char *failover(struct toy *toy, int index, enum failover_kind kind)
@@ -86,6 +87,48 @@ START_TEST(a_pause_that_ends_in_the_middle_of_the_election_is_no_second_executor
         ck_assert_int_ne(toy_executor(toy, 0), -2);
         toy_destroy(toy);
     }
+}
+END_TEST
+
+/* The clock moves on without a timer's event, so the primary's answer is read first. */
+START_TEST(an_answer_that_is_read_at_or_after_the_deadline_starts_no_election)
+{
+    struct toy *toy = with_offsets(6, 3, 4);
+    toy->nodes[3].options.manual_failover_timeout_ms = 1;
+    cluster_configure(toy->nodes[3].core, &toy->nodes[3].options);
+    uint64_t epoch = toy_status(toy, 3).current_epoch;
+    failover(toy, 3, FAILOVER_PLAIN);
+    struct cluster_message *answer = message_start(toy->nodes[0].core, MESSAGE_PING);
+    answer->message_flags |= MESSAGE_PAUSED;
+    struct cluster_event event = { .type = CLUSTER_RECEIVED,
+                                   .message = answer,
+                                   .remote_ip = "127.0.0.1",
+                                   .local_ip = "127.0.0.1" };
+    for (size_t i = 0; i < toy->wire_count; i++) {
+        const struct toy_wire *wire = &toy->wires[i];
+        if (wire->is_up && wire->from == 0 && wire->to == 3) event.link = wire->in;
+    }
+    toy->now_ms += 1 + _i;
+    toy_step(toy, 3, event);
+    message_destroy(answer);
+    ck_assert(toy_trace_has(toy, 3, "the primary did not pause its writes"));
+    ck_assert_uint_eq(toy_status(toy, 3).current_epoch, epoch);
+    toy_destroy(toy);
+}
+END_TEST
+
+START_TEST(a_replica_that_catches_up_at_or_after_the_deadline_starts_no_election)
+{
+    struct toy *toy = with_offsets(6, 3, 4);
+    uint64_t epoch = toy_status(toy, 3).current_epoch;
+    toy_set_offset(toy, 0, 5000);
+    failover(toy, 3, FAILOVER_PLAIN);
+    toy_run(toy, 4999);
+    toy->now_ms += 1 + _i;
+    toy_set_offset(toy, 3, 5000);
+    ck_assert_uint_eq(toy_status(toy, 3).current_epoch, epoch);
+    ck_assert(toy_trace_has(toy, 3, "this replica did not catch up"));
+    toy_destroy(toy);
 }
 END_TEST
 
@@ -245,6 +288,10 @@ int main(void)
     tcase_add_test(tests, the_replica_waits_until_it_has_everything);
     tcase_add_test(tests, a_failover_that_times_out_gives_the_primary_its_writes_back);
     tcase_add_test(tests, a_pause_that_ends_in_the_middle_of_the_election_is_no_second_executor);
+    tcase_add_loop_test(tests, an_answer_that_is_read_at_or_after_the_deadline_starts_no_election,
+                        0, 2);
+    tcase_add_loop_test(
+        tests, a_replica_that_catches_up_at_or_after_the_deadline_starts_no_election, 0, 2);
     tcase_add_test(tests, force_needs_no_primary_and_takeover_no_votes);
     tcase_add_test(tests, only_a_replica_can_be_told_to_take_over);
     tcase_add_test(tests, two_shards_alone_fail_over_by_hand);
