@@ -129,9 +129,16 @@ static enum err restore_ours(struct cluster *cluster, const struct conf *conf, c
     return ERR_NONE;
 }
 
+/* Halfway between what CLUSTER SET-CONFIG-EPOCH takes and an overflow, so that it can grow. */
+#define SAVED_EPOCH_MAX ((uint64_t)3 << 62)
+
 static enum err restore_parsed(struct cluster *cluster, const struct conf *conf, char *why)
 {
     ensure(conf->myself < conf->node_count);
+    if (conf->current_epoch > SAVED_EPOCH_MAX) { /* it is the highest of the file */
+        bytes_to_text(BYTES("an epoch that is too large"), why, CONF_WHY_SIZE);
+        return ERR_MALFORMED;
+    }
     restore_me(cluster, &conf->nodes[conf->myself]);
     for (size_t i = 0; i < conf->node_count; i++) {
         if (i == conf->myself || (conf->nodes[i].flags & NODE_HANDSHAKE)) continue;

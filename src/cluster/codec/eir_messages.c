@@ -158,6 +158,7 @@ enum err eir_casts_read(struct bytes payload, struct eir_cast **casts, uint32_t 
         take_id(&cursor, &(*casts)[i].candidate);
         take_id(&cursor, &(*casts)[i].primary);
         (*casts)[i].epoch = take_number(&cursor, 8);
+        if ((*casts)[i].epoch == 0) cursor.failed = true;
     }
     enum err err = cursor_end(&cursor);
     if (!err) return ERR_NONE;

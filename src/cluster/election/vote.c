@@ -619,7 +619,7 @@ void vote_write_casts(const struct cluster *cluster, struct buffer *into)
 
 static bool read_cast(struct bytes text, struct vote_cast *cast)
 {
-    return number_parse_unsigned(conf_take_field(&text, ':'), &cast->epoch) &&
+    return number_parse_unsigned(conf_take_field(&text, ':'), &cast->epoch) && cast->epoch > 0 &&
            node_id_parse(conf_take_field(&text, ':'), &cast->candidate) &&
            node_id_parse(text, &cast->primary);
 }
