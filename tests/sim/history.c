@@ -544,7 +544,7 @@ void history_draw(struct history *history, uint64_t seed, const struct sim_optio
     prng_init(&prng, seed);
     *history = (struct history){ .seed = seed, .options = *given };
     history->options.has_priorities = seed % 15 == 1; /* no recorded history has them */
-    if (given->has_outage || draws_outage(seed, given)) {
+    if (given->has_outage || (!given->is_late && draws_outage(seed, given))) {
         outage_history_draw(history);
         return;
     }
@@ -765,7 +765,9 @@ static void play_faults(const struct history *history, struct sim *sim, struct r
     if (history->awaits_start) group_history_set_copies(sim);
     if (history->roll != ROLL_NONE) sim_roll(sim, history->roll);
     schedule(sim, run);
+    if (history->options.is_late) late_begin(sim);
     sim_run(sim, history->active_ms);
+    if (history->options.is_late) late_end(sim);
     if (sim->violation == NULL) {
         heal_all(sim);
         if (history->options.has_outage) return;
@@ -830,6 +832,7 @@ void history_print(const struct history *history)
            options->classic, options->spares, (long long)options->node_timeout_ms,
            options->by_formation ? ", by formation" : "", options->drifts ? ", drifting" : "");
     printf("  silence timeout %lld ms\n", (long long)options->silence_timeout_ms);
+    if (options->is_late) printf("  late timers and short timeouts\n");
     if (options->lookups_fail_ms > 0)
         printf("  look-ups fail for %lld ms\n", (long long)options->lookups_fail_ms);
     static const char *const files[] = { "current files", "no files", "snapshots", "AOF" };

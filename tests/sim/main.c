@@ -12,6 +12,7 @@
  *   --names          by formation; nodes have names, and often return without their disks
  *   --sync           with consensus and cluster-sync-copies, as three in sixteen of its seeds are
  *   --outage         nodes return late, empty or never, as with every fifth seed by default
+ *   --late           timers are late, and timeouts shrink to milliseconds amid planned failovers
  *   --only NAME      faults of this kind alone
  *   --plant NAME     plants a bug. Succeeds only if a history violates the invariant that the table
  *                    below names for it, and passes without the bug
@@ -181,6 +182,8 @@ static bool parse(struct arguments *arguments, int argc, char **argv)
             arguments->given.draws_copies = arguments->given.has_consensus = true;
         else if (strcmp(argv[i], "--outage") == 0)
             arguments->given.has_outage = true;
+        else if (strcmp(argv[i], "--late") == 0)
+            arguments->given.is_late = true;
         else if (strcmp(argv[i], "--by-conf") == 0)
             arguments->given.never_by_formation = true;
         else if (i + 1 == argc || !set_option(arguments, argv[i], argv[i + 1]))

@@ -21,6 +21,7 @@ sim_world = static_library('sim_world', sim_outage,
     'group/rolling.c',
     'group/stalls.c',
     'history.c',
+    'late.c',
     'net.c',
     'node.c',
     'outage_history.c',
@@ -167,6 +168,7 @@ foreach name, run : {
   'names': [40, '--names'],
   'sync': [40, '--sync'],
   'shape': [30, '--shape'],
+  'late': [30, '--late'],
 }
   foreach length, count : {'short': run[0] / 10, 'long': run[0]}
     test('sim/histories-@0@-@1@'.format(name, length), sim_program,

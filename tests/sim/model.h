@@ -276,6 +276,7 @@ struct sim {
     bool has_cuts;
     unsigned latency_us; /* at least; up to four times that */
     struct lag lag;
+    bool has_late_timers; /* late.c */
     struct list links;   /* struct sim_link; owned */
     struct cluster_seed *seeds; /* owned */
     size_t seed_count;

@@ -36,6 +36,7 @@ static void node_arm(struct sim *sim, struct sim_node *node)
     if (due_ms == TIME_NEVER) return;
     /* A deadline that is due already fires a little later: a loop turns in no time. */
     time_us at_us = MAX(node_when(node, due_ms), sim->now_us + 100);
+    at_us += late_timer_delay_us(sim);
     if (at_us >= node->timer_us) return;
     node->timer_us = at_us;
     sim_put(sim, EVENT_TIMER, node->index, at_us, 0);

@@ -22,6 +22,7 @@ enum sim_event_type {
     EVENT_SECOND,    /* checkers */
     EVENT_METADATA_SAVED, /* node: the oldest save of its metadata file ends */
     EVENT_CONF_SAVED,     /* node: a save of nodes.conf that nothing waits for */
+    EVENT_RETIME,         /* late.c */
 };
 
 struct sim_event {

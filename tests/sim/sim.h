@@ -39,6 +39,7 @@ struct sim_options {
     bool loses_voters;    /* histories: most voters are lost, beside what the seed would draw */
     bool reshapes;        /* histories: with consensus, and orders that change the shape */
     bool has_outage;      /* histories: an outage (outage/outage.h) instead of the other faults */
+    bool is_late;         /* histories: timers are late, and timeouts shrink (late.c) */
     enum sim_files files;
     enum loss_policy accept_loss; /* in consensus mode, sim_share_option must set it too */
     bool has_priorities;  /* cluster-replica-priority; histories have them for some seeds */

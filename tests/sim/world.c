@@ -28,6 +28,7 @@ void sim_put(struct sim *sim, enum sim_event_type type, uint32_t node, time_us a
 void sim_fail(struct sim *sim, const char *invariant, const char *format, ...)
 {
     if (sim->violation != NULL) return; /* the first one is the cause */
+    if (late_excuses(sim, invariant)) return;
     char text[1024];
     va_list arguments;
     va_start(arguments, format);
@@ -108,7 +109,7 @@ static void options_of_node(struct sim *sim, struct sim_node *node)
         .node_timeout_ms = options->node_timeout_ms,
         .silence_timeout_ms = options->silence_timeout_ms,
         .removal_timeout_ms = options->removal_timeout_ms,
-        .manual_failover_timeout_ms = 5000,
+        .manual_failover_timeout_ms = MANUAL_TIMEOUT_MS,
         .blacklist_ttl_ms = 5000,
         .repl_ping_period_ms = 10000,
         .replica_validity_factor = 10,
@@ -361,6 +362,7 @@ static void sim_dispatch(struct sim *sim, struct sim_event *event)
     case EVENT_CONF_SAVED:
         if (event->number == node->process && node->core != NULL) disk_on_conf_saved(sim, node);
         break;
+    case EVENT_RETIME: late_on_retime(sim); break;
     case EVENT_SECOND:
         sim->second_events = 0;
         check_second(sim);

@@ -6,6 +6,7 @@
  *   world.c               create, the event loop
  *   node.c data.c         one process: steps, effects, disk; its data and its writers
  *   files.c               what a restart leaves of its data
+ *   late.c                late timers and very short timeouts
  *   net.c                 links
  *   group/                what consensus mode adds to all these
  *   shape/                what the planner adds
@@ -16,6 +17,8 @@
 
 #include "sim/group/group.h"
 #include "sim/shape/shape.h"
+
+#define MANUAL_TIMEOUT_MS 5000 /* cluster-manual-failover-timeout */
 
 /* world.c */
 void sim_put(struct sim *sim, enum sim_event_type type, uint32_t node, time_us at_us,
@@ -67,6 +70,14 @@ void files_add_facts(const struct sim *sim, const struct sim_node *node,
 void files_process_exits(struct sim *sim, struct sim_node *node); /* by itself */
 /* While it still has its core. */
 void files_process_died(struct sim *sim, struct sim_node *node, bool has_lost_power);
+
+/* late.c */
+void late_begin(struct sim *sim);
+void late_end(struct sim *sim); /* timers are punctual again, and timeouts what they were */
+void late_on_retime(struct sim *sim);
+time_us late_timer_delay_us(struct sim *sim);
+/* Whether this invariant presumes punctual timers, in a history that has none. */
+bool late_excuses(const struct sim *sim, const char *invariant);
 
 /* net.c */
 uint32_t net_parse_address(const struct address *address); /* UINT32_MAX: not one of ours */
