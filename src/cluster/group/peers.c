@@ -36,11 +36,15 @@ const struct voter_config *group_config(const struct cluster *cluster)
     return value != NULL ? &value->config : NULL;
 }
 
+/* Only a commit changes the timeout again. Voters that had agreed on less than a few round trips
+ * would suspect every leader before its first commit, whatever the options said later. */
+#define SILENCE_MIN_MS 100
+
 time_ms group_silence_wanted_ms(const struct cluster *cluster)
 {
     time_ms longest_ms = MIN(cluster->options.node_timeout_ms, (time_ms)INT32_MAX);
     time_ms wanted_ms = cluster->options.silence_timeout_ms;
-    return wanted_ms > 0 ? MIN(wanted_ms, longest_ms) : longest_ms;
+    return MAX(wanted_ms > 0 ? MIN(wanted_ms, longest_ms) : longest_ms, SILENCE_MIN_MS);
 }
 
 time_ms group_silence_ms(const struct cluster *cluster)

@@ -70,11 +70,24 @@ START_TEST(a_node_that_has_been_dead_for_long_does_not_get_its_vote_back)
 }
 END_TEST
 
+START_TEST(the_voters_get_over_a_heartbeat_timeout_of_a_millisecond)
+{
+    struct sim *sim = shape_in_consensus(3, 1, _i);
+    sim->options.is_late = true; /* no bound on time holds with such a timeout */
+    for (unsigned i = 0; i < sim_node_count(sim); i++) sim_set_silence(sim, i, 1);
+    sim_run(sim, 1000);
+    for (unsigned i = 0; i < sim_node_count(sim); i++) sim_set_silence(sim, i, 1000);
+    expect_within(sim, store_of(sim, 0)->committed->config.silence_ms == 1000, 3000);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tcase = tcase_create("group voters");
     tcase_add_loop_test(tcase, any_two_of_three_nodes_serve_after_a_rollout_has_stalled, 0, 4);
     tcase_add_loop_test(tcase, the_two_that_run_restart_in_turn_and_lose_no_write, 1, 4);
     tcase_add_loop_test(tcase, a_node_that_has_been_dead_for_long_does_not_get_its_vote_back, 1, 3);
+    tcase_add_loop_test(tcase, the_voters_get_over_a_heartbeat_timeout_of_a_millisecond, 1, 4);
     return run_stories(tcase, "group voters");
 }
