@@ -110,6 +110,13 @@ static bool may_send(struct cluster *cluster)
     return true;
 }
 
+void cluster_retry_save_alone(struct cluster *cluster)
+{
+    if (!cluster->save_failed) return;
+    PEERS_EACH(cluster, peer) if (peer != cluster->me && peer_is_connected(peer)) return;
+    cluster_save_first(cluster);
+}
+
 static void fill_eir_header(const struct cluster *cluster, struct eir_header *eir)
 {
     ensure(cluster->incarnation != 0);

@@ -73,7 +73,7 @@ static void job_run(struct node_job *job)
 /* Saves may overlap, and the later one then has a reserve of its own, or none. */
 static void move_larger_reserve(struct save_reserve *from, struct save_reserve *to)
 {
-    if (from->size < to->size) return;
+    if (from->file == NULL || from->size < to->size) return;
     save_reserve_fini(to);
     *to = *from;
     *from = (struct save_reserve){ 0 };

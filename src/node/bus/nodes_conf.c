@@ -111,8 +111,11 @@ bool nodes_conf_save(struct node *node)
 {
     if (save_and_wait(node)) return true;
     cluster_save_failed(node->cluster);
-    /* A replica that takes over may have the only copy. It is silent until a save succeeds. */
-    if (!node_is_replica(node) || !node_has_keys(node)) exit_unless_best_effort(node);
+    /* The node is silent until a save succeeds, so safety needs no exit. A shortage passes, and a
+     * replica that takes over may have the only copy. */
+    bool stays = save_is_short_of_resources(node->conf_writing->last_err) ||
+                 (node_is_replica(node) && node_has_keys(node));
+    if (!stays) exit_unless_best_effort(node);
     return false;
 }
 

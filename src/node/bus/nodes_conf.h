@@ -22,7 +22,8 @@ struct conf_writing {
 };
 
 /* Saves and syncs before it returns. On failure it tells the core, returns false, and ends the
- * process if `cluster-config-save-behavior` says so, unless it is a replica with keys. */
+ * process if `cluster-config-save-behavior` says so, unless it is a replica with keys, or only
+ * lacks space, inodes or descriptors. */
 bool nodes_conf_save(struct node *node);
 /* The same for changes that no other node relies on: a failure is only retried. */
 void nodes_conf_flush(struct node *node);

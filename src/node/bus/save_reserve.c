@@ -1,5 +1,6 @@
 /* A save borrows from the reserve, and the file that it replaces pays that back. Only a piece is
- * lent at a time, because whatever has filled the disk may take it first. */
+ * lent at a time, because whatever has filled the disk may take it first. The last thing to
+ * lend is the reserve's file itself: closing it frees an inode and a descriptor. */
 #include "node/bus/save_reserve.h"
 
 #include "base/units.h"
@@ -27,19 +28,28 @@ static void grow(struct save_reserve *reserve, uint64_t size)
         reserve->size = size;
 }
 
+static void open_if_closed(struct save_reserve *reserve, struct disk *disk, const char *name)
+{
+    if (reserve->file != NULL) return;
+    struct buffer path = { 0 };
+    buffer_printf(&path, "%s.reserve.tmp", name);
+    buffer_append_byte(&path, '\0');
+    if (disk_open(disk, path.data, DISK_CREATE, &reserve->file) || disk_remove(disk, path.data))
+        save_reserve_fini(reserve);
+    buffer_fini(&path);
+}
+
+bool save_is_short_of_resources(enum err err)
+{
+    return err == ERR_NO_SPACE || err == ERR_NO_FILES;
+}
+
 void save_reserve_fill(struct save_reserve *reserve, struct disk *disk, const char *name,
                        size_t content_size)
 {
+    open_if_closed(reserve, disk, name);
     uint64_t whole = PIECE_COUNT * piece_size(content_size);
     if (reserve->size >= whole || disk_room(disk, name).free < whole - reserve->size) return;
-    if (reserve->file == NULL) {
-        struct buffer path = { 0 };
-        buffer_printf(&path, "%s.reserve.tmp", name);
-        buffer_append_byte(&path, '\0');
-        if (disk_open(disk, path.data, DISK_CREATE, &reserve->file) || disk_remove(disk, path.data))
-            save_reserve_fini(reserve);
-        buffer_fini(&path);
-    }
     grow(reserve, whole);
 }
 
@@ -51,6 +61,11 @@ enum err save_reserve_replace(struct save_reserve *reserve, file_replacer replac
     while (err == ERR_NO_SPACE && reserve->size > 0) {
         shrink(reserve, reserve->size - MIN(reserve->size, piece_size(content.size)));
         err = replace(disk, name, content);
+    }
+    if (save_is_short_of_resources(err) && reserve->file != NULL) {
+        save_reserve_fini(reserve);
+        err = replace(disk, name, content);
+        open_if_closed(reserve, disk, name);
     }
     grow(reserve, size_before);
     if (!err) save_reserve_fill(reserve, disk, name, content.size);

@@ -1,5 +1,5 @@
-/* Disk space that is set aside for replacing one small file, so that a node on a full disk can
- * still vote and take over. */
+/* Disk space, an inode and a descriptor that are set aside for replacing one small file, so that a
+ * node that has run out of them can still vote and take over. */
 #ifndef EIR_NODE_BUS_SAVE_RESERVE_H
 #define EIR_NODE_BUS_SAVE_RESERVE_H
 
@@ -13,10 +13,12 @@ struct save_reserve {
 
 typedef enum err (*file_replacer)(struct disk *disk, const char *name, struct bytes content);
 
+/* Whether a save has failed for lack of space, inodes or descriptors. */
+bool save_is_short_of_resources(enum err err);
 /* Sets room aside beside the file `name`, if the disk has it. */
 void save_reserve_fill(struct save_reserve *reserve, struct disk *disk, const char *name,
                        size_t content_size);
-/* Calls `replace`, and again with room from the reserve while the disk is full. */
+/* Calls `replace`, and again with what the reserve holds while resources are short. */
 NODISCARD enum err save_reserve_replace(struct save_reserve *reserve, file_replacer replace,
                                         struct disk *disk, const char *name, struct bytes content);
 void save_reserve_fini(struct save_reserve *reserve);

@@ -2,6 +2,7 @@
 import contextlib
 import os
 import pathlib
+import resource
 import socket
 import subprocess
 
@@ -75,11 +76,7 @@ class FullDisk(PlannerCase):
         for path in obstacles:
             path.rmdir()
         self.expect_healed(cluster)
-
-        def has_taken_over():  # the first attempt may meet the election of a leader
-            replica.client().ask("CLUSTER", "FAILOVER")
-            return voters.is_primary(replica)
-        wait_until(has_taken_over, pause=0.5)
+        self.fail_over(replica)
 
     @eirtest.long
     def test_a_primary_whose_snapshots_fail_hands_over(self):
@@ -95,19 +92,59 @@ class FullDisk(PlannerCase):
 
     def small_disk(self):
         """The mount lives in a namespace of its own, and is reached through its process."""
-        script = "mount -t tmpfs -o size=4m none /mnt && echo && exec cat"
+        script = "mount -t tmpfs -o size=4m,nr_inodes=64 none /mnt && echo && exec cat"
         keeper = self.enterContext(subprocess.Popen(
             ["unshare", "-Urm", "sh", "-c", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE))
         if not keeper.stdout.readline():
             self.skipTest("no mount namespaces here")
         return pathlib.Path("/proc/%d/root/mnt" % keeper.pid)
 
-    def test_nodes_without_room_vote_and_take_over(self):
+    def on_small_disks(self):
         cluster = self.new_cluster(1, 3)
         disks = [self.small_disk() for _ in cluster.nodes]
         for node, disk in zip(cluster.nodes, disks):
             node.options["cluster-config-file"] = str(disk / "nodes.conf")
         self.settle(cluster.start())
+        return cluster, disks
+
+    def fail_over(self, replica, *manner):
+        def has_taken_over():  # the first attempt may meet the election of a leader
+            replica.client().ask("CLUSTER", "FAILOVER", *manner)
+            return voters.is_primary(replica)
+        wait_until(has_taken_over, pause=0.5)
+
+    def test_nodes_without_inodes_fail_over_on_command(self):
+        cluster, disks = self.on_small_disks()
+        for attempt, manner in enumerate([(), ("FORCE",)]):  # the first must refill the reserve
+            for disk in disks:
+                with self.assertRaises(OSError):
+                    for number in range(64):
+                        (disk / ("filler-%d-%d" % (attempt, number))).touch()
+            primary = cluster.primary_of(0)
+            eirtest.wait_replicated(primary, 2)
+            replica = cluster.replicas_of(primary)[0]
+            self.fail_over(replica, *manner)
+            voters.wait_follows(primary, replica)
+            self.expect_healed(cluster)
+        self.assertEqual(cluster.running(), cluster.nodes)
+
+    def test_a_primary_without_descriptors_outlives_a_planned_failover(self):
+        cluster = self.new_cluster(1, 3).start()  # without keys, which are a reason to stay too
+        voters.wait_voters(cluster, 3)
+        primary = cluster.primary_of(0)
+        eirtest.wait_replicated(primary, 2)
+        replica = cluster.replicas_of(primary)[0]
+        limits = resource.prlimit(primary.process.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(primary.process.pid, resource.RLIMIT_NOFILE, (0, limits[1]))
+        self.fail_over(replica)
+        wait_until(lambda: "Can't save nodes.conf: too many open files" in primary.log())
+        resource.prlimit(primary.process.pid, resource.RLIMIT_NOFILE, limits)
+        voters.wait_follows(primary, replica)
+        self.expect_healed(self.settle(cluster))
+        self.assertEqual(cluster.running(), cluster.nodes)
+
+    def test_nodes_without_room_vote_and_take_over(self):
+        cluster, disks = self.on_small_disks()
         for disk in disks:
             self.assertRaises(OSError, (disk / "filler").write_bytes, bytes(4 << 20))
         cluster.primary_of(0).kill()

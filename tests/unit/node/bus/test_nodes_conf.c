@@ -1,8 +1,10 @@
 /* nodes.conf, written at once and beside the loop: what stands on the disk after each order. */
 #include "base/memory.h"
 #include "cluster/cluster.h"
+#include "cluster/view.h"
 #include "lib/memory_disk.h"
 #include "lib/suite.h"
+#include "node/bus/bus.h"
 #include "node/bus/nodes_conf.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
@@ -222,6 +224,68 @@ START_TEST(a_disk_that_is_filled_again_and_again_takes_every_save_that_is_waited
 }
 END_TEST
 
+static bool wants_exit(void)
+{
+    for (size_t i = 0; i < effects.count; i++)
+        if (effects.items[i].type == NODE_EXIT) return true;
+    return false;
+}
+
+static bool serves(void)
+{
+    struct cluster_status status;
+    cluster_status(node->cluster, &status);
+    return status.serves;
+}
+
+static void order_epoch(uint64_t epoch)
+{
+    struct cluster_order order = { .type = ORDER_SET_CONFIG_EPOCH,
+                                   .epoch = epoch,
+                                   .now_ms = node->clock.now_ms,
+                                   .wall_ms = node->clock.wall_ms };
+    bus_order(node, &order, &(struct cluster_answer){ 0 });
+}
+
+/* The node is alone, so no packet makes it try again. */
+START_TEST(a_shortage_ends_no_primary_and_it_recovers_by_itself)
+{
+    ck_assert(serves());
+    memory_disk_fail_always(memory_disk, MEMORY_DISK_OPEN, _i == 0 ? ERR_NO_FILES : ERR_NO_SPACE);
+    order_epoch(7);
+    for (int second = 0; second < 6; second++) {
+        ck_assert(!wants_exit());
+        if (second <= 3) ck_assert(!serves());
+        if (second == 3) memory_disk_fail_always(memory_disk, MEMORY_DISK_OPEN, ERR_NONE);
+        (void)write_file(true);
+        struct node_clock clock = { .now_ms = node->clock.now_ms + 1000,
+                                    .wall_ms = node->clock.wall_ms + 1000 };
+        node_turn(node, clock, NULL, 0, &effects);
+        node->effects = &effects;
+    }
+    ck_assert(has_epoch("nodes.conf", 7));
+    ck_assert(serves());
+}
+END_TEST
+
+START_TEST(a_broken_disk_ends_a_primary)
+{
+    memory_disk_fail_always(memory_disk, MEMORY_DISK_OPEN, ERR_IO);
+    order_epoch(7);
+    ck_assert(wants_exit());
+}
+END_TEST
+
+/* Each round needs the file of the reserve, so the round before must have taken it back. */
+START_TEST(the_reserve_lends_its_inode_and_its_descriptor)
+{
+    for (int round = 0; round < 3; round++) {
+        memory_disk_fail(memory_disk, MEMORY_DISK_OPEN, 1, _i == 0 ? ERR_NO_FILES : ERR_NO_SPACE);
+        ck_assert(nodes_conf_save(node));
+    }
+}
+END_TEST
+
 START_TEST(the_end_waits_for_no_writer)
 {
     nodes_conf_finish(node, true);
@@ -266,6 +330,9 @@ int main(void)
         tcase, a_failure_ends_nothing_and_every_start_learns_of_it_until_a_save_succeeds, 0, 3);
     tcase_add_test(tcase,
                    a_disk_that_is_filled_again_and_again_takes_every_save_that_is_waited_for);
+    tcase_add_loop_test(tcase, a_shortage_ends_no_primary_and_it_recovers_by_itself, 0, 2);
+    tcase_add_test(tcase, a_broken_disk_ends_a_primary);
+    tcase_add_loop_test(tcase, the_reserve_lends_its_inode_and_its_descriptor, 0, 2);
     tcase_add_test(tcase, the_end_waits_for_no_writer);
     tcase_add_loop_test(tcase, a_crash_leaves_one_text_or_the_other, 0, 30);
     return suite_run("node/nodes_conf", tcase);
