@@ -273,10 +273,9 @@ struct sim {
     uint32_t *node_of_ip;  /* owned; by ip_number; NOBODY */
     uint32_t ip_count;
     uint8_t *cuts; /* owned; [from * node_count + to] */
-    bool has_cuts;
+    bool has_cuts, has_late_timers;
     unsigned latency_us; /* at least; up to four times that */
     struct lag lag;
-    bool has_late_timers; /* late.c */
     struct list links;   /* struct sim_link; owned */
     struct cluster_seed *seeds; /* owned */
     size_t seed_count;
