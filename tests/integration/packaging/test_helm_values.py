@@ -1,6 +1,8 @@
 """Tests the chart as charts are used: the usual values, as a dependency, and in upgrades."""
+import base64
 import json
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -121,6 +123,42 @@ class UsualValues(unittest.TestCase):
         self.assertEqual(claim["spec"]["storageClassName"], "")
         pods = pods_of(objects_of(helm(["template", "eir", "--set", "image.tag=20260101"], {})))
         self.assertEqual(pods["StatefulSet/eir"]["spec"]["containers"][0]["image"], "eir:20260101")
+
+    def refusal_of(self, text):
+        """For values as they stand in a file, which JSON could not spell."""
+        done = subprocess.run(["helm", "template", "eir", CHART, "--values", "-"], input="\n".join(
+            [yaml.safe_dump(REQUIRED), text]), capture_output=True, text=True, check=False)
+        return done.stderr
+
+    def test_a_text_that_yaml_reads_as_something_else_is_refused(self):
+        for word in "12345678901234567890", "0123", "0x1f", "1e3", "1_000", "on":
+            self.assertIn("put the value of sentinel-password in quotes",
+                          self.refusal_of("config: {sentinel-password: %s}" % word))
+        for words, values, wanted in (([], {"config": {"sentinel-password": "0123"}}, "0123"),
+                                      (["--set", "config.sentinel-password=123"], {}, "123")):
+            objects = objects_of(helm(["template", "eir", *words], values))
+            secret = objects["Secret/eir-secret-options"]
+            self.assertEqual(base64.b64decode(secret["data"]["secret.conf"]).decode(),
+                             "sentinel-password %s\n" % wanted)
+
+    def test_the_chart_knows_every_option_that_is_a_text(self):
+        rows = "".join(path.read_text() for path in CHART.parents[1].glob("src/config/rows_*.c"))
+        names = re.findall(r'\.name = "([^"]+)",(?:\s+\.alias = "([^"]+)",)?'
+                           r'\s+\.kind = &config_(?:text|any_bytes),', rows)
+        self.assertGreater(len(names), 40)
+        # The schema admits no name with an underscore, and refusals.yaml none of the chart's own.
+        known = "".join((CHART / "templates" / name).read_text()
+                        for name in ("_config.tpl", "refusals.yaml"))
+        for name in {name for pair in names for name in pair if name and "_" not in name}:
+            self.assertTrue('"%s"' % name in known, name)
+
+    def test_a_number_that_helm_cannot_hold_is_refused(self):
+        for text in ("config: {repl-backlog-ttl: 9223372036854775807}",
+                     "config: {cluster-blacklist-ttl: -12345678901234567890}",
+                     "pinnedDatabases: 12345678901234567890"):
+            self.assertIn("in quotes", self.refusal_of(text))
+        self.assertIn("\nrepl-spill-limit 17179869184", render(
+            config={"repl-spill-limit": 2 ** 34})["ConfigMap/eir"]["data"]["eir.conf"])
 
     def test_values_that_cannot_work_are_refused(self):
         for values, reason in (({"fullnameOverride": "abc-"}, "no name for a Service"),
