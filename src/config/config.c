@@ -130,6 +130,7 @@ void config_destroy(struct config *config)
     config_users_clear(&config->users);
     renames_fini(&config->renames);
     config_list.fini(&config->ignored);
+    config_list.fini(&config->adjusted);
     memory_free(config->file);
     memory_free(config);
 }

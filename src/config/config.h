@@ -61,6 +61,10 @@ NODISCARD bool config_load(struct config *config, struct disk *disk, const char 
 NODISCARD bool config_parse(struct config *config, struct disk *disk, struct bytes text,
                             struct config_error *error);
 
+/* False if what a start allocates for the options exceeds `memory_total`; 0 means unknown. */
+NODISCARD bool config_fits_memory(const struct config *config, size_t memory_total,
+                                  struct config_error *error);
+
 /* A `rename-command` line that the command table does not follow: no such command, name taken. */
 void config_error_rename(struct config_error *error, const struct config_rename *rename,
                          const char *reason);
@@ -78,7 +82,8 @@ void config_user_print_redacted(const struct config_user *user, struct buffer *i
 /* Other machines may connect, whether the default user has a password or not. */
 bool config_is_exposed(const struct config *config);
 
-/* What an operator must be told: options that are set and mean nothing here (yet). */
+/* What an operator must be told: options that are set and mean nothing here (yet), and numbers that
+ * were pulled into their usable range. */
 typedef void (*config_warning_visit)(void *context, bool is_grave, const char *message);
 /* At start: all that holds. */
 void config_warnings(const struct config *config, config_warning_visit visit, void *context);
@@ -172,6 +177,7 @@ enum config_flag {
 
     CONFIG_ALWAYS_SHARED = 1 << 7, /* whatever cluster-share says */
     CONFIG_NEW_DEFAULT = 1 << 8,   /* an earlier release does not start with its default value */
+    CONFIG_ZERO_IS_OFF = 1 << 9,   /* 0 is usable too, although it is below `least` */
 };
 
 struct config_kind;
@@ -191,8 +197,8 @@ struct config_row {
     const struct config_kind *kind; /* how it is read and printed */
     size_t offset;                  /* of the field in struct config */
     const char *preset;             /* the default, as CONFIG GET prints it */
-    int64_t min, max;               /* of numbers, in the unit of the option; else refused */
-    int64_t least, most;            /* a number beyond these is pulled in; both 0: none */
+    int64_t min, max;               /* accepted numbers, in the unit of the option; else refused */
+    int64_t least, most;            /* usable numbers; others are pulled in. Both 0: all */
     const struct config_word *words;
     config_check check; /* of texts, or NULL */
     uint32_t flags;     /* enum config_flag */

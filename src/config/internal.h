@@ -11,7 +11,8 @@ struct config_kind {
     size_t size;     /* of the field */
     bool takes_many; /* several words a line, or one that is split at its spaces */
     /* False leaves the field alone and puts into `reason` what was expected. `adds`: an earlier
-     * line of the same start named this option already. */
+     * line of the same start named this option already. With true, `reason` is empty or holds
+     * the note of config_pull_in. */
     bool (*read)(const struct config_row *row, const struct bytes *words, size_t count, bool adds,
                  void *field, struct buffer *reason);
     /* As CONFIG GET shows it. */
@@ -27,6 +28,16 @@ extern const struct config_kind config_bool, config_int, config_octal, config_en
 extern const struct config_kind config_list, config_save_list, config_output_limit_list,
     config_oom_list, config_percentile_list, config_notify_flags, config_shutdown_flags,
     config_primary, config_seed_list, config_name_list, config_database_set;
+
+/* The most of an option in seconds: as milliseconds, and added to a time, it still fits 63 bits. */
+#define CONFIG_SECONDS_MAX 1000000000000000
+
+/* The usable number that is nearest to an accepted one. If they differ, `note` says so. */
+int64_t config_pull_in(const struct config_row *row, int64_t value, struct buffer *note);
+/* Keeps a warning, unless the note is empty. config_copy leaves these out, so a configuration holds
+ * those of the start or of the last CONFIG SET. */
+void config_warn_of_adjusted(struct config *config, const struct config_row *row,
+                             struct bytes note);
 
 bool config_memory_parse(struct bytes text, int64_t *value);
 /* Puts `text` into `reason`; false. */

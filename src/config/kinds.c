@@ -1,4 +1,5 @@
 /* Kinds of value that are one word on a line: yes or no, numbers, sizes, choices, texts. */
+#include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
 #include "config/internal.h"
@@ -42,6 +43,18 @@ const struct config_kind config_bool = {
 
 /* ---- numbers ---- */
 
+int64_t config_pull_in(const struct config_row *row, int64_t value, struct buffer *note)
+{
+    if (row->least == 0 && row->most == 0) return value;
+    ensure(row->least < row->most);
+    if (value == 0 && row->flags & CONFIG_ZERO_IS_OFF) return 0;
+    int64_t usable = MAX(row->least, MIN(row->most, value));
+    if (usable != value && note->size == 0)
+        buffer_printf(note, "%lld is outside the usable range, and counts as %lld",
+                      (long long)value, (long long)usable);
+    return usable;
+}
+
 static bool number_store(const struct config_row *row, int64_t value, void *field,
                          struct buffer *reason)
 {
@@ -53,8 +66,7 @@ static bool number_store(const struct config_row *row, int64_t value, void *fiel
                       (long long)row->min, (long long)row->max);
         return false;
     }
-    if (row->least < row->most) value = MAX(row->least, MIN(row->most, value));
-    *(int64_t *)field = value;
+    *(int64_t *)field = config_pull_in(row, value, reason);
     return true;
 }
 

@@ -199,6 +199,8 @@ static bool save_read(const struct config_row *row, const struct bytes *words, s
         memory_free(items);
         return config_refuse(reason, bad);
     }
+    for (size_t i = kept; i < kept + added; i++)
+        items[i].seconds = config_pull_in(row, items[i].seconds, reason);
     if (kept > 0) memcpy(items, list->items, kept * sizeof(*items));
     memory_free(list->items);
     *list = (struct config_save_points){ .items = items, .count = kept + added };
@@ -281,6 +283,8 @@ static bool limits_read(const struct config_row *row, const struct bytes *words,
                                  "Error in hard, soft or soft_seconds setting in buffer limit "
                                  "configuration.");
     }
+    for (size_t i = 0; i < COUNT_OF(limits.of); i++)
+        limits.of[i].soft_seconds = config_pull_in(row, limits.of[i].soft_seconds, reason);
     *(struct config_output_limits *)field = limits;
     return true;
 }

@@ -127,6 +127,8 @@ static bool option_read(struct parser *parser, const struct config_row *row,
     if (!is_read) {
         buffer_append_byte(&reason, '\0');
         refuse(parser, reason.data);
+    } else {
+        config_warn_of_adjusted(parser->config, row, buffer_bytes(&reason));
     }
     buffer_fini(&reason);
     config_line_fini(&inner);
@@ -408,6 +410,24 @@ static bool whole_check(struct config *config, struct config_error *error)
     if (reason == NULL && config_share_normalize(config, &error->reason)) return true;
     error->kind = CONFIG_ERROR_WHOLE;
     if (reason != NULL) buffer_append_text(&error->reason, reason);
+    return false;
+}
+
+/* For each database, the keyspace, its watches and a snapshot allocate this much together. */
+#define DATABASE_BYTES 80
+
+bool config_fits_memory(const struct config *config, size_t memory_total,
+                        struct config_error *error)
+{
+    bool has_slots = config_has_slots(config);
+    int64_t count = has_slots ? config->cluster_databases : config->databases;
+    uint64_t needed = (uint64_t)count * DATABASE_BYTES;
+    if (memory_total == 0 || needed <= memory_total) return true;
+    error->kind = CONFIG_ERROR_WHOLE;
+    buffer_printf(&error->reason,
+                  "%s %lld needs %llu MiB of memory, and the machine or container has %zu MiB",
+                  has_slots ? "cluster-databases" : "databases", (long long)count,
+                  (unsigned long long)(needed / MIB), (size_t)(memory_total / MIB));
     return false;
 }
 

@@ -18,17 +18,19 @@ static void numbers_append(const struct config_row *row, struct buffer *into)
     bool is_pulled_in = row->least < row->most;
     long long least = is_pulled_in ? row->least : row->min;
     long long most = is_pulled_in ? row->most : row->max;
+    buffer_append_text(into, row->flags & CONFIG_ZERO_IS_OFF ? " Range: 0, or" : " Range:");
     if (row->kind == &config_octal)
-        buffer_printf(into, " Range: %llo to %llo, in octal", least, most);
+        buffer_printf(into, " %llo to %llo, in octal", least, most);
     else if (least == INT64_MIN)
-        buffer_append_text(into, " Range: any integer");
+        buffer_append_text(into, " any integer");
     else if (most == INT64_MAX)
-        buffer_printf(into, " Range: %lld or more", least);
+        buffer_printf(into, " %lld or more", least);
     else
-        buffer_printf(into, " Range: %lld to %lld", least, most);
+        buffer_printf(into, " %lld to %lld", least, most);
     if (row->kind != &config_int && row->kind != &config_octal) buffer_append_text(into, " bytes");
     if (row->kind == &config_memory_or_percent) buffer_append_text(into, ", or a percentage");
     buffer_append_byte(into, '.');
+    if (is_pulled_in) buffer_append_text(into, " Others are refused, or adjusted with a warning.");
 }
 
 static void range_append(const struct config_row *row, struct buffer *into)

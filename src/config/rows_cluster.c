@@ -1,6 +1,14 @@
 /* Options of the cluster, those of Valkey and our own. */
 #include "config/internal.h"
 
+/* A lease lasts 0.8 timeouts and is renewed several times within that. With much less, no lease and
+ * no leader would last, and a shared value could never be changed back. */
+#define TIMEOUT_LEAST_MS 100
+/* Timeouts have 32 bits on the bus, and are multiplied by cluster-replica-validity-factor. */
+#define TIMEOUT_MOST_MS INT32_MAX
+/* The metadata must pass, with up to 512 KB of shared settings. */
+#define SENDBUF_LEAST_BYTES MIB
+
 /* clang-format off */
 static const struct config_word save_behaviour_words[] = {
     { "sync", CONFIG_SAVE_SYNC },
@@ -77,7 +85,8 @@ static const struct config_row rows[] = {
       .max = 65535, .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_CLUSTER,
       .text = "Port of the cluster bus; 0 means the client port plus 10000." },
     { .name = "cluster-node-timeout", .kind = &config_int, CONFIG_FIELD(cluster_node_timeout_ms),
-      .preset = "15000", .max = INT64_MAX, .area = CONFIG_AREA_CLUSTER,
+      .preset = "15000", .max = INT64_MAX, .least = TIMEOUT_LEAST_MS, .most = TIMEOUT_MOST_MS,
+      .area = CONFIG_AREA_CLUSTER,
       .text = "Milliseconds without a reply after which a node is suspected to have failed "
               "(PFAIL).",
       .more = "Most other cluster timeouts are derived from it. A crashed primary is replaced "
@@ -85,7 +94,8 @@ static const struct config_row rows[] = {
               "upper limit; see cluster-silence-timeout." },
     { .name = "cluster-silence-timeout", .kind = &config_int,
       CONFIG_FIELD(cluster_silence_timeout_ms),
-      .preset = "2000", .max = INT32_MAX, .flags = CONFIG_OURS, .area = CONFIG_AREA_CLUSTER,
+      .preset = "2000", .max = INT32_MAX, .least = TIMEOUT_LEAST_MS, .most = TIMEOUT_MOST_MS,
+      .flags = CONFIG_OURS | CONFIG_ZERO_IS_OFF, .area = CONFIG_AREA_CLUSTER,
       .text = "Heartbeat timeout: milliseconds without a heartbeat reply after which a primary is "
               "replaced.",
       .more = "An isolated primary stops accepting writes after 0.8 times this value. A primary "
@@ -194,11 +204,13 @@ static const struct config_row rows[] = {
       .more = "For CLUSTER FAILOVER FORCE the time starts once an unreachable primary is certain "
               "to have stopped writing." },
     { .name = "cluster-blacklist-ttl", .kind = &config_int, CONFIG_FIELD(cluster_blacklist_ttl_s),
-      .preset = "60", .min = INT64_MIN, .max = INT64_MAX, .area = CONFIG_AREA_CLUSTER,
+      .preset = "60", .min = INT64_MIN, .max = INT64_MAX, .most = CONFIG_SECONDS_MAX,
+      .area = CONFIG_AREA_CLUSTER,
       .text = "Seconds for which gossip from Valkey nodes cannot re-add a node after CLUSTER "
               "FORGET. Gossip from Eir nodes never re-adds it; use CLUSTER MEET." },
     { .name = "cluster-link-sendbuf-limit", .kind = &config_memory,
       CONFIG_FIELD(cluster_link_sendbuf_limit_bytes), .preset = "0", .max = INT64_MAX,
+      .least = SENDBUF_LEAST_BYTES, .most = INT64_MAX, .flags = CONFIG_ZERO_IS_OFF,
       .area = CONFIG_AREA_CLUSTER,
       .text = "Unsent bytes on a cluster bus link at which the link is closed; 0 means no limit." },
     { .name = "cluster-announce-ip", .kind = &config_text, CONFIG_FIELD(cluster_announce_ip),

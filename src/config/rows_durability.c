@@ -32,7 +32,7 @@ static const struct config_word forkless_words[] = {
 
 static const struct config_row rows[] = {
     { .name = "save", .kind = &config_save_list, CONFIG_FIELD(save),
-      .preset = "3600 1 300 100 60 10000", .area = CONFIG_AREA_SNAPSHOT,
+      .preset = "3600 1 300 100 60 10000", .most = CONFIG_SECONDS_MAX, .area = CONFIG_AREA_SNAPSHOT,
       .text = "Save points: pairs of seconds and a minimum number of changes after which a "
               "snapshot is saved. Empty disables automatic snapshots.",
       .more = "\"save 3600 1 300 100\" saves after an hour if there was at least one change, and "

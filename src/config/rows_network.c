@@ -55,7 +55,8 @@ static const struct config_row rows[] = {
       .text = "HTTP port for the status page (/), Prometheus (/metrics) and health probes (/live, "
               "/ready); 0 disables it.",
       .more = "Redis exporters usually use 9121. There is no authentication: the pages show "
-              "metrics and names, but no keys or values." },
+              "metrics and names, but no values. The status page names hot keys only while "
+              "http-status limits it to this machine, and the default user needs no password." },
     { .name = "http-bind", .kind = &config_list, CONFIG_FIELD(http.bind), .preset = "* -::*",
       .flags = CONFIG_OURS, .area = CONFIG_AREA_HTTP,
       .text = "Addresses on which http-port listens, in the syntax of bind." },
@@ -131,7 +132,7 @@ static const struct config_row rows[] = {
     { .name = "client-output-buffer-limit", .kind = &config_output_limit_list,
       CONFIG_FIELD(client_output_buffer_limit),
       .preset = "normal 0 0 0 slave 268435456 67108864 60 pubsub 33554432 8388608 60",
-      .area = CONFIG_AREA_CLIENTS,
+      .most = CONFIG_SECONDS_MAX, .area = CONFIG_AREA_CLIENTS,
       .text = "Limits on unsent output for each client class (normal, replica, pubsub), written "
               "as: class, hard limit, soft limit, seconds.",
       .more = "A client is disconnected when it reaches the hard limit, or stays above the soft "

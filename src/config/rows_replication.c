@@ -101,7 +101,8 @@ static const struct config_row rows[] = {
       .more = "A replica that has missed no more than this resumes with a partial sync; otherwise "
               "it needs a full sync." },
     { .name = "repl-backlog-ttl", .kind = &config_int, CONFIG_FIELD(repl_backlog_ttl_s),
-      .preset = "3600", .max = INT64_MAX, .area = CONFIG_AREA_REPLICATION,
+      .preset = "3600", .max = INT64_MAX, .most = CONFIG_SECONDS_MAX,
+      .area = CONFIG_AREA_REPLICATION,
       .text = "Seconds without any replica after which the backlog is freed; 0 means never." },
     { .name = "repl-disable-tcp-nodelay", .kind = &config_bool,
       CONFIG_FIELD(repl_disable_tcp_nodelay), .preset = "no", .area = CONFIG_AREA_REPLICATION,

@@ -82,8 +82,12 @@ static bool pair_apply(struct config *draft, const struct config *config, const 
 {
     const struct config_row *row = config_row_find(pair[0]);
     struct buffer reason = { 0 };
-    bool is_set =
-        value_read(draft, row, pair[1], &reason) && config_share_normalize(draft, &reason);
+    bool is_set = value_read(draft, row, pair[1], &reason);
+    if (is_set) {
+        config_warn_of_adjusted(draft, row, buffer_bytes(&reason));
+        buffer_clear(&reason);
+        is_set = config_share_normalize(draft, &reason);
+    }
     if (is_set && (row->flags & CONFIG_GRAVE) && row->unused != NULL &&
         !config_equal(draft, config, row)) {
         buffer_append_text(&reason, row->unused);

@@ -293,7 +293,7 @@ struct config {
     struct config_users users;
     uint64_t requirepass_sets; /* to another value: each replaces the default user's passwords */
     struct config_renames renames;
-    struct config_words ignored; /* a warning for each line that only Redis obeys */
+    struct config_words ignored, adjusted; /* warnings: of Redis's lines; of numbers pulled in */
     char *file; /* absolute path of the configuration file; empty: none */
 };
 

@@ -3,7 +3,21 @@
 #include "base/memory.h"
 #include "config/internal.h"
 
-#define IGNORED_COUNT_MAX 1000 /* Redis and its modules have about a hundred such options */
+#define KEPT_COUNT_MAX 1000 /* Redis and its modules have about a hundred options to ignore */
+
+static void keep(struct config_words *kept, struct buffer *message)
+{
+    if (kept->count < KEPT_COUNT_MAX) {
+        kept->items = memory_realloc(kept->items, (kept->count + 1) * sizeof(*kept->items));
+        kept->items[kept->count++] = bytes_copy_text(buffer_bytes(message));
+    }
+    buffer_fini(message);
+}
+
+static void visit_kept(const struct config_words *kept, config_warning_visit visit, void *context)
+{
+    for (size_t i = 0; i < kept->count; i++) visit(context, true, kept->items[i]);
+}
 
 static void row_warn(const struct config *config, const struct config_row *row,
                      config_warning_visit visit, void *context)
@@ -25,8 +39,6 @@ static void row_warn(const struct config *config, const struct config_row *row,
 void config_warn_of_ignored(struct config *config, struct bytes name, struct bytes value,
                             bool is_whole, struct bytes reason)
 {
-    struct config_words *ignored = &config->ignored;
-    if (ignored->count == IGNORED_COUNT_MAX) return;
     struct buffer message = { 0 };
     buffer_printf(&message, "Option %.*s ", (int)MIN(name.size, 128), name.data);
     if (value.size > 0) {
@@ -36,9 +48,16 @@ void config_warn_of_ignored(struct config *config, struct bytes name, struct byt
     buffer_printf(&message, "of Redis is accepted but %s: ",
                   is_whole ? "has no effect" : "applies only in part");
     buffer_append(&message, reason);
-    ignored->items = memory_realloc(ignored->items, (ignored->count + 1) * sizeof(*ignored->items));
-    ignored->items[ignored->count++] = bytes_copy_text(buffer_bytes(&message));
-    buffer_fini(&message);
+    keep(&config->ignored, &message);
+}
+
+void config_warn_of_adjusted(struct config *config, const struct config_row *row, struct bytes note)
+{
+    if (note.size == 0) return;
+    struct buffer message = { 0 };
+    buffer_printf(&message, "Option %s: ", row->name);
+    buffer_append(&message, note);
+    keep(&config->adjusted, &message);
 }
 
 static bool is_loopback(const char *address)
@@ -64,8 +83,8 @@ void config_warnings(const struct config *config, config_warning_visit visit, vo
         if (row->unused != NULL && !config_is_default(config, row))
             row_warn(config, row, visit, context);
     }
-    for (size_t i = 0; i < config->ignored.count; i++)
-        visit(context, true, config->ignored.items[i]);
+    visit_kept(&config->ignored, visit, context);
+    visit_kept(&config->adjusted, visit, context);
     /* No refusal: a node starts with such a seed, as with any name that is not found. */
     for (size_t i = 0; i < config->cluster_seeds.count; i++)
         if (strchr(config->cluster_seeds.items[i].host, '/') != NULL)
@@ -82,4 +101,5 @@ void config_warnings_of_change(const struct config *config, const struct config 
             !config_is_default(config, row))
             row_warn(config, row, visit, context);
     }
+    visit_kept(&config->adjusted, visit, context);
 }

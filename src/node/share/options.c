@@ -1,5 +1,6 @@
 /* Shared options, and the list cluster-share, which is one of them. */
 #include "node/core/options.h"
+#include "base/log.h"
 #include "base/memory.h"
 #include "cluster/consensus/in_sync_set.h"
 #include "node/aof/aof.h"
@@ -61,6 +62,11 @@ bool shared_option_has_value(const struct config *config, struct bytes name, str
     return is_equal;
 }
 
+static void log_line(void *context, bool is_grave, const char *message)
+{
+    log_warning("%s", message);
+}
+
 /* `keeps_user`: requirepass does not change the default user, who is shared as a whole. */
 static void set_here(struct node *node, struct bytes name, struct bytes value, bool keeps_user)
 {
@@ -75,6 +81,9 @@ static void set_here(struct node *node, struct bytes name, struct bytes value, b
         buffer_fini(&error);
         return;
     }
+    /* An earlier release may have stored a number that is pulled in. It differs from this node's
+     * value at every commit, and is told only when it changes that value. */
+    if (result.areas != 0) config_warnings_of_change(node->config, result.before, log_line, NULL);
     if (keeps_user) node->config->requirepass_sets = result.before->requirepass_sets;
     options_apply(node, result.areas);
     aof_before_clients(node);
@@ -301,6 +310,9 @@ bool share_takes_config_set(struct call *call, bool is_local_client)
     buffer_fini(&error);
     if (config == NULL) return false; /* the local command replies with that error */
     struct routes routes = routes_of(call, config);
+    /* Only the usable value is stored, which no release aborts on, so no other node can tell. */
+    if (routes.local == NULL)
+        config_warnings_of_change(config, node_of(call)->config, log_line, NULL);
     config_destroy(config);
     if (routes.local == NULL)
         return share_take(call, &(struct share_command){ .compute = compute_set,
