@@ -6,6 +6,7 @@
 #include "os/append.h"
 #include "os/daemon.h"
 #include "os/disk.h"
+#include "os/memory_limit.h"
 #include "os/pipe_file.h"
 #include "os/process.h"
 #include "server/face.h"
@@ -94,8 +95,10 @@ static bool load(struct config *config, int count, char *const *words)
     char directory[4096] = "";
     enum err err = process_working_directory(directory, sizeof(directory));
     struct disk *disk = os_disk_create();
-    bool is_loaded = err == ERR_NONE &&
-                     config_load(config, disk, directory, &arguments, buffer_bytes(&input), &error);
+    bool is_loaded =
+        err == ERR_NONE &&
+        config_load(config, disk, directory, &arguments, buffer_bytes(&input), &error) &&
+        config_fits_memory(config, memory_limit("", process_memory_total()), &error);
     if (!is_loaded) {
         struct buffer report = { 0 };
         config_error_print(&error, &report);
