@@ -80,7 +80,7 @@ maxmemoryPercent: 60
 # Further options of valkey.conf, such as `appendfsync: always`. A change restarts the pods one by one.
 # cluster-accept-loss is auto for a store and yes for a cache, unless it is set here.
 # Passwords, such as sentinel-password, go into a Secret of the release.
-# Put a text in quotes if it looks like a number or a boolean.
+# Put a password in quotes if it looks like a number or a boolean.
 config: {}
 
 # What a shard's copies and the voters are spread over: node, or zone. zone needs the label

@@ -96,25 +96,14 @@ proxy-port 6380
 {{ if has . (list "sentinel-password" "tls-key-file-pass" "tls-client-key-file-pass" "primaryuser" "masteruser") }}yes{{ end }}
 {{- end }}
 
-{{/* Not empty for an option that takes any text, unless refusals.yaml refuses the option. */}}
-{{- define "eir.isTextOption" -}}
-{{- if or (include "eir.isSecretOption" .) (has . (list "appenddirname" "appendfilename" "dbfilename" "logfile" "pidfile"
-  "aof-rewrite-cpulist" "bgsave-cpulist" "bio-cpulist" "server-cpulist" "bind-source-addr" "debug-context" "hash-seed"
-  "cluster-announce-client-ipv4" "cluster-announce-client-ipv6" "cluster-announce-human-nodename" "ignore-warnings"
-  "locale-collate" "proc-title-template" "replica-announce-ip" "slave-announce-ip" "sentinel-name" "syslog-ident"
-  "tls-alt-cert-file" "tls-alt-key-file" "tls-alt-key-file-pass" "tls-ca-cert-dir" "tls-ciphers" "tls-ciphersuites"
-  "tls-client-cert-file" "tls-client-key-file" "tls-dh-params-file" "tls-protocols" "unixsocket" "unixsocketgroup")) -}}
-yes
-{{- end }}
-{{- end }}
-
 {{/* Takes a name and a value, and begins a new line. */}}
 {{- define "eir.option" -}}
 {{- $name := first . }}
 {{- $value := last . }}
-{{- /* A number from a file is a float, which no longer tells 83 from 0123 or 0x53. One from --set is exact. */}}
+{{- /* A number from a file is a float, which no longer tells 83 from 0123 or 0x53. One from --set is exact.
+Only a password that has changed locks somebody out, so other options take the number as before. */}}
 {{- $isFloat := kindIs "float64" $value }}
-{{- if and (or $isFloat (kindIs "bool" $value)) (include "eir.isTextOption" $name) }}
+{{- if and (or $isFloat (kindIs "bool" $value)) (include "eir.isSecretOption" $name) }}
 {{- fail (printf "put the value of %s in quotes, or use --set-string: YAML does not keep the spelling of a number or a boolean" $name) }}
 {{- end }}
 {{- if and $isFloat (or (ge (float64 $value) 9223372036854775808.0) (lt (float64 $value) -9223372036854775808.0)) }}

@@ -2,7 +2,6 @@
 import base64
 import json
 import pathlib
-import re
 import shutil
 import subprocess
 import tempfile
@@ -130,7 +129,7 @@ class UsualValues(unittest.TestCase):
             [yaml.safe_dump(REQUIRED), text]), capture_output=True, text=True, check=False)
         return done.stderr
 
-    def test_a_text_that_yaml_reads_as_something_else_is_refused(self):
+    def test_a_password_that_yaml_reads_as_something_else_is_refused(self):
         for word in "12345678901234567890", "0123", "0x1f", "1e3", "1_000", "on":
             self.assertIn("put the value of sentinel-password in quotes",
                           self.refusal_of("config: {sentinel-password: %s}" % word))
@@ -141,16 +140,9 @@ class UsualValues(unittest.TestCase):
             self.assertEqual(base64.b64decode(secret["data"]["secret.conf"]).decode(),
                              "sentinel-password %s\n" % wanted)
 
-    def test_the_chart_knows_every_option_that_is_a_text(self):
-        rows = "".join(path.read_text() for path in CHART.parents[1].glob("src/config/rows_*.c"))
-        names = re.findall(r'\.name = "([^"]+)",(?:\s+\.alias = "([^"]+)",)?'
-                           r'\s+\.kind = &config_(?:text|any_bytes),', rows)
-        self.assertGreater(len(names), 40)
-        # The schema admits no name with an underscore, and refusals.yaml none of the chart's own.
-        known = "".join((CHART / "templates" / name).read_text()
-                        for name in ("_config.tpl", "refusals.yaml"))
-        for name in {name for pair in names for name in pair if name and "_" not in name}:
-            self.assertTrue('"%s"' % name in known, name)
+    def test_a_number_may_still_stand_for_a_text_that_is_no_password(self):
+        self.assertIn("\nhash-seed 42", render(
+            config={"hash-seed": 42})["ConfigMap/eir"]["data"]["eir.conf"])
 
     def test_a_number_that_helm_cannot_hold_is_refused(self):
         for text in ("config: {repl-backlog-ttl: 9223372036854775807}",
