@@ -55,8 +55,8 @@ static const struct config_row rows[] = {
       .text = "HTTP port for the status page (/), Prometheus (/metrics) and health probes (/live, "
               "/ready); 0 disables it.",
       .more = "Redis exporters usually use 9121. There is no authentication: the pages show "
-              "metrics and names, but no values. The status page names hot keys only while "
-              "http-status limits it to this machine, and the default user needs no password." },
+              "metrics and names, but no values. The status page names hot keys only if its "
+              "viewers could run HOTKEYS GET without a password." },
     { .name = "http-bind", .kind = &config_list, CONFIG_FIELD(http.bind), .preset = "* -::*",
       .flags = CONFIG_OURS, .area = CONFIG_AREA_HTTP,
       .text = "Addresses on which http-port listens, in the syntax of bind." },
