@@ -79,8 +79,8 @@ static const struct config_row rows[] = {
       .area = CONFIG_AREA_CLUSTER,
       .text = "What a node does when it cannot save its role, slots or vote: exit (sync), or "
               "keep running and retry (best-effort). Meanwhile it may answer CLUSTERDOWN. "
-              "A replica with keys always keeps running, and so does a node that lacks file "
-              "descriptors." },
+              "A replica with keys always keeps running, and so does a node that only lacks "
+              "disk space, inodes or file descriptors." },
     { .name = "cluster-port", .kind = &config_int, CONFIG_FIELD(cluster_port), .preset = "0",
       .max = 65535, .flags = CONFIG_IMMUTABLE, .area = CONFIG_AREA_CLUSTER,
       .text = "Port of the cluster bus; 0 means the client port plus 10000." },

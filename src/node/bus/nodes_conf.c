@@ -45,8 +45,6 @@ static void log_outcome(struct node *node, enum err err)
 static void exit_unless_best_effort(struct node *node)
 {
     if (node->config->cluster_config_save_behavior != CONFIG_SAVE_SYNC) return;
-    /* A lack of descriptors says nothing about the disk, and ends when connections do. */
-    if (node->conf_writing->last_err == ERR_NO_FILES) return;
     log_warning("Fatal: can't update cluster config file.");
     node_add_effect(node, NODE_EXIT)->count = 1;
 }
