@@ -32,7 +32,7 @@ static bool check_node(struct config *config, struct node_clock clock)
     if (err) log_warning("%s", why);
     const char *replaced = err ? dry_disk_find_replaced(options.disk) : NULL;
     if (replaced != NULL)
-        log_warning("A running server replaced %s during the check. Change nothing, and check again",
+        log_warning("A running server replaced %s meanwhile. Change nothing, and check again",
                     replaced);
     dry_disk_destroy(options.disk);
     return err == ERR_NONE;
