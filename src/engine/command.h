@@ -45,7 +45,7 @@ enum command_flag {
     CMD_REPLICATES = 1 << 25,    /* a replica says it on its way in: SESSION_REPLICATES */
     CMD_FINDS_KEYS = 1 << 26,    /* meets keys that nobody named: those that have ended go one by
                                     one, in no transaction */
-    CMD_IN_MISCONF = 1 << 22,    /* refused by every MISCONF: PING, and writes outside @keyspace */
+    CMD_IN_MISCONF = 1 << 22,    /* refused by every MISCONF: PING, and most writes (table.c) */
     CMD_LAST = 1 << 27,          /* concerns the whole node: runs when all others of the turn are
                                     done and what they wrote is in the stream (engine_run_last) */
     CMD_RUNS = 1 << 28,          /* runs commands that it is told: scripts and functions */

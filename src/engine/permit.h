@@ -82,7 +82,7 @@ struct permit {
     bool is_loading;        /* LOADING */
     bool is_loading_beside; /* the old data are served meanwhile ("async loading") */
     const char *misconf;    /* NULL, or the whole error "MISCONF ..." for writes */
-    bool takes_deletions;   /* in spite of it: writes in @keyspace that need no memory */
+    bool takes_deletions;   /* in spite of it: commands that remove whole keys */
     struct misconf misconf_sources[MISCONF_SOURCE_COUNT];
 
     /* Written by engine_set_restore_mark. While it is closed, commands that use keys get LOADING,

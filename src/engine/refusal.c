@@ -641,13 +641,14 @@ static uint32_t flags_of_queued_scripts(const struct call *call)
  * look-up, which is spared while the server has nothing against any command. */
 static uint32_t effective_flags(const struct call *call)
 {
-    const uint32_t any = CMD_WRITE | CMD_READ | CMD_DENY_OOM | CMD_MAY_REPLICATE;
+    uint32_t any = CMD_WRITE | CMD_READ | CMD_DENY_OOM | CMD_MAY_REPLICATE;
     uint32_t flags = call->entry->flags;
     uint32_t queued = flags & CMD_IS_EXEC ? call->session->queue_flags_any : 0;
     if ((flags | queued) & CMD_RUNS && refusal_stops(call->engine) != 0) {
         if (flags & CMD_RUNS) return call->command->flags_of(call->engine, flags, call->argv[1]);
         queued = flags_of_queued_scripts(call);
     }
+    if (queued & CMD_WRITE) any |= CMD_IN_MISCONF; /* a PING alone does not abort a transaction */
     if (multi_has_conditions(call))
         flags = (flags | CMD_READ) & ~(uint32_t)(CMD_STALE | CMD_LOADING);
     return flags | (queued & any);

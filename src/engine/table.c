@@ -146,6 +146,14 @@ static bool row_is_plain(const struct command_entry *entry)
     return entry->flags & CMD_FAST || (complexity != NULL && strncmp(complexity, "O(1)", 4) == 0);
 }
 
+/* Only these writes pass on a full disk. A pop would hand a job to a worker that can neither record
+ * its result nor put the job back, and other writes would use up the AOF's reserve. */
+static bool removes_whole_keys(const struct command *row)
+{
+    return row->acl & ACL_KEYSPACE &&
+           (row->keys == NULL || row->key_flags & KEY_RM || row->flags & CMD_IS_MIGRATE);
+}
+
 static void entry_init(struct command_entry *entry, const struct command *row,
                        struct command_entry *parent)
 {
@@ -157,9 +165,7 @@ static void entry_init(struct command_entry *entry, const struct command *row,
     uint32_t collections =
         ACL_LIST | ACL_SET | ACL_SORTED_SET | ACL_HASH | ACL_GEO | ACL_STREAM | ACL_JSON;
     if (row->flags & CMD_WRITE && entry->acl & collections) entry->flags |= CMD_EDITS;
-    /* A full disk lets only commands on whole keys pass. A pop would hand a job to a worker that
-     * can neither record its result nor put the job back. */
-    if (row->flags & CMD_WRITE && !(entry->acl & ACL_KEYSPACE)) entry->flags |= CMD_IN_MISCONF;
+    if (row->flags & CMD_WRITE && !removes_whole_keys(row)) entry->flags |= CMD_IN_MISCONF;
     words_load(bytes_text(row->name), entry->words);
     entry->word_size = size;
     derive_keys(entry);

@@ -19,7 +19,7 @@ static const struct command rows[] = {
     { .name = "write", .run = answer, .arity = 2, .flags = CMD_WRITE | CMD_FAST | CMD_DENY_OOM,
       .keys = KEY_AT(1) },
     { .name = "delete", .run = answer, .arity = 2, .flags = CMD_WRITE | CMD_FAST,
-      .acl = ACL_KEYSPACE, .keys = KEY_AT(1) },
+      .acl = ACL_KEYSPACE, .keys = KEY_AT(1), .key_flags = KEY_RM | KEY_DELETE },
     { .name = "read", .run = answer, .arity = 2, .flags = CMD_READ | CMD_FAST, .keys = KEY_AT(1) },
     { .name = "flush", .run = answer, .arity = 1, .flags = CMD_WRITE },
     { .name = "last", .run = answer, .arity = 1, .flags = CMD_LAST },

@@ -412,6 +412,7 @@ TEST(a_full_disk_hands_out_no_job)
     memory_disk_set_capacity(disk, 2 * MIB);
     shell_start(&shell, disk, "appendfsync always");
     ASK(WRITER, "RPUSH jobs a\r\nZADD later 1 a\r\nSET token a", ":1\r\n:1\r\n+OK\r\n");
+    ASK(OPERATOR, "MULTI\r\nLPOP jobs", "+OK\r\n+QUEUED\r\n");
     for (unsigned key = 0; set_large(key)[0] == '+';) key++;
     ASK(WRITER, "LPOP jobs", MISCONF("No space left on device"));
     ASK(WRITER, "BRPOP jobs 1", MISCONF("No space left on device"));
@@ -420,8 +421,11 @@ TEST(a_full_disk_hands_out_no_job)
     const char *said =
         shell_ask(&shell, WRITER, "MULTI\r\nLRANGE jobs 0 -1\r\nDEL jobs\r\nEXEC\r\n");
     ck_assert_ptr_nonnull(strstr(said, "-EXECABORT"));
+    ck_assert_ptr_nonnull(strstr(shell_ask(&shell, OPERATOR, "EXEC\r\n"), "-EXECABORT"));
+    /* Refreshed sessions would use up the reserve, and leave nothing for deletions. */
+    ASK(WRITER, "EXPIRE later 100", MISCONF("No space left on device"));
     ASK(WRITER, "EXISTS jobs later token", ":3\r\n");
-    ASK(WRITER, "UNLINK jobs\r\nEXPIRE later 0", ":1\r\n:1\r\n");
+    ASK(WRITER, "UNLINK jobs\r\nFLUSHDB", ":1\r\n+OK\r\n");
 }
 
 static void fail_bases(enum memory_disk_operation kind)
