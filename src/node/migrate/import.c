@@ -12,6 +12,7 @@
 #include "base/memory.h"
 #include "cluster/view.h"
 #include "engine/import.h"
+#include "node/aof/aof.h"
 #include "node/bus/load_report.h"
 #include "node/core/commit.h"
 #include "node/core/data.h"
@@ -127,7 +128,8 @@ static bool copies_are_ready(struct node *node, struct slot_job *job)
 {
     struct slot_import *import = job->import;
     /* nodes.conf will assign the slots to this node at once, so the keys must survive a power
-     * cut. */
+     * cut. An AOF that has failed and waits for a new base has none of them. */
+    if (node->aof->is_relied_on && node->aof->state == AOF_NEEDS_BASE) return false;
     if (!commit_is_synced_by_policy(node, import->offset)) return false;
     const struct node_id *late = commit_find_lagging_successor(node, import->offset);
     if (late != NULL && node_waited_ms(node, job->changed_ms) >= replicas_awaited_ms(node, job))
@@ -336,6 +338,10 @@ static void advance(struct node *node, struct slot_job *job, struct link *link)
 {
     if (link->session->blocked.reason != BLOCK_NONE) begin(node, job, link);
     apply_slice(node, job, link->session);
+    /* Until the slots are requested, the source can still keep them. */
+    if (job->state < IMPORT_REQUESTED && node->aof->failure != NULL)
+        slot_job_decide(job, END_REFUSED, "The target cannot write its AOF: %s",
+                        node->aof->failure);
     if (slot_job_is_decided(job)) return;
     if (job->state == IMPORT_COPIED && copies_are_ready(node, job)) {
         send_syncslots(node, link, "REQUEST-PAUSE", -1);

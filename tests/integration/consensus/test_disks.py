@@ -4,13 +4,13 @@ import os
 import pathlib
 import resource
 import socket
-import subprocess
 
 import eirtest
 import voters
 from eirtest import wait_until
 from pages import PagesCase, ask
 from planner import Data, PlannerCase, order, wait_plan
+from small_disks import small_disk
 
 
 def fill_disk(node, suffixes=("later", "tmp")):
@@ -90,18 +90,9 @@ class FullDisk(PlannerCase):
         self.expect_healed(cluster)
         obstacle.rmdir()
 
-    def small_disk(self):
-        """The mount lives in a namespace of its own, and is reached through its process."""
-        script = "mount -t tmpfs -o size=4m,nr_inodes=64 none /mnt && echo && exec cat"
-        keeper = self.enterContext(subprocess.Popen(
-            ["unshare", "-Urm", "sh", "-c", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE))
-        if not keeper.stdout.readline():
-            self.skipTest("no mount namespaces here")
-        return pathlib.Path("/proc/%d/root/mnt" % keeper.pid)
-
     def on_small_disks(self):
         cluster = self.new_cluster(1, 3)
-        disks = [self.small_disk() for _ in cluster.nodes]
+        disks = [small_disk(self) for _ in cluster.nodes]
         for node, disk in zip(cluster.nodes, disks):
             node.options["cluster-config-file"] = str(disk / "nodes.conf")
         self.settle(cluster.start())

@@ -9,6 +9,7 @@ import socket
 import eirtest
 from eirtest import encode, key_in_slot, owned_slots, wait_until
 from slot_moves import BY_KEYS, ENDS, begin, fill_types, jobs, move, reshard, wait_state
+from small_disks import small_disk
 
 KEY = key_in_slot(1)
 
@@ -34,6 +35,21 @@ class Moves(eirtest.TestCase):
         wait_until(lambda: words in self.source.log())
         self.assertNotIn(reason + "=0", self.source.client().cluster_info()["eir_slot_exports"])
         self.assertIn(1, owned_slots(self.source.client()))
+
+
+class FullTarget(Moves):
+    def test_the_source_keeps_keys_that_the_aof_of_the_target_cannot_take(self):
+        self.cluster = eirtest.Cluster(shards=2, replicas=0, form="commands", appendonly="yes")
+        self._servers += self.cluster.nodes
+        self.source, self.target = self.cluster.nodes
+        self.target.options["dir"] = str(small_disk(self))
+        self.cluster.start()
+        self.source.call("SET", KEY, random.randbytes(5 << 20))
+        begin(self.source, self.target, 0, 9)
+        self.assertEqual(wait_state(self.source, *ENDS)["state"], "failed")
+        self.assertIn("No space left on device", wait_state(self.target, "failed")["message"])
+        self.assertEqual(self.source.call("STRLEN", KEY), 5 << 20)
+        wait_until(lambda: self.target.call("SET", key_in_slot(9000), 1), what="it recovers")
 
 
 class LongStrings(Moves):

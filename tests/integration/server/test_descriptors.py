@@ -15,6 +15,7 @@ import voters
 from eirtest import Client, free_port, wait_until
 from encrypted import EncryptedCase
 from pages import ask
+from small_disks import small_disk
 
 LIMIT, RESERVED = 160, 32
 FLOOD = LIMIT + 20
@@ -246,15 +247,6 @@ class Renegotiation(EncryptedCase):
 class Shortages(EncryptedCase):
     """One primary of a cluster with TLS, proxy-port and an AOF lacks one thing after another."""
 
-    def few_inodes(self):
-        """The mount lives in a namespace of its own, and is reached through its process."""
-        script = "mount -t tmpfs -o nr_inodes=64 none /mnt && echo && exec cat"
-        keeper = self.enterContext(subprocess.Popen(
-            ["unshare", "-Urm", "sh", "-c", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE))
-        if not keeper.stdout.readline():
-            self.skipTest("no mount namespaces here")
-        return pathlib.Path("/proc/%d/root/mnt" % keeper.pid)
-
     def form(self, disk):
         self.cluster = eirtest.Cluster(shards=1, replicas=2, appendonly="yes")
         self._servers += self.cluster.nodes
@@ -326,7 +318,7 @@ class Shortages(EncryptedCase):
         wait_logged(self.victim, "Process was paused", since)
 
     def test_the_node_keeps_its_data_says_why_and_recovers(self):
-        disk = self.few_inodes()
+        disk = small_disk(self, "nr_inodes=64")
         self.form(disk)
         self.lack_descriptors(self.recover())
         self.lack_inodes(self.recover(), disk)
