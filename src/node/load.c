@@ -81,7 +81,7 @@ enum err load_check(struct node *node, char *why)
     if (load->aof == NULL) return ERR_NONE;
     /* A snapshot that cannot be read may be newer than the AOF, so it stops a start too. */
     enum err err = node->load_stage == LOAD_AOF ? open_snapshot(node, why) : ERR_NONE;
-    if (err && err != ERR_NOT_FOUND && err != ERR_DIRECTORY) return err;
+    if (err && err != ERR_NOT_FOUND) return err;
     return aof_load_check(load->aof, why);
 }
 

@@ -5,10 +5,13 @@
 #include "os/process.h"
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#define LINKS_MAX 40 /* that Linux follows in one name */
 
 static bool write_to(const char *path, int flags, struct bytes content)
 {
@@ -89,11 +92,27 @@ const char *os_create_forecast(const char *path)
     return refusal;
 }
 
+/* Opening a link to a missing file creates that file. stat has found no loop among the links. */
+static const char *missing_file_forecast(const char *path)
+{
+    char name[PATH_MAX], target[PATH_MAX];
+    if (!bytes_to_text(bytes_text(path), name, sizeof(name))) return strerror(ENAMETOOLONG);
+    for (int followed = 0; followed < LINKS_MAX; followed++) {
+        ssize_t size = readlink(name, target, sizeof(target));
+        if (size <= 0) break;
+        const char *slash = target[0] == '/' ? NULL : strrchr(name, '/');
+        size_t kept = slash != NULL ? (size_t)(slash + 1 - name) : 0;
+        if (!bytes_to_text(bytes_of(target, (size_t)size), name + kept, sizeof(name) - kept))
+            return strerror(ENAMETOOLONG);
+    }
+    return os_create_forecast(name);
+}
+
 const char *os_append_forecast(const char *path)
 {
     struct stat status;
     if (stat(path, &status) < 0)
-        return errno == ENOENT ? os_create_forecast(path) : strerror(errno);
+        return errno == ENOENT ? missing_file_forecast(path) : strerror(errno);
     if (S_ISDIR(status.st_mode)) return strerror(EISDIR);
     return access(path, W_OK) == 0 ? NULL : strerror(errno);
 }

@@ -3,6 +3,8 @@
 #include "os/dry_disk.h"
 
 #include "base/memory.h"
+#include "os/append.h"
+#include "os/directory.h"
 #include "os/disk.h"
 #include "os/process.h"
 #include <errno.h>
@@ -128,6 +130,11 @@ static enum err set_state(struct disk *disk, struct name *name, enum name_state 
     return err;
 }
 
+static bool is_dangling_link(const char *text)
+{
+    return directory_has_entry(text) && access(text, F_OK) < 0;
+}
+
 /* ---- the operations ---- */
 
 static enum err dry_open(struct disk *disk, const char *text, enum disk_mode mode,
@@ -140,7 +147,9 @@ static enum err dry_open(struct disk *disk, const char *text, enum disk_mode mod
     case NAME_NEW_FILE: break;
     case NAME_NEW_DIRECTORY: return ERR_DIRECTORY;
     case NAME_ABSENT:
-        err = mode == DISK_READ ? ERR_NOT_FOUND : set_state(disk, name, NAME_NEW_FILE);
+        if (mode == DISK_READ) return ERR_NOT_FOUND;
+        if (is_dangling_link(text) && os_append_forecast(text) != NULL) return ERR_NOT_FOUND;
+        err = set_state(disk, name, NAME_NEW_FILE);
         break;
     case NAME_REAL:
         if (mode != DISK_READ) err = check_access(name->real, R_OK | W_OK);
@@ -203,7 +212,8 @@ static enum err dry_list(struct disk *disk, const char *directory,
 static enum err dry_make_directory(struct disk *disk, const char *text)
 {
     struct name *name = name_of(disk, text);
-    return name->state == NAME_ABSENT ? set_state(disk, name, NAME_NEW_DIRECTORY) : ERR_EXISTS;
+    if (name->state != NAME_ABSENT || is_dangling_link(text)) return ERR_EXISTS;
+    return set_state(disk, name, NAME_NEW_DIRECTORY);
 }
 
 static enum err dry_sync_name(struct disk *disk, const char *text)

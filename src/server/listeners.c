@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "os/append.h"
 #include "os/connect.h"
+#include "os/directory.h"
 #include "os/process.h"
 #include "os/socket.h"
 
@@ -227,7 +228,9 @@ static bool plan_unix(const struct config *config)
 {
     struct socket_address address;
     if (!unix_address_of(config, &address)) return false;
-    const char *refusal = os_create_forecast(address.ip);
+    /* A start removes any other file of that name. */
+    const char *refusal =
+        directory_is_real(address.ip) ? reason_text(ERR_EXISTS) : os_create_forecast(address.ip);
     if (refusal != NULL) log_warning("Failed opening Unix socket: bind: %s", refusal);
     return refusal == NULL;
 }

@@ -60,8 +60,9 @@ static enum err take_lock(struct aof_load *load, const struct node *node, char *
                  "one a 'dir' or 'appenddirname' of its own.",
                  location.directory, holder);
     else if (err)
-        snprintf(why, AOF_REASON_SIZE, "Can't open or create append-only dir %.100s: %s",
-                 location.directory, err_text(err));
+        snprintf(why, AOF_REASON_SIZE,
+                 "Can't open or create append-only dir %.60s: %s, at its lock file %.90s",
+                 location.directory, err_text(err), aof_hidden_path(&location, "lock").text);
     return err;
 }
 

@@ -24,10 +24,18 @@ def run(folder, *words, text="", prefix=()):
     return done.returncode, done.stdout + done.stderr
 
 
+def remove(path):
+    if path.is_dir():
+        shutil.rmtree(path)
+    else:
+        path.unlink()
+    return path
+
+
 def describe(folder):
     paths = [os.path.join(parent, name) for parent, folders, files in os.walk(folder)
              for name in folders + files]
-    return {path: (os.stat(path).st_ctime_ns, os.stat(path).st_size) for path in paths}
+    return {path: (os.lstat(path).st_ctime_ns, os.lstat(path).st_size) for path in paths}
 
 
 class Check(eirtest.TestCase):
@@ -51,11 +59,14 @@ class Check(eirtest.TestCase):
 
     def test_it_refuses_what_a_start_refuses(self):
         port = str(self.new_server().port)
+        (self.place / "nowhere").symlink_to("unmounted/name")
         for words, reason in (
                 ("--include bad.conf", "argument must be a memory value"),
                 ("--cluster-shards 3", "cluster-shards needs cluster-enabled yes"),
                 ("--dir missing", "No such file or directory"),
                 ("--logfile missing/log", "Can't open the log file: No such file or directory"),
+                ("--logfile nowhere", "Can't open the log file: No such file or directory"),
+                ("--unixsocket .", "Unix socket: bind: Address already in use"),
                 ("--logfile .", "Can't open the log file: Is a directory"),
                 ("--aclfile missing", "Error loading ACLs"),
                 ("--aclfile bad.acl", "bad.acl:1"),
@@ -138,7 +149,9 @@ class Check(eirtest.TestCase):
         self.assertIn(pathlib.Path("appendonlydir/appendonly.aof.manifest"), names)
         harms = {"unreadable": lambda path: path.chmod(0),
                  "read-only": lambda path: path.chmod(0o555),
-                 "missing": lambda path: shutil.rmtree(path) if path.is_dir() else path.unlink()}
+                 "missing": remove,
+                 "a directory": lambda path: remove(path).mkdir(),
+                 "a link to nowhere": lambda path: remove(path).symlink_to("unmounted/name")}
         words = ["--bind", "127.0.0.1", "--port", str(node.port), "--appendonly", "yes",
                  *CLUSTER.split()]
         for number, (name, harm) in enumerate(itertools.product(names, harms)):
