@@ -34,7 +34,8 @@ static time_ms ping_due_ms(const struct cluster *cluster, const struct peer *pee
     ensure(peer != cluster->me);
     /* Where heartbeats show that it lives, a PING is only for news. */
     time_ms pause_ms = half_timeout_ms(cluster) * (peer->heartbeat.link != NULL ? 2 : 1);
-    return peer->pong_received_ms + pause_ms - peer->ping_early_ms;
+    /* The jitter was drawn for the timeout of that moment, which may have been far longer. */
+    return peer->pong_received_ms + pause_ms - MIN((time_ms)peer->ping_early_ms, pause_ms / 2);
 }
 
 /* The kernel waits for one second, two, four, ... before it asks again whether somebody is there. A

@@ -146,11 +146,15 @@ class RangesCase(voters.VotersCase):
 
     def by_command(self, values):
         cluster = self.start()
+        before = options(cluster.nodes[0], values)
         for node in cluster.nodes:
             node.call("CONFIG", "SET", *pairs(values))
         self.assertEqual(options(cluster.nodes[0], values),
                          options(self.start_server(**values), values))
         self.fail_over(cluster)
+        for node in cluster.nodes:  # what was derived from an end must fit the usual value too
+            node.call("CONFIG", "SET", *pairs(before))
+        work(self.wait_primary(cluster))
 
     def shared(self, values):
         cluster = self.start()

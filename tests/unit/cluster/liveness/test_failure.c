@@ -168,6 +168,30 @@ START_TEST(one_voter_alone_does_not_make_a_failure)
 }
 END_TEST
 
+static void set_node_timeout(struct toy *toy, time_ms timeout_ms)
+{
+    for (int i = 0; i < 6; i++) {
+        toy->nodes[i].options.node_timeout_ms = timeout_ms;
+        cluster_configure(toy->nodes[i].core, &toy->nodes[i].options);
+    }
+}
+
+/* What was derived from the long timeout exceeds the time since the machine has booted. */
+START_TEST(a_node_timeout_that_is_lowered_from_its_maximum_applies)
+{
+    struct toy *toy = toy_create(6, 9);
+    toy_form(toy, 3);
+    set_node_timeout(toy, INT32_MAX);
+    toy_run(toy, 30000);
+    set_node_timeout(toy, 2000);
+    struct node_id id = toy_id(toy, 5);
+    toy_crash(toy, 5);
+    toy_run(toy, 6000);
+    for (int i = 0; i < 5; i++) ck_assert(has_failed(toy, i, &id));
+    toy_destroy(toy);
+}
+END_TEST
+
 START_TEST(classic_nodes_wait_for_the_node_timeout)
 {
     struct toy *toy = toy_create(6, 9);
@@ -238,6 +262,7 @@ int main(void)
     tcase_set_timeout(tcase, 60); /* forty nodes under a sanitizer */
     tcase_add_test(tcase, a_dead_primary_with_a_replica_fails_on_hard_evidence_within_100_ms);
     tcase_add_test(tcase, a_reset_is_no_hard_evidence);
+    tcase_add_test(tcase, a_node_timeout_that_is_lowered_from_its_maximum_applies);
     tcase_add_test(tcase, a_primary_that_nobody_can_replace_fails_by_silence_only);
     tcase_add_test(tcase, a_replica_that_dies_fails_by_silence_and_is_back_when_it_answers);
     tcase_add_test(tcase, a_cut_off_primary_fails_for_the_majority_and_not_the_other_way_round);
