@@ -36,15 +36,17 @@ size_t budget_wanted(const struct budget_needs *needs)
     return needs->maxclients + MAX(SPARE_WANTED, 2 * links);
 }
 
-/* However low the limit is, clients and what is already open have half of it. */
+/* However low the limit is, clients and what is already open have half of it. Below the wanted
+ * limit the reserves for links are small, because the links that are open need room too. */
 struct budget budget_divide(const struct budget_needs *needs, size_t limit)
 {
     size_t files = FILES_KEPT + BUDGET_EACH_THREAD * needs->threads_to_start;
+    size_t links_max = limit / (limit < budget_wanted(needs) ? 16 : 8);
     struct budget budget = { .limit = limit };
     size_t *ceilings = budget.ceilings;
     ceilings[BUDGET_LINK] = limit - MIN(files, limit / 4);
-    ceilings[BUDGET_CALLER] = ceilings[BUDGET_LINK] - MIN(links_needed(needs), limit / 8);
-    ceilings[BUDGET_CLIENT] = ceilings[BUDGET_CALLER] - MIN(callers_needed(needs), limit / 8);
+    ceilings[BUDGET_CALLER] = ceilings[BUDGET_LINK] - MIN(links_needed(needs), links_max);
+    ceilings[BUDGET_CLIENT] = ceilings[BUDGET_CALLER] - MIN(callers_needed(needs), links_max);
     ensure(ceilings[BUDGET_CLIENT] >= limit / 2);
 
     /* Both kinds count against maxclients while they are open, and must not fill it. */

@@ -19,6 +19,13 @@ TEST_LOOP(the_wanted_limit_has_room_for_all_clients_and_all_links, 0, COUNT_OF(p
     ck_assert_uint_gt(budget.callers_max, 2 * peers);
 }
 
+/* Open links mostly have low numbers, so a large reserve would stay unused. */
+TEST(a_large_cluster_under_a_low_limit_leaves_most_of_it_to_clients_and_open_links)
+{
+    struct budget_needs needs = { .maxclients = 992, .has_bus = true, .peer_count = 99 };
+    ck_assert_uint_ge(budget_divide(&needs, 1024).ceilings[BUDGET_CLIENT], 1024 * 5 / 6);
+}
+
 TEST(any_limit_is_divided_in_order_and_leaves_clients_half)
 {
     struct budget_needs needs = {
