@@ -329,6 +329,11 @@ static bool save_point_reached(const struct node *node)
     time_ms age_ms = node->clock.wall_ms - snapshots->last_save_wall_ms;
     if (snapshots->last_failed && node->clock.now_ms - snapshots->last_try_ms < SAVE_RETRY_MS)
         return false;
+    /* No save point may ever come, since the changes that it counts are refused. */
+    if (snapshots->refuses_since_ms != 0) {
+        log_notice("Writes are refused until a snapshot is saved. Saving...");
+        return true;
+    }
     if (has_unsaved_imports(node) &&
         node->clock.now_ms - snapshots->imported_ms >= IMPORT_PAUSE_MS) {
         log_notice("Slots were imported. Saving...");

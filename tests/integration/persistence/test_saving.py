@@ -104,6 +104,14 @@ class Saves(eirtest.TestCase):
         self.assertEqual([name for name in os.listdir(server.folder) if name.startswith("temp-")],
                          [])
 
+    def test_a_failed_save_that_stops_writes_is_retried_without_a_save_point(self):
+        server = self.start_server(save=["3600 1000000"])
+        os.mkdir(dump(server))
+        server.call("BGSAVE")
+        wait_until(lambda: str(server.client().ask("PING")).startswith("MISCONF"))
+        os.rmdir(dump(server))
+        wait_until(lambda: server.call("SET", "k", "v"), 15)
+
     def test_a_save_that_fails_in_the_foreground_stops_no_writes(self):
         server = self.start_server(save=["3600 1000000"])
         os.mkdir(dump(server))
