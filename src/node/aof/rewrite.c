@@ -286,7 +286,10 @@ static void then_room_made(struct node *node, struct aof_job *job)
 static void act_open(struct aof_job *job)
 {
     job->err = aof_writer_open(job->writer, NULL, job->why);
-    if (!job->err) job->size = aof_writer_room(job->writer);
+    if (job->err) return;
+    job->size = aof_writer_room(job->writer);
+    job->err = aof_writer_try_files(job->writer);
+    if (job->err) bytes_to_text(bytes_text(err_text(job->err)), job->why, sizeof(job->why));
 }
 
 /* Estimates the base, or returns 0 if it certainly fits: written as commands, numbers take up to

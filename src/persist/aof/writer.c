@@ -813,6 +813,26 @@ uint64_t aof_writer_room(const struct aof_writer *writer)
     return disk_room(writer->location.disk, writer->location.directory).free + writer->reserve.size;
 }
 
+enum err aof_writer_try_files(const struct aof_writer *writer)
+{
+    /* A split needs an increment and a manifest, and the base is created beside them. */
+    static const char *const suffixes[] = { "try1", "try2", "try3" };
+    if (!writer->is_listed || writer->status.err) return ERR_NONE; /* no append would suffer */
+    struct file *files[COUNT_OF(suffixes)] = { NULL };
+    enum err err = ERR_NONE;
+    for (size_t i = 0; i < COUNT_OF(suffixes) && !err; i++) {
+        struct aof_path path = aof_temporary_path(&writer->location, suffixes[i]);
+        err = disk_open(writer->location.disk, path.text, DISK_CREATE, &files[i]);
+    }
+    for (size_t i = 0; i < COUNT_OF(suffixes) && files[i] != NULL; i++) {
+        file_close(files[i]);
+        remove_quietly(writer, aof_temporary_path(&writer->location, suffixes[i]).text);
+    }
+    /* A disk without blocks may refuse a name too, and the reserve is for that. */
+    bool lacks_blocks = err == ERR_NO_SPACE && writer->reserve.is_short;
+    return lacks_blocks ? ERR_NONE : err;
+}
+
 void aof_writer_make_room(struct aof_writer *writer, uint64_t size)
 {
     uint64_t room = disk_room(writer->location.disk, writer->location.directory).free;

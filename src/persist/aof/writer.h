@@ -113,6 +113,9 @@ void aof_writer_sync_ended(struct aof_writer *writer, enum err err);
 struct aof_path aof_writer_base_path(const struct aof_writer *writer);
 /* Disk space available for the base, including the reserve. */
 uint64_t aof_writer_room(const struct aof_writer *writer);
+/* Whether there are inodes and descriptors for a rewrite. Once a rewrite has asked for a new
+ * increment, no record can be appended until that exists. */
+NODISCARD enum err aof_writer_try_files(const struct aof_writer *writer);
 /* Releases the reserve if a base of this size needs it, until aof_writer_end_rewrite. */
 void aof_writer_make_room(struct aof_writer *writer, uint64_t size);
 /* Makes the new base replace everything before the last batch that started a file. On an error

@@ -428,6 +428,20 @@ TEST(a_full_disk_hands_out_no_job)
     ASK(WRITER, "UNLINK jobs\r\nFLUSHDB", ":1\r\n+OK\r\n");
 }
 
+TEST_LOOP(a_rewrite_that_can_create_no_file_stops_no_writes, 0, 2)
+{
+    shell_start(&shell, disk, "");
+    ASK(WRITER, "SET a 1", "+OK\r\n");
+    memory_disk_fail_always(disk, MEMORY_DISK_OPEN, _i == 0 ? ERR_NO_FILES : ERR_NO_SPACE);
+    (void)shell_ask(&shell, OPERATOR, "BGREWRITEAOF\r\n");
+    shell_pass(&shell, 1500);
+    SHOWS("aof_last_bgrewrite_status:err");
+    ASK(WRITER, "INCR a", ":2\r\n");
+    memory_disk_fail_always(disk, MEMORY_DISK_OPEN, ERR_NONE);
+    kill_and_start();
+    ASK(WRITER, "INCR a", ":3\r\n");
+}
+
 static void fail_bases(enum memory_disk_operation kind)
 {
     if (kind == MEMORY_DISK_RENAME &&
