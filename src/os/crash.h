@@ -5,8 +5,8 @@
 #include "base/bytes.h"
 
 struct crash_watcher {
-    const char *program;  /* name and version, for the report; borrowed */
-    const char *log_path; /* borrowed; empty: standard output */
+    const char *program;        /* name and version, for the report; borrowed */
+    const char *log_path;       /* borrowed; empty: standard output */
     struct os_spare *log_spare; /* borrowed; see os_append_line */
     /* Whether a report is wanted now; without one the signal just kills. */
     bool (*is_wanted)(void *context);

@@ -11,7 +11,7 @@
 #define ZLIB_CONST
 #include <zlib.h>
 
-#define MAGIC      "\x1f\x8b\x08" /* the last byte is the method, deflate */
+#define MAGIC      "\x1f\x8b\x08"   /* the last byte is the method, deflate */
 #define GZIP_WBITS (MAX_WBITS + 16) /* as inflateInit2 is asked for a gzip header and trailer */
 
 struct gzip_source {
