@@ -124,12 +124,22 @@ static time_ms replicas_awaited_ms(const struct node *node, const struct slot_jo
     return MAX(2 * node->config->cluster_node_timeout_ms, REPLICAS_AWAITED_MIN_MS);
 }
 
+/* Until the slots are requested, the source can still keep them. A first base that has failed
+ * stops no writes, so it is no `failure`, but the job would wait for it without a bound. */
+static void check_aof(const struct aof *aof, struct slot_job *job)
+{
+    const char *why = aof->failure;
+    if (why == NULL && aof->state == AOF_NEEDS_BASE && aof->rewrite.last_err)
+        why = err_text(aof->rewrite.last_err);
+    if (why != NULL) slot_job_decide(job, END_REFUSED, "The target cannot write its AOF: %s", why);
+}
+
 static bool copies_are_ready(struct node *node, struct slot_job *job)
 {
     struct slot_import *import = job->import;
     /* nodes.conf will assign the slots to this node at once, so the keys must survive a power
-     * cut. An AOF that has failed and waits for a new base has none of them. */
-    if (node->aof->is_relied_on && node->aof->state == AOF_NEEDS_BASE) return false;
+     * cut. An AOF that waits for its base, a first or a new one, has none of them. */
+    if (node->aof->state == AOF_NEEDS_BASE) return false;
     if (!commit_is_synced_by_policy(node, import->offset)) return false;
     const struct node_id *late = commit_find_lagging_successor(node, import->offset);
     if (late != NULL && node_waited_ms(node, job->changed_ms) >= replicas_awaited_ms(node, job))
@@ -338,10 +348,7 @@ static void advance(struct node *node, struct slot_job *job, struct link *link)
 {
     if (link->session->blocked.reason != BLOCK_NONE) begin(node, job, link);
     apply_slice(node, job, link->session);
-    /* Until the slots are requested, the source can still keep them. */
-    if (job->state < IMPORT_REQUESTED && node->aof->failure != NULL)
-        slot_job_decide(job, END_REFUSED, "The target cannot write its AOF: %s",
-                        node->aof->failure);
+    if (job->state < IMPORT_REQUESTED) check_aof(node->aof, job);
     if (slot_job_is_decided(job)) return;
     if (job->state == IMPORT_COPIED && copies_are_ready(node, job)) {
         send_syncslots(node, link, "REQUEST-PAUSE", -1);

@@ -51,6 +51,26 @@ class FullTarget(Moves):
         self.assertEqual(self.source.call("STRLEN", KEY), 5 << 20)
         wait_until(lambda: self.target.call("SET", key_in_slot(9000), 1), what="it recovers")
 
+    def test_a_target_whose_first_aof_has_failed_takes_no_slots(self):
+        self.form()
+        self.source.call("SET", KEY, 1)
+        pathlib.Path(self.target.folder, "appendonlydir", "temp-appendonly.aof.base", "x").mkdir(
+            parents=True)
+        self.target.call("CONFIG", "SET", "appendonly", "yes")
+        begin(self.source, self.target, 0, 9)
+        self.assertEqual(wait_state(self.source, *ENDS)["state"], "failed")
+        self.assertEqual(self.source.call("GET", KEY), b"1")
+
+    def test_a_target_takes_slots_only_when_its_first_aof_is_whole(self):
+        self.form(save="")
+        self.source.call("SET", KEY, 1)
+        self.target.call("SET", key_in_slot(9000), 1)
+        self.target.call("CONFIG", "SET", "rdb-key-save-delay", 1000000, "appendonly", "yes")
+        move(self.source, self.target, 0, 9)
+        self.target.kill()
+        self.target.options["appendonly"] = "yes"
+        self.assertEqual(self.target.start().call("CLUSTER", "COUNTKEYSINSLOT", 1), 1)
+
 
 class LongStrings(Moves):
     def test_neither_side_copies_one(self):
