@@ -244,7 +244,9 @@ class Alone(eirtest.TestCase):
                 if check.returncode == 1:
                     self.refuse_to_start(server)
                 else:
-                    work(server.start())
+                    server.start()
+                    # With maxclients 1, the connection that awaited the start may still count.
+                    wait_until(lambda server=server: work(server) is None)
                     server.kill()
 
     def test_ports_are_checked(self):
