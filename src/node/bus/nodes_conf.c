@@ -3,10 +3,11 @@
  *
  * A busy disk takes seconds to sync. So what the core may lose (CLUSTER_SAVE with `may_wait`) is
  * written and synced by the shell, off the loop's thread, to a file of its own (QUEUE_CONF); once
- * that is done the file takes the place of nodes.conf here, in the loop's thread. All renames
- * happen in one thread, and a text that is older than what stands there is dropped: so a save that
- * packets depend on is never undone by one that was asked for earlier. One text is on its way at a
- * time; of those that wait for it only the newest is ever written.
+ * that is done the file takes the place of nodes.conf here, in the loop's thread, and a second job
+ * syncs its directory. All renames happen in one thread, and a text that is older than what stands
+ * there is dropped: so a save that packets depend on is never undone by one that was asked for
+ * earlier. One text is on its way at a time; of those that wait for it only the newest is ever
+ * written.
  *
  * A failure of such a save is retried, and the node serves on. The record of its data in nodes.conf
  * is then out of date, so a marker tells the next start not to take an old snapshot for complete.
@@ -135,10 +136,16 @@ struct conf_job {
     enum err err;
 };
 
-static void conf_job_run(struct node_job *job)
+static void run_write(struct node_job *job)
 {
     struct conf_job *write = CONTAINER_OF(job, struct conf_job, job);
     write->err = disk_write_synced(write->disk, write->name, buffer_bytes(&write->content));
+}
+
+static void run_sync_name(struct node_job *job)
+{
+    struct conf_job *sync = CONTAINER_OF(job, struct conf_job, job);
+    sync->err = disk_sync_name(sync->disk, sync->name);
 }
 
 static void conf_job_destroy(struct node_job *job)
@@ -149,7 +156,19 @@ static void conf_job_destroy(struct node_job *job)
     memory_free(write);
 }
 
-static void conf_job_done(struct node *node, struct node_job *job)
+static struct conf_job *conf_job_create(const struct node *node, void (*run)(struct node_job *),
+                                        void (*done)(struct node *, struct node_job *))
+{
+    struct conf_job *created = memory_alloc_zero(sizeof(*created));
+    created->job = (struct node_job){
+        .queue = QUEUE_CONF, .run = run, .done = done, .destroy = conf_job_destroy
+    };
+    created->disk = node->options.disk;
+    created->name = name_of_later(node);
+    return created;
+}
+
+static void end_save(struct node *node, struct node_job *job)
 {
     enum err err = CONTAINER_OF(job, struct conf_job, job)->err;
     struct conf_writing *writing = node->conf_writing;
@@ -157,10 +176,6 @@ static void conf_job_done(struct node *node, struct node_job *job)
     bool is_stale = writing->is_stale;
     writing->is_running = writing->is_stale = false;
 
-    char *name = name_of_later(node);
-    if (!is_stale && !err)
-        err = disk_rename_unsynced(node->options.disk, name, node->config->cluster_config_file);
-    memory_free(name);
     if (!is_stale) log_outcome(node, err);
     writing->has_marker |= is_stale;
     review_marker(node);
@@ -168,6 +183,21 @@ static void conf_job_done(struct node *node, struct node_job *job)
         cluster_save_again(node->cluster);
     else if (writing->wants_more)
         nodes_conf_save_later(node);
+}
+
+/* Without the sync of the directory, a power cut could bring back a text of any age, and with it a
+ * voter would forget which primaries were running. */
+static void on_written(struct node *node, struct node_job *job)
+{
+    struct conf_job *write = CONTAINER_OF(job, struct conf_job, job);
+    bool is_stale = node->conf_writing->is_stale;
+    if (!is_stale && !write->err)
+        write->err =
+            disk_rename_unsynced(write->disk, write->name, node->config->cluster_config_file);
+    if (is_stale || write->err)
+        end_save(node, job);
+    else
+        node_submit_job(node, &conf_job_create(node, run_sync_name, end_save)->job);
 }
 
 void nodes_conf_save_later(struct node *node)
@@ -183,12 +213,7 @@ void nodes_conf_save_later(struct node *node)
     writing->wants_more = writing->is_running;
     if (writing->is_running) return;
     writing->is_running = true;
-    struct conf_job *write = memory_alloc_zero(sizeof(*write));
-    write->job = (struct node_job){
-        .queue = QUEUE_CONF, .run = conf_job_run, .done = conf_job_done, .destroy = conf_job_destroy
-    };
-    write->disk = node->options.disk;
-    write->name = name_of_later(node);
+    struct conf_job *write = conf_job_create(node, run_write, on_written);
     cluster_conf_write(node->cluster, &write->content);
     node_submit_job(node, &write->job);
 }

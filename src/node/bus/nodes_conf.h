@@ -11,7 +11,7 @@ struct node;
 
 /* The state of a background save. */
 struct conf_writing {
-    bool is_running;   /* its job has not returned yet */
+    bool is_running;   /* one of its two jobs has not returned yet */
     bool is_stale;     /* a newer version is on disk: this one is discarded */
     bool wants_more;   /* the state has changed again since the job began */
     bool needs_marker; /* the next start must learn if that change was never saved */

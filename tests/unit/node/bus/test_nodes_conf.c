@@ -93,7 +93,7 @@ static bool has_epoch(const char *name, uint64_t epoch)
 }
 
 /* What the shell does with the one job that was handed out; false when there is none. */
-static bool write_file(bool succeeds)
+static bool run_job(bool succeeds)
 {
     struct node_job *job = NULL;
     for (size_t i = 0; i < effects.count; i++) {
@@ -106,6 +106,15 @@ static bool write_file(bool succeeds)
     if (!succeeds) memory_disk_fail(memory_disk, MEMORY_DISK_SYNC, 1, ERR_IO);
     job->run(job);
     node_job_ran(node, job);
+    return true;
+}
+
+/* The text is written; if it takes the place of nodes.conf, then that name is synced. */
+static bool write_file(bool succeeds)
+{
+    bool is_renamed = succeeds && !node->conf_writing->is_stale;
+    if (!run_job(succeeds)) return false;
+    if (is_renamed) (void)run_job(true);
     return true;
 }
 
@@ -305,7 +314,7 @@ START_TEST(a_crash_leaves_one_text_or_the_other)
     change(7);
     nodes_conf_save_later(node);
     if (_i % 3 == 1) effects.items[0].work->run(effects.items[0].work);
-    if (_i % 3 == 2) ck_assert(write_file(true));
+    if (_i % 3 == 2) ck_assert(run_job(true));
     drop_effects();
     node_destroy(node);
     memory_disk_crash(memory_disk, &prng);
@@ -314,6 +323,33 @@ START_TEST(a_crash_leaves_one_text_or_the_other)
     ck_assert(nodes_conf_save(node));
     (void)write_file(true);
     ck_assert(!memory_disk_exists(memory_disk, "nodes.conf.later"));
+}
+END_TEST
+
+START_TEST(a_finished_save_outlasts_a_power_cut)
+{
+    struct prng prng;
+    prng_init(&prng, (uint64_t)_i);
+    change(7);
+    nodes_conf_save_later(node);
+    while (run_job(true)) continue;
+    node_destroy(node);
+    memory_disk_crash(memory_disk, &prng);
+    ck_assert(has_epoch("nodes.conf", 7));
+    start();
+}
+END_TEST
+
+START_TEST(a_name_that_cannot_be_synced_is_a_failed_save)
+{
+    nodes_conf_save_later(node);
+    ck_assert(run_job(true));
+    ck_assert(run_job(false));
+    ck_assert_int_eq(nodes_conf_error(node), ERR_IO);
+    node_turn(node, (struct node_clock){ .now_ms = 3000, .wall_ms = 5002000 }, NULL, 0, &effects);
+    node->effects = &effects;
+    while (run_job(true)) continue;
+    ck_assert_int_eq(nodes_conf_error(node), ERR_NONE);
 }
 END_TEST
 
@@ -335,5 +371,7 @@ int main(void)
     tcase_add_loop_test(tcase, the_reserve_lends_its_inode_and_its_descriptor, 0, 2);
     tcase_add_test(tcase, the_end_waits_for_no_writer);
     tcase_add_loop_test(tcase, a_crash_leaves_one_text_or_the_other, 0, 30);
+    tcase_add_loop_test(tcase, a_finished_save_outlasts_a_power_cut, 0, 10);
+    tcase_add_test(tcase, a_name_that_cannot_be_synced_is_a_failed_save);
     return suite_run("node/nodes_conf", tcase);
 }
