@@ -38,6 +38,7 @@ void step_begin(struct cluster *cluster, time_ms now_ms, time_ms wall_ms,
         cluster->is_id_saved = true;
         cluster_save_first(cluster); /* a node id is durable before anybody hears it */
     }
+    gossip_after_save(cluster);
     if (cluster->is_role_told) return;
     tell_role(cluster);
     group_begin(cluster);

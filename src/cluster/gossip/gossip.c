@@ -228,8 +228,37 @@ void gossip_answer(struct cluster *cluster, struct link *link, struct peer *send
         if (pong->eir.sequence > 0) pong->eir.flags |= EIR_PROMISE;
     }
     send_on_link(cluster, link, pong);
-    if (sender != NULL && sender != cluster->me)
-        failure_tell_replica(cluster, sender, message->flags);
+    if (sender == NULL || sender == cluster->me) return;
+    failure_tell_replica(cluster, sender, message->flags);
+    if (link->peer != sender || !(cluster->reveals || cluster->save_failed)) return;
+    message_destroy(link->held_ping);
+    link->held_ping = message_clone(message);
+    cluster->holds_pings = true;
+}
+
+static void release_ping(struct cluster *cluster, struct link *link)
+{
+    if (link == NULL || link->held_ping == NULL) return;
+    struct cluster_message *ping = link->held_ping;
+    link->held_ping = NULL;
+    bool is_same_peer = node_id_equal(&ping->sender, &link->peer->id);
+    if (cluster->was_silent && is_same_peer) gossip_answer(cluster, link, link->peer, ping);
+    message_destroy(ping);
+}
+
+/* A failed save drops packets on links that stay open. Nobody repeats a PING on such a link before
+ * it counts as stuck, which takes a node timeout. So the silent node makes up for both directions. */
+void gossip_after_save(struct cluster *cluster)
+{
+    if (cluster->save_failed || !(cluster->was_silent || cluster->holds_pings)) return;
+    cluster->holds_pings = false;
+    PEERS_EACH(cluster, peer)
+    {
+        release_ping(cluster, peer->inbound);
+        release_ping(cluster, peer->outbound);
+        if (cluster->was_silent && peer->ping_sent_ms != 0) peer_ping_soon(cluster, peer);
+    }
+    cluster->was_silent = false;
 }
 
 static bool is_broadcast_for(const struct cluster *cluster, struct peer *peer)

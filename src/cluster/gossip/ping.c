@@ -67,7 +67,7 @@ void heartbeat_on_second(struct cluster *cluster)
     if (interval_ms == 0) interval_ms = has_heartbeats ? longer_ms : 1000;
     cluster_deadline_set(cluster, DEADLINE_SECOND,
                          cluster->now_ms + MIN(MAX(interval_ms, TICK_MS), INT32_MAX));
-    cluster_retry_save_alone(cluster);
+    cluster_retry_save(cluster);
     if (cluster->options.skips_random_ping) return;
     struct peer *oldest = NULL;
     for (int draw = 0; draw < 5; draw++) {

@@ -13,6 +13,8 @@ void gossip_send_pong(struct cluster *cluster, struct peer *peer);
 /* Answers a PING or MEET on the link that it came in on. */
 void gossip_answer(struct cluster *cluster, struct link *link, struct peer *sender,
                    const struct cluster_message *message);
+/* At the start of a step, when the outcome of the last save is known. */
+void gossip_after_save(struct cluster *cluster);
 void gossip_on_entries(struct cluster *cluster, struct peer *sender,
                        const struct cluster_message *message);
 /* A PING on the link that this Eir node has opened to me. */

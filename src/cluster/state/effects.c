@@ -110,11 +110,9 @@ static bool may_send(struct cluster *cluster)
     return true;
 }
 
-void cluster_retry_save_alone(struct cluster *cluster)
+void cluster_retry_save(struct cluster *cluster)
 {
-    if (!cluster->save_failed) return;
-    PEERS_EACH(cluster, peer) if (peer != cluster->me && peer_is_connected(peer)) return;
-    cluster_save_first(cluster);
+    (void)may_send(cluster);
 }
 
 static void fill_eir_header(const struct cluster *cluster, struct eir_header *eir)
@@ -240,7 +238,7 @@ void cluster_save_failed(struct cluster *cluster)
     ensure(cluster->magic == CLUSTER_MAGIC);
     /* `reveals` still tells what the save of the last step was for: a failed save that showed
      * nothing is only due again. */
-    if (cluster->reveals) cluster->save_failed = true;
+    if (cluster->reveals) cluster->save_failed = cluster->was_silent = true;
     cluster_save_again(cluster);
 }
 

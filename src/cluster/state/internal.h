@@ -148,6 +148,8 @@ struct cluster {
     bool save_is_wanted;  /* a SAVE that reveals nothing: at the end of the step */
     bool reveals;         /* a SAVE that counts was issued in this step: mark what follows */
     bool save_failed;     /* the last SAVE that counted failed: nothing leaves unsaved */
+    bool was_silent;      /* packets were dropped for that: gossip_after_save */
+    bool holds_pings;     /* a link may have a held_ping */
     time_ms save_failed_ms;
     time_ms saved_ms;     /* when a SAVE was last asked for; 0: never in this run */
     bool changed;         /* CLUSTER_CHANGED before the step ends */

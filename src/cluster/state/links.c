@@ -97,7 +97,9 @@ void link_ready(struct cluster *cluster, struct link *link, const struct cluster
 
 static void link_free(struct link *link)
 {
-    if (link != NULL) memory_free(link->stranger);
+    if (link == NULL) return;
+    message_destroy(link->held_ping);
+    memory_free(link->stranger);
     memory_free(link);
 }
 

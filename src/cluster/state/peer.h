@@ -64,6 +64,7 @@ struct link {
     struct ping_record asked; /* accepted ones: my unanswered PING on it, see lease_ask */
     uint64_t incarnation; /* of the process that spoke on it; 0: none that is Eir */
     uint32_t losses_version; /* of my records, as confirmed on it: gossip/losses.c */
+    struct cluster_message *held_ping; /* owned: its answer depends on a save; or NULL */
     struct node_id *stranger; /* owned; accepted: who spoke on it before being known, or NULL */
     char remote_ip[]; /* accepted ones: as the socket says, else empty; behind it the local one */
 };

@@ -15,8 +15,8 @@ void cluster_save_first(struct cluster *cluster);
 void cluster_save_later(struct cluster *cluster);
 /* The same without the delay. No packet depends on it, so a failure holds nothing back. */
 void cluster_save_now(struct cluster *cluster, enum save_manner manner);
-/* A failed save is retried in front of the next packet. A node without links sends none. */
-void cluster_retry_save_alone(struct cluster *cluster);
+/* A failed save is retried in front of the next packet, and by this, since none may be due. */
+void cluster_retry_save(struct cluster *cluster);
 /* A message of this node: sender, epochs, offset, slots, flags, Eir header are filled in. */
 struct cluster_message *message_start(const struct cluster *cluster, enum message_type type);
 /* Takes the message and sends it on the outbound link. False, and it is dropped, if that is

@@ -477,6 +477,47 @@ START_TEST(a_promotion_that_was_not_saved_is_repeated_to_the_data_side)
 }
 END_TEST
 
+static bool has_pending_ping(struct toy *toy, int index, int other)
+{
+    struct cluster_peer_view view;
+    ck_assert(toy_sees(toy, index, other, &view));
+    return view.ping_sent_wall_ms != 0;
+}
+
+static bool have_pending_pings(struct toy *toy)
+{
+    return has_pending_ping(toy, 0, 1) && has_pending_ping(toy, 1, 0);
+}
+
+/* Neither side asks again by itself before a link counts as stuck. */
+START_TEST(the_pings_that_a_failed_save_held_back_are_sent_and_answered_afterwards)
+{
+    struct toy *toy = toy_create(3, 12 + (uint64_t)_i);
+    for (int i = 0; i < 3; i++) {
+        toy->nodes[i].options.node_timeout_ms = 600000;
+        toy_crash(toy, i);
+        toy_restart(toy, i);
+    }
+    toy_form(toy, 3);
+    toy->nodes[0].save_fails = true;
+    toy_do(toy, 0, (struct cluster_order){ .type = ORDER_BUMP_EPOCH });
+    for (int i = 0; i < 3000 && !have_pending_pings(toy); i++) toy_run(toy, 10);
+    toy_run(toy, 10);
+    ck_assert(have_pending_pings(toy));
+
+    toy->nodes[0].save_fails = false;
+    bool has_asked = false, has_answered = false;
+    for (int i = 0; i < 300; i++) {
+        toy_run(toy, 10);
+        has_asked |= !has_pending_ping(toy, 0, 1);
+        has_answered |= !has_pending_ping(toy, 1, 0);
+    }
+    ck_assert(has_asked);
+    ck_assert(has_answered);
+    toy_destroy(toy);
+}
+END_TEST
+
 START_TEST(a_publication_reaches_every_other_node_or_the_own_shard)
 {
     struct toy *toy = formed(6, 3, 14);
@@ -586,6 +627,8 @@ int main(void)
     tcase_add_test(tcase, announced_texts_spread_and_are_cleared);
     tcase_add_test(tcase, nothing_leaves_while_a_new_epoch_cannot_be_saved);
     tcase_add_test(tcase, a_promotion_that_was_not_saved_is_repeated_to_the_data_side);
+    tcase_add_loop_test(
+        tcase, the_pings_that_a_failed_save_held_back_are_sent_and_answered_afterwards, 0, 5);
     tcase_add_test(tcase, a_publication_reaches_every_other_node_or_the_own_shard);
     tcase_add_test(tcase, a_publication_that_is_too_large_stays_here_and_is_traced);
     tcase_add_test(tcase, one_sided_knowledge_is_repaired_by_meeting_again);
