@@ -11,6 +11,7 @@
 
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "base/pauses.h"
 #include "os/clock.h"
 #include "os/http_head.h"
 #include "os/worker.h"
@@ -263,12 +264,24 @@ static int end_overdue(struct http *http)
     return next_ms == TIME_NEVER ? -1 : (int)MAX(next_ms - now_ms, 1);
 }
 
+/* The time in which this process did not run counts against no client (base/pauses.h). */
+static void leave_out_pause(struct http *http, time_ms elapsed_ms)
+{
+    if (elapsed_ms <= PAUSE_MIN_MS) return;
+    for (size_t i = 0; i < CLIENTS_MAX; i++)
+        if (http->clients[i].state != CLIENT_NONE) http->clients[i].until_ms += elapsed_ms;
+}
+
 static void serve(void *context)
 {
     struct http *http = context;
     while (!atomic_load(&http->is_ending)) {
         struct loop_event events[EVENTS_MAX];
-        size_t count = loop_wait(http->loop, end_overdue(http), events, COUNT_OF(events));
+        time_ms began_ms = clock_now_ms();
+        int due_in_ms = end_overdue(http);
+        int timeout_ms = MIN(due_in_ms, PAUSE_MIN_MS / 2); /* still -1 without clients */
+        size_t count = loop_wait(http->loop, timeout_ms, events, COUNT_OF(events));
+        leave_out_pause(http, clock_now_ms() - began_ms);
         for (size_t i = 0; i < count; i++) take_event(http, &events[i]);
     }
 }

@@ -4,6 +4,7 @@ import os
 import resource
 import signal
 import socket
+import time
 
 import eirtest
 from eirtest import wait_until
@@ -85,6 +86,18 @@ class Probes(PagesCase):
                     pass
             client.read_any()
         self.wait_page(server, "/ready", 200)
+
+    def test_a_request_outlasts_a_pause_of_the_server(self):
+        server = self.start_with_pages()
+        with socket.create_connection(("127.0.0.1", server.pages), timeout=30) as connection:
+            connection.sendall(b"GET /live HT")
+            self.assertEqual(ask(server.pages, "/live")[0], 200)  # so the first was accepted
+            server.signal(signal.SIGSTOP)
+            time.sleep(5.5)  # longer than a client may take
+            server.signal(signal.SIGCONT)
+            self.assertEqual(ask(server.pages, "/live")[0], 200)
+            connection.sendall(b"TP/1.0\r\n\r\n")
+            self.assertRegex(connection.recv(100), b"^HTTP/1.1 200")
 
     def test_a_server_that_stops_is_live_and_not_ready(self):
         primary = self.start_with_pages(shutdown_timeout=60)
