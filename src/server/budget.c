@@ -3,6 +3,7 @@
 
 #include "base/ensure.h"
 #include "base/units.h"
+#include "node/core/shell.h"
 
 /* For what opens at one time: a snapshot, the files of an AOF rewrite, nodes.conf, the metadata,
  * their directories, a log line, the heartbeat responder's loop, and four clients of http-port. */
@@ -17,6 +18,8 @@
 #define SPARE_WANTED 2048
 #define SURPLUS_MIN  16
 #define SURPLUS_MAX  1024
+/* The node has no more numbers for connections, and some of its own have no descriptor yet. */
+#define DIVIDED_MAX ((size_t)CONNECTION_PLACE_MASK - 16384)
 
 static size_t links_needed(const struct budget_needs *needs)
 {
@@ -43,6 +46,7 @@ struct budget budget_divide(const struct budget_needs *needs, size_t limit)
     size_t files = FILES_KEPT + BUDGET_EACH_THREAD * needs->threads_to_start;
     size_t links_max = limit / (limit < budget_wanted(needs) ? 16 : 8);
     struct budget budget = { .limit = limit };
+    limit = MIN(limit, DIVIDED_MAX);
     size_t *ceilings = budget.ceilings;
     ceilings[BUDGET_LINK] = limit - MIN(files, limit / 4);
     ceilings[BUDGET_CALLER] = ceilings[BUDGET_LINK] - MIN(links_needed(needs), links_max);

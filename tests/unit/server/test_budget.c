@@ -3,6 +3,7 @@
 
 #include "base/units.h"
 #include "lib/unit.h"
+#include "node/core/shell.h"
 
 static const size_t peer_counts[] = { 0, 2, 99, 999 };
 
@@ -39,4 +40,12 @@ TEST(any_limit_is_divided_in_order_and_leaves_clients_half)
                   ceilings[BUDGET_CALLER] <= ceilings[BUDGET_LINK] &&
                   ceilings[BUDGET_LINK] + MIN(limit / 4, 16) <= limit);
     }
+}
+
+TEST(no_limit_admits_more_connections_than_the_node_can_number)
+{
+    struct budget_needs needs = { .maxclients = 5000000, .has_bus = true, .peer_count = 99 };
+    struct budget budget = budget_divide(&needs, budget_wanted(&needs));
+    ck_assert_uint_lt(budget.ceilings[BUDGET_LINK], CONNECTION_PLACE_MASK);
+    ck_assert_uint_gt(budget.ceilings[BUDGET_CLIENT], 1000000);
 }
