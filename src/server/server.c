@@ -375,7 +375,10 @@ static bool server_open(struct server *server, struct config *config)
     crash_report_begin(server);
     settle_pages(config);
     memory_use_background_thread(config->jemalloc_bg_thread); /* after signals: it inherits them */
-    if (!descriptors_init(server, config) || !server_start_threads(server, config)) return false;
+    if (!descriptors_init(server, config) || !server_start_threads(server, config)) {
+        config_destroy(config); /* no node has adopted it */
+        return false;
+    }
     server->disk = os_disk_create();
     server->queues = worker_queues_create(server->loop);
     encryption_init(server);
