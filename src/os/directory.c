@@ -1,6 +1,7 @@
 /* Private directories, their locks, and moving finished files into them. */
 #include "os/directory.h"
 
+#include "base/bytes.h"
 #include "base/memory.h"
 #include <dirent.h>
 #include <errno.h>
@@ -71,6 +72,13 @@ static enum err remove_entry(int parent, const char *name, const dev_t *device, 
 enum err directory_remove_tree(const char *path)
 {
     return remove_entry(AT_FDCWD, path, NULL, 0);
+}
+
+char *directory_parent(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    if (slash == NULL) return memory_copy_text(".");
+    return bytes_copy_text(bytes_of(path, slash == path ? 1 : (size_t)(slash - path)));
 }
 
 bool directory_has_entry(const char *path)

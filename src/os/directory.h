@@ -12,6 +12,8 @@ NODISCARD enum err directory_remove(const char *path);
 /* With all that is in it. Symbolic links are removed and not followed. ERR_BUSY: another file
  * system is mounted in it, and is left alone. */
 NODISCARD enum err directory_remove_tree(const char *path);
+/* The directory that holds this name; owned by the caller. */
+char *directory_parent(const char *path);
 /* Is there anything of this name, be it a dangling link? */
 bool directory_has_entry(const char *path);
 /* Do both exist, and differ? Links are followed. */

@@ -8,6 +8,7 @@
 #include "os/disk.h"
 #include "os/process.h"
 #include <errno.h>
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -111,21 +112,47 @@ static enum err check_access(const char *path, int mode)
     return access(path, mode) == 0 ? ERR_NONE : err_from_errno(errno);
 }
 
-/* May the directory that holds this name be changed? */
-static enum err check_parent(struct disk *disk, const char *text)
+/* Such as a single file that is given to a container. */
+static bool is_mount_point(const char *text)
 {
-    const char *slash = strrchr(text, '/');
-    size_t size = slash == NULL ? 0 : MAX((size_t)(slash - text), 1);
-    char *parent = bytes_copy_text(size > 0 ? bytes_of(text, size) : BYTES("."));
+#ifdef STATX_ATTR_MOUNT_ROOT
+    struct statx about;
+    return statx(AT_FDCWD, text, AT_SYMLINK_NOFOLLOW, 0, &about) == 0 &&
+           (about.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+#else
+    return false;
+#endif
+}
+
+/* In a sticky directory, only the owner of the file or of the directory may remove a name, or a
+ * process with CAP_FOWNER. O_NOATIME asks the kernel for the same rights to the file. */
+static bool is_kept_by_sticky_bit(const char *parent, const char *text)
+{
+    struct stat about;
+    if (stat(parent, &about) < 0 || !(about.st_mode & S_ISVTX) || about.st_uid == geteuid())
+        return false;
+    int fd = open(text, O_RDONLY | O_NOATIME | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd >= 0) close(fd);
+    if (fd >= 0 || errno == EPERM) return fd < 0;
+    return geteuid() != 0 && lstat(text, &about) == 0 && about.st_uid != geteuid();
+}
+
+/* May this name be made, replaced or removed? */
+static enum err check_change(struct disk *disk, const struct name *name)
+{
+    char *parent = directory_parent(name->text);
     bool is_new = name_of(disk, parent)->state == NAME_NEW_DIRECTORY;
     enum err err = is_new ? ERR_NONE : check_access(parent, W_OK | X_OK);
+    bool is_untouched = name->state == NAME_REAL && name->real == name->text;
+    if (!err && is_untouched && is_kept_by_sticky_bit(parent, name->text)) err = ERR_PERMISSION;
+    if (!err && is_untouched && is_mount_point(name->text)) err = ERR_BUSY;
     memory_free(parent);
     return err;
 }
 
 static enum err set_state(struct disk *disk, struct name *name, enum name_state state)
 {
-    enum err err = check_parent(disk, name->text);
+    enum err err = check_change(disk, name);
     if (!err) name->state = state;
     return err;
 }
@@ -192,7 +219,7 @@ static enum err dry_lock(struct disk *disk, const char *text, struct file **file
 static enum err dry_rename(struct disk *disk, const char *from, const char *to, bool is_synced)
 {
     struct name before = *name_of(disk, from);
-    enum err err = check_parent(disk, to);
+    enum err err = check_change(disk, name_of(disk, to));
     if (!err) err = dry_remove(disk, from);
     if (err) return err;
     struct name *target = name_of(disk, to);

@@ -4,6 +4,8 @@
  * allow the call. A filter cannot be queried, so the call is made in a child process. */
 #include "os/owner.h"
 
+#include "base/memory.h"
+#include "os/directory.h"
 #include "os/process.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -29,6 +31,29 @@ enum err owner_change(const char *name, unsigned user, unsigned group)
     if ((user == OWNER_UNCHANGED || user == about.st_uid) && group == about.st_gid) return ERR_NONE;
     struct ownership wanted = { name, user, group };
     return process_has_filter() ? process_try_in_child(change, &wanted) : change(&wanted);
+}
+
+/* A pipe is a new file of this process, to which the same rules apply. */
+static enum err change_group_of_pipe(const void *context)
+{
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) < 0) return err_from_errno(errno);
+    bool is_changed = fchown(ends[0], OWNER_UNCHANGED, *(const unsigned *)context) == 0;
+    enum err err = is_changed ? ERR_NONE : err_from_errno(errno);
+    close(ends[0]);
+    close(ends[1]);
+    return err;
+}
+
+enum err owner_check_group(const char *name, unsigned group)
+{
+    struct stat about;
+    char *parent = directory_parent(name);
+    bool is_inherited = stat(parent, &about) == 0 && (about.st_mode & S_ISGID) != 0;
+    memory_free(parent);
+    if (group == (is_inherited ? about.st_gid : getegid())) return ERR_NONE;
+    return process_has_filter() ? process_try_in_child(change_group_of_pipe, &group)
+                                : change_group_of_pipe(&group);
 }
 
 static enum err become_owner(int fd)

@@ -11,6 +11,8 @@
 /* Does not follow symbolic links. ERR_PERMISSION: the kernel or the filter forbids it. Under a
  * filter this forks, which a server with a large dataset must avoid while it serves clients. */
 NODISCARD enum err owner_change(const char *name, unsigned user, unsigned group);
+/* Whether a new file of this name could be given to the group. It changes nothing. */
+NODISCARD enum err owner_check_group(const char *name, unsigned group);
 /* Reads a regular file, and makes sure that the process runs as the file's owner: root becomes that
  * user for good, and anybody else gets ERR_PERMISSION. This is for a file that says what to run.
  * ERR_INVALID: it is a symbolic link, or no regular file. */

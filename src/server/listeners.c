@@ -6,6 +6,7 @@
 #include "os/append.h"
 #include "os/connect.h"
 #include "os/directory.h"
+#include "os/owner.h"
 #include "os/process.h"
 #include "os/socket.h"
 
@@ -231,6 +232,8 @@ static bool plan_unix(const struct config *config)
     /* A start removes any other file of that name. */
     const char *refusal =
         directory_is_real(address.ip) ? reason_text(ERR_EXISTS) : os_create_forecast(address.ip);
+    enum err err = address.has_group ? owner_check_group(address.ip, address.group) : ERR_NONE;
+    if (refusal == NULL && err) refusal = reason_text(err);
     if (refusal != NULL) log_warning("Failed opening Unix socket: bind: %s", refusal);
     return refusal == NULL;
 }

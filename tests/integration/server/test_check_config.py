@@ -1,4 +1,5 @@
 """eir-server --check-config agrees with a start, and changes nothing."""
+import grp
 import itertools
 import os
 import pathlib
@@ -6,8 +7,10 @@ import shutil
 import socket
 import subprocess
 import tempfile
+import unittest
 
 import eirtest
+from environments import may_unshare
 
 CLUSTER = "--cluster-enabled yes "
 UNPRIVILEGED = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] * (os.geteuid() == 0)
@@ -170,6 +173,35 @@ class Check(eirtest.TestCase):
         self.place.chmod(0o555)
         code, said = run(self.place, *CLUSTER.split(), "--check-config", prefix=UNPRIVILEGED)
         self.assertEqual((code, "Can't save nodes.conf" in said), (1, True), said)
+
+    def assert_both_refuse(self, words, prefix, reason):
+        port = str(self.new_server().port)
+        for flag in (["--check-config"], []):
+            with self.subTest(words=words, flag=flag):
+                code, said = run(self.place, "--bind", "127.0.0.1", "--port", port,
+                                 *words.split(), *flag, prefix=prefix)
+                self.assertEqual(code, 1, said)
+                self.assertIn(reason, said)
+
+    @unittest.skipUnless(may_unshare(), "skipped: no namespaces can be made here")
+    def test_nodes_conf_cannot_be_a_mount_point(self):
+        (self.place / "nodes.conf").touch()
+        mount = ["unshare", "-m", "sh", "-c", 'mount --bind empty nodes.conf && exec "$@"', "sh"]
+        self.assert_both_refuse(CLUSTER, mount, "resource busy")
+
+    @unittest.skipUnless(os.geteuid() == 0, "skipped: only root can give files away")
+    def test_it_refuses_what_belongs_to_somebody_else(self):
+        prefix = ["setpriv", "--bounding-set=-fowner,-chown"]
+        (self.place / "nodes.conf").touch()
+        for path, mode in ((self.place, 0o1777), (self.place / "nodes.conf", 0o666)):
+            os.chown(path, 65534, 65534)
+            path.chmod(mode)
+        self.assert_both_refuse(CLUSTER, prefix, "nodes.conf")
+        self.assertEqual(run(self.place, *CLUSTER.split(), "--check-config")[0], 0)
+        words = "--unixsocket socket --unixsocketgroup " + grp.getgrgid(65534).gr_name
+        self.assert_both_refuse(words, prefix, "Unix socket: bind: Permission denied")
+        self.place.chmod(0o2777)  # new files get the group of the directory
+        self.assertEqual(run(self.place, *words.split(), "--check-config", prefix=prefix)[0], 0)
 
     def test_it_reads_nodes_conf(self):
         code, said = run(self.place, *CLUSTER.split(), "--cluster-config-file", "bad.conf",
