@@ -247,7 +247,7 @@ static void release_ping(struct cluster *cluster, struct link *link)
 }
 
 /* A failed save drops packets on links that stay open. Nobody repeats a PING on such a link before
- * it counts as stuck, which takes a node timeout. So the silent node makes up for both directions. */
+ * it counts as stuck, which takes a node timeout. So this node makes up for both directions. */
 void gossip_after_save(struct cluster *cluster)
 {
     if (cluster->save_failed || !(cluster->was_silent || cluster->holds_pings)) return;
