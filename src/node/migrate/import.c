@@ -348,7 +348,8 @@ static void advance(struct node *node, struct slot_job *job, struct link *link)
 {
     if (link->session->blocked.reason != BLOCK_NONE) begin(node, job, link);
     apply_slice(node, job, link->session);
-    if (job->state < IMPORT_REQUESTED) check_aof(node->aof, job);
+    /* Not before the source has said that it reads the reason (disconnect). */
+    if (job->state > IMPORT_ESTABLISHED && job->state < IMPORT_REQUESTED) check_aof(node->aof, job);
     if (slot_job_is_decided(job)) return;
     if (job->state == IMPORT_COPIED && copies_are_ready(node, job)) {
         send_syncslots(node, link, "REQUEST-PAUSE", -1);

@@ -1,4 +1,5 @@
 """eir-cli --cluster reshard and rebalance: atomic moves, and when they fall back to MIGRATE."""
+import pathlib
 import re
 
 import eirtest
@@ -79,6 +80,18 @@ class AtomicMoves(eirtest.TestCase):
         self.assertNotIn("ERR", eir(*self.words(2)))
         self.assertEqual([job["state"] for job in jobs(self.source)], ["failed"])
         self.expect_moved(by_keys=True)
+
+    def test_a_target_that_cannot_write_its_aof_gets_no_keys(self):
+        self.form()
+        pathlib.Path(self.target.folder, "appendonlydir", "temp-appendonly.aof.base", "x").mkdir(
+            parents=True)
+        self.target.call("CONFIG", "SET", "appendonly", "yes")
+        wait_until(lambda: self.target.client().info()["aof_last_bgrewrite_status"] == "err")
+        done = run(eirtest.eir_cli(), *self.words(2))
+        self.assertEqual(done.status, 1)
+        self.assertIn("The target cannot write its AOF", done.out)
+        self.assertEqual(self.source.call("GET", KEY), b"v")
+        eir("check", place(self.source))
 
     def start_held(self):
         self.form()
