@@ -251,6 +251,75 @@ static void late_wait(struct deep *deep, struct episode *episode)
     wires_drop_held(deep, primary);
 }
 
+/* A primary restarts without a write whose reply is still on its way. The audit must not take it
+ * for a holder of that write. */
+static void late_reply(struct deep *deep, struct episode *episode)
+{
+    unsigned primary = episode->primary, key = episode->group * KEYS_A_GROUP;
+    pause_clients(deep);
+    deep_cut(deep, NODE_BIT(primary), ALL_NODES, CUT_DATA);
+    unsigned number = ledger_sent(deep, key, false);
+    operator_call(deep, primary, "APPEND %s " TOKEN_FORMAT, deep->ledger->keys[key], number);
+    size_t size = look_value(deep, primary, deep->ledger->keys[key]).size;
+    struct author author = look_author(deep, primary);
+    harm_apply(deep, HARM_KILL, primary);
+    wires_drop_held(deep, primary);
+    deep_start(deep, primary);
+    await(deep, has_loaded, primary);
+    ledger_acknowledged(deep, number, author, size);
+    if (ledger_write_at(deep->ledger, number)->holders != 0)
+        deep_violate(deep, "wrong ledger: n%u counts as a holder of write %u", primary, number);
+}
+
+/* A replica returns with a snapshot from before a slot moved away, and is promoted unsynced. */
+static void promoted_orphans(struct deep *deep, struct episode *episode)
+{
+    unsigned former = episode->primary, successor = draw_replica(deep, former, 0);
+    pause_clients(deep);
+    write_at_both(deep, episode, former, successor);
+    operator_call(deep, successor, "SAVE");
+    fault_begin_move(deep, episode, fault_draw_target(deep, episode));
+    deep_run(deep, deep->options.node_timeout_ms); /* its nodes.conf has the move too */
+    harm_apply(deep, HARM_KILL, successor);
+    deep_cut(deep, NODE_BIT(former), NODE_BIT(successor), CUT_DATA);
+    deep_start(deep, successor);
+    deep_run(deep, 1000);
+    operator_ask(deep, successor, "CLUSTER FAILOVER FORCE");
+    await(deep, look_is_primary, successor);
+    deep_run(deep, 1000);
+    if (operator_ask(deep, successor, "CLUSTER COUNTKEYSINSLOT %u", episode->slot)[1] != '0')
+        deep_violate(deep, "orphans: n%u keeps keys of a slot that has moved", successor);
+}
+
+static void kill_when_promoted(struct deep *deep, void *context)
+{
+    unsigned who = *(const unsigned *)context;
+    if (!look_is_primary(deep, who)) return;
+    deep->watch = NULL;
+    harm_apply(deep, HARM_KILL, who);
+}
+
+/* A replica is promoted, and restarts with an old snapshot before it has saved that this is
+ * committed. So its former primary, which has more, learns it only when the voters are back. */
+static void former_without_quorum(struct deep *deep, struct episode *episode)
+{
+    avoid_leader(deep, episode);
+    unsigned former = episode->primary, successor = draw_replica(deep, former, 0);
+    node_set shard = NODE_BIT(former) | NODE_BIT(successor);
+    pause_clients(deep);
+    operator_call(deep, successor, "SAVE");
+    write_at_both(deep, episode, former, successor);
+    harm_apply(deep, HARM_CUT, former);
+    operator_ask(deep, successor, "CLUSTER FAILOVER FORCE");
+    run_watched(deep, kill_when_promoted, &successor);
+    wires_drop_held(deep, successor);
+    memset(deep->cut, 0, sizeof(deep->cut));
+    cut_between(deep, shard, ~shard, CUT_ALL);
+    deep_mend(deep, 0);
+    deep_start(deep, successor);
+    deep_run(deep, 2 * deep->options.node_timeout_ms);
+}
+
 /* ---- in-sync sets ---- */
 
 /* A shard is idle until a ping has moved its offset, and then loses power. */
@@ -608,6 +677,9 @@ const struct script scripts[] = {
     { { "lost-first-record", lost_first_record, .needs = NEEDS_NO_KEYS },
       { CONSENSUS, SYNCED_AOF } },
     { { "late-wait", late_wait }, { CONSENSUS } },
+    { { "late-reply", late_reply }, { CONSENSUS } },
+    { { "promoted-orphans", promoted_orphans }, { .has_consensus = false } },
+    { { "former-without-quorum", former_without_quorum }, { CONSENSUS, .saves = true } },
     { { "idle-blackout", idle_blackout }, { SYNCHRONOUS, SYNCED_AOF, .shards = 1 } },
     { { "stop-ahead-of-set", stop_ahead_of_set }, { SYNCHRONOUS, .saves = true } },
     { { "stop-now-ahead-of-set", stop_now_ahead_of_set }, { SYNCHRONOUS, .saves = true } },
