@@ -48,6 +48,7 @@ struct client {
     unsigned replies_due; /* up to and including the command's own */
     bool waits;           /* the reply of WAIT follows those */
     node_set shard;       /* of the target, when it was sent */
+    uint64_t epoch;       /* likewise its config epoch; 0: it was down */
     time_ms since_ms;
 };
 
@@ -197,6 +198,8 @@ static void send_request(struct deep *deep, struct client *client, struct wire *
     if (deep->options.trace == TRACE_CLIENTS)
         trace_note(deep, "c%u > n%u %.*s", client->number, wire->ends[1].who, (int)text.size,
                    text.data);
+    unsigned target = wire->ends[1].who;
+    client->epoch = deep_is_up(deep, target) ? look_author(deep, target).config_epoch : 0;
     client->phase = ASKED;
     client->since_ms = deep->now_ms;
     wire_send(deep, wire, 0, buffer_bytes(&text));
@@ -287,7 +290,8 @@ static void take_result(struct deep *deep, struct client *client, struct author 
         return;
     }
     if (!client->is_asking)
-        ledger_served(deep, client->key / KEYS_A_GROUP, author, client->since_ms, writes > 0);
+        ledger_served(deep, client->key / KEYS_A_GROUP, author, client->since_ms, client->epoch,
+                      writes > 0);
     if (writes == 0) {
         struct bytes value = bytes_of(rest.data, (size_t)MAX(head.number, 0));
         if (is_document(deep, client->key) && value.size > 0)

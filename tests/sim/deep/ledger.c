@@ -132,15 +132,18 @@ void ledger_read(struct deep *deep, unsigned key, struct author author, time_ms 
 }
 
 void ledger_served(struct deep *deep, unsigned group, struct author author, time_ms sent_ms,
-                   bool is_write)
+                   uint64_t sent_epoch, bool is_write)
 {
     struct ledger *ledger = deep->ledger;
     struct author latest = ledger->writers[group].author;
     time_ms since_ms = ledger->writers[group].since_ms;
-    /* A reply may leave after the slot has moved, and after its old owner has got a new epoch. */
+    /* A reply may leave after the slot has moved, and after its old owner has got a new epoch. That
+     * node has never owned the slot in this epoch. */
     bool is_newer = is_write && author.config_epoch > latest.config_epoch;
-    if (is_newer &&
-        (author.who != latest.who || look_owner(deep, ledger->slots[group]) == author.who)) {
+    bool is_of_old_owner = is_newer && author.config_epoch != sent_epoch &&
+                           look_owner(deep, ledger->slots[group]) != author.who;
+    COVERAGE_MARK("late-reply-follows-next-owner", is_of_old_owner && author.who != latest.who);
+    if (is_newer && !is_of_old_owner) {
         ledger->writers[group].author = author;
         ledger->writers[group].since_ms = deep->now_ms;
     }

@@ -102,9 +102,9 @@ void ledger_confirmed(struct deep *deep, unsigned number, node_set shard);
 void ledger_read(struct deep *deep, unsigned key, struct author author, time_ms sent_ms,
                  struct bytes value);
 /* A node served a request as the owner of the group's slot. A violation if a later owner had
- * acknowledged a write before the request was sent. */
+ * acknowledged a write before the request was sent. `sent_epoch` is the node's of that time. */
 void ledger_served(struct deep *deep, unsigned group, struct author author, time_ms sent_ms,
-                   bool is_write);
+                   uint64_t sent_epoch, bool is_write);
 
 /* ---- what happens to nodes ---- */
 

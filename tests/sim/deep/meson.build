@@ -81,6 +81,8 @@ pinned_seeds = [
   ['WAIT counts a replica that has restarted since', [], '10014', 'wait-counts-restarted-replica'],
   ['a replica syncs before the winner is polled', ['--outage', '--mode', 'classic'], '444',
     'replica-syncs-before-winner-is-polled'],
+  ['a reply leaves after the next owner has written', [], '1798697808777',
+    'late-reply-follows-next-owner'],
   ['an empty node takes back a lost promotion', ['--only', 'lost-promotion'], '68',
     'empty-primary-awaits-former'],
 ]
