@@ -21,6 +21,14 @@ uint64_t aof_unwritten(const struct node *node)
     return aof_queued(node) - (node->aof->status.err ? 0 : node->aof->status.queued);
 }
 
+const char *aof_why_unwritable(const struct node *node)
+{
+    const struct aof *aof = node->aof;
+    if (aof->failure != NULL) return aof->failure;
+    bool lacks_base = aof->state == AOF_NEEDS_BASE && aof->rewrite.last_err;
+    return lacks_base ? err_text(aof->rewrite.last_err) : NULL;
+}
+
 time_ms aof_oldest_age_ms(const struct node *node)
 {
     const struct aof *aof = node->aof;

@@ -124,13 +124,10 @@ static time_ms replicas_awaited_ms(const struct node *node, const struct slot_jo
     return MAX(2 * node->config->cluster_node_timeout_ms, REPLICAS_AWAITED_MIN_MS);
 }
 
-/* Until the slots are requested, the source can still keep them. A first base that has failed
- * stops no writes, so it is no `failure`, but the job would wait for it without a bound. */
-static void check_aof(const struct aof *aof, struct slot_job *job)
+/* Until the slots are requested, the source can still keep them. */
+static void check_aof(const struct node *node, struct slot_job *job)
 {
-    const char *why = aof->failure;
-    if (why == NULL && aof->state == AOF_NEEDS_BASE && aof->rewrite.last_err)
-        why = err_text(aof->rewrite.last_err);
+    const char *why = aof_why_unwritable(node);
     if (why != NULL) slot_job_decide(job, END_REFUSED, "The target cannot write its AOF: %s", why);
 }
 
@@ -349,7 +346,7 @@ static void advance(struct node *node, struct slot_job *job, struct link *link)
     if (link->session->blocked.reason != BLOCK_NONE) begin(node, job, link);
     apply_slice(node, job, link->session);
     /* Not before the source has said that it reads the reason (disconnect). */
-    if (job->state > IMPORT_ESTABLISHED && job->state < IMPORT_REQUESTED) check_aof(node->aof, job);
+    if (job->state > IMPORT_ESTABLISHED && job->state < IMPORT_REQUESTED) check_aof(node, job);
     if (slot_job_is_decided(job)) return;
     if (job->state == IMPORT_COPIED && copies_are_ready(node, job)) {
         send_syncslots(node, link, "REQUEST-PAUSE", -1);

@@ -150,8 +150,7 @@ static enum atomic_result judge(const struct resp_value *job, const struct ends 
     bool is_unchanged = is_known && taken == 0 && !ends->to->self.is_replica &&
                         count_owned(ends->from, slots) == slots->count;
     bool is_cancelled = job != NULL && job_has(job, "state", "cancelled");
-    /* A target without its first AOF accepts MIGRATE, and a crash would then lose those keys. */
-    if (is_unchanged && !is_cancelled && !server_has_failing_aof(ends->to)) return ATOMIC_REFUSED;
+    if (is_unchanged && !is_cancelled) return ATOMIC_REFUSED;
     console_print(ends->from->console, CONSOLE_BAD, "[ERR] The slot migration %s%s\n",
                   is_cancelled ? "was cancelled." : "failed: ",
                   is_cancelled  ? ""

@@ -243,26 +243,14 @@ bool server_has_open_slot(const struct server *server, size_t slot)
     return false;
 }
 
-static bool info_has(struct server *server, const char *section, const char *text)
-{
-    struct bytes argv[] = { BYTES("INFO"), bytes_text(section) };
-    struct resp_value *value = server_try(server, COUNT_OF(argv), argv);
-    bool has_it =
-        value != NULL && value->text.data != NULL && strstr(value->text.data, text) != NULL;
-    resp_value_destroy(value);
-    return has_it;
-}
-
 bool server_has_proxy_port(struct server *server)
 {
-    return info_has(server, "clients", "\neir_proxy_clients:");
-}
-
-bool server_has_failing_aof(struct server *server)
-{
-    return info_has(server, "persistence", "\naof_enabled:1") &&
-           (info_has(server, "persistence", "\naof_last_write_status:err") ||
-            info_has(server, "persistence", "\naof_last_bgrewrite_status:err"));
+    struct bytes argv[] = { BYTES("INFO"), BYTES("clients") };
+    struct resp_value *value = server_try(server, COUNT_OF(argv), argv);
+    bool has_it = value != NULL && value->text.data != NULL &&
+                  strstr(value->text.data, "\neir_proxy_clients:") != NULL;
+    resp_value_destroy(value);
+    return has_it;
 }
 
 /* Of the selected database. DBSIZE of a pinned one is redirected to the owner of its slot. */

@@ -80,8 +80,6 @@ bool server_pins_slot(struct server *server, size_t slot);
 bool server_has_open_slot(const struct server *server, size_t slot);
 /* Such a node refuses to migrate slots key by key. False also if it would not say. */
 bool server_has_proxy_port(struct server *server);
-/* Its AOF is on, and the last write or rewrite has failed. False also if it would not say. */
-bool server_has_failing_aof(struct server *server);
 /* The number of databases in which any slot can have keys; pinned ones may be above it. */
 int64_t server_database_count(struct server *server);
 /* DBSIZE of database 0, also where synchronous commands are the default and cannot run. On failure,

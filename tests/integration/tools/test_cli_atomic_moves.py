@@ -87,11 +87,15 @@ class AtomicMoves(eirtest.TestCase):
             parents=True)
         self.target.call("CONFIG", "SET", "appendonly", "yes")
         wait_until(lambda: self.target.client().info()["aof_last_bgrewrite_status"] == "err")
-        done = run(eirtest.eir_cli(), *self.words(2))
-        self.assertEqual(done.status, 1)
-        self.assertIn("The target cannot write its AOF", done.out)
-        self.assertEqual(self.source.call("GET", KEY), b"v")
-        eir("check", place(self.source))
+        for way in [(), BY_KEYS]:
+            done = run(eirtest.eir_cli(), *self.words(2), *way)
+            self.assertEqual(done.status, 1)
+            self.assertIn("The target cannot write its AOF", done.out)
+            self.assertEqual(self.source.call("GET", KEY), b"v")
+            eir("check", place(self.source))
+        self.target.call("CONFIG", "SET", "appendonly", "no")
+        eir(*self.words(2), *BY_KEYS)
+        self.expect_moved(by_keys=True)
 
     def start_held(self):
         self.form()
