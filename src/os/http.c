@@ -27,6 +27,7 @@
 #define EVENTS_MAX         64
 #define REQUEST_TIMEOUT_MS 5000  /* to send the request */
 #define SEND_TIMEOUT_MS    10000 /* to read the response */
+#define CLOSE_TIMEOUT_MS   1000  /* to end its input */
 #define PAGE_TIMEOUT_MS    2000  /* for a page, if the client gave no timeout */
 #define TAG_LISTENER       0     /* other tags: the client's index plus 1 */
 
@@ -42,7 +43,8 @@ enum client_state {
 struct client {
     enum client_state state;
     loop_handle handle;
-    time_ms until_ms;
+    time_ms since_ms;   /* when it entered its state */
+    time_ms timeout_ms; /* of that state, in running time (base/pauses.h) */
     unsigned source; /* that it waits for */
     bool wants_head_only;
     bool has_more_input; /* more input may follow the request head */
@@ -56,6 +58,7 @@ struct http {
     struct loop *loop;     /* owned */
     struct worker *thread; /* owned */
     bool is_started;
+    struct pauses pauses;
     struct client clients[CLIENTS_MAX];
     atomic_size_t clients_allowed;
     atomic_size_t ceiling; /* of the descriptors of all but the first CLIENTS_MIN */
@@ -78,6 +81,18 @@ static const char *status_text(int status)
     }
 }
 
+static void client_enter(struct client *client, enum client_state state, time_ms timeout_ms)
+{
+    client->state = state;
+    client->since_ms = clock_now_ms();
+    client->timeout_ms = timeout_ms;
+}
+
+static time_ms client_left_ms(const struct http *http, const struct client *client, time_ms now_ms)
+{
+    return client->timeout_ms - pauses_running_ms(&http->pauses, client->since_ms, now_ms);
+}
+
 static void client_close(struct http *http, struct client *client)
 {
     loop_close(http->loop, client->handle);
@@ -92,8 +107,7 @@ static void client_send(struct http *http, struct client *client)
     const struct iovec slice = { .iov_base = client->output.data + client->sent, .iov_len = left };
     client->sent += loop_send(http->loop, client->handle, &slice, 1);
     if (client->sent < client->output.size) return;
-    client->state = CLIENT_CLOSING;
-    client->until_ms = clock_now_ms() + 1000;
+    client_enter(client, CLIENT_CLOSING, CLOSE_TIMEOUT_MS);
     if (!client->has_more_input) client_close(http, client);
 }
 
@@ -110,8 +124,7 @@ static void client_answer(struct http *http, struct client *client,
                   answer->type != NULL ? answer->type : "text/plain; charset=utf-8",
                   answer->text.size, answer->fields != NULL ? answer->fields : "");
     if (!client->wants_head_only) buffer_append(output, buffer_bytes(&answer->text));
-    client->state = CLIENT_SENDING;
-    client->until_ms = clock_now_ms() + SEND_TIMEOUT_MS;
+    client_enter(client, CLIENT_SENDING, SEND_TIMEOUT_MS);
     client_send(http, client);
 }
 
@@ -145,9 +158,8 @@ static void take_request(struct http *http, struct client *client, const struct 
         /* Wait half of the client's timeout, so that the response still reaches it in time. */
         time_ms timeout_ms = head->timeout_ms > 0 ? head->timeout_ms / 2 : PAGE_TIMEOUT_MS;
         ensure(answer.source < HTTP_SOURCES_MAX);
-        client->state = CLIENT_WAITING;
         client->source = answer.source;
-        client->until_ms = clock_now_ms() + timeout_ms;
+        client_enter(client, CLIENT_WAITING, timeout_ms);
     }
     buffer_fini(&answer.text);
 }
@@ -172,7 +184,8 @@ static void take_bytes(struct http *http, struct client *client, struct bytes by
 
 static bool is_evicted_before(const struct client *a, const struct client *b)
 {
-    return a->state != b->state ? a->state < b->state : a->until_ms < b->until_ms;
+    if (a->state != b->state) return a->state < b->state;
+    return a->since_ms + a->timeout_ms < b->since_ms + b->timeout_ms;
 }
 
 static struct client *find_place(struct http *http, int fd)
@@ -191,8 +204,8 @@ static struct client *find_place(struct http *http, int fd)
 static void accept_client(struct http *http, loop_handle handle)
 {
     struct client *client = find_place(http, loop_descriptor(http->loop, handle));
-    *client = (struct client){ .state = CLIENT_READING, .handle = handle };
-    client->until_ms = clock_now_ms() + REQUEST_TIMEOUT_MS;
+    *client = (struct client){ .handle = handle };
+    client_enter(client, CLIENT_READING, REQUEST_TIMEOUT_MS);
     loop_set_tag(http->loop, handle, (uint64_t)(client - http->clients) + 1);
     loop_allow_half_close(http->loop, handle);
 }
@@ -251,25 +264,19 @@ static int end_overdue(struct http *http)
     for (size_t i = 0; i < CLIENTS_MAX; i++) {
         struct client *client = &http->clients[i];
         if (client->state == CLIENT_NONE) continue;
-        if (client->until_ms <= now_ms && client->state == CLIENT_WAITING) {
+        bool is_overdue = client_left_ms(http, client, now_ms) <= 0;
+        if (is_overdue && client->state == CLIENT_WAITING) {
             struct http_answer answer = { .status = 503, .source = client->source };
             http->pages.overdue(http->pages.context, &answer);
             client_answer(http, client, &answer);
             buffer_fini(&answer.text);
-        } else if (client->until_ms <= now_ms) {
+        } else if (is_overdue) {
             client_close(http, client);
         }
-        if (client->state != CLIENT_NONE) next_ms = MIN(next_ms, client->until_ms);
+        if (client->state != CLIENT_NONE)
+            next_ms = MIN(next_ms, client_left_ms(http, client, now_ms));
     }
-    return next_ms == TIME_NEVER ? -1 : (int)MAX(next_ms - now_ms, 1);
-}
-
-/* The time in which this process did not run counts against no client (base/pauses.h). */
-static void leave_out_pause(struct http *http, time_ms elapsed_ms)
-{
-    if (elapsed_ms <= PAUSE_MIN_MS) return;
-    for (size_t i = 0; i < CLIENTS_MAX; i++)
-        if (http->clients[i].state != CLIENT_NONE) http->clients[i].until_ms += elapsed_ms;
+    return next_ms == TIME_NEVER ? -1 : (int)MAX(next_ms, 1);
 }
 
 static void serve(void *context)
@@ -277,11 +284,11 @@ static void serve(void *context)
     struct http *http = context;
     while (!atomic_load(&http->is_ending)) {
         struct loop_event events[EVENTS_MAX];
-        time_ms began_ms = clock_now_ms();
         int due_in_ms = end_overdue(http);
-        int timeout_ms = MIN(due_in_ms, PAUSE_MIN_MS / 2); /* still -1 without clients */
+        /* A longer sleep would count as a pause. Without clients that harms nobody. */
+        int timeout_ms = MIN(due_in_ms, PAUSE_MIN_MS / 2);
         size_t count = loop_wait(http->loop, timeout_ms, events, COUNT_OF(events));
-        leave_out_pause(http, clock_now_ms() - began_ms);
+        pauses_on_turn(&http->pauses, clock_now_ms());
         for (size_t i = 0; i < count; i++) take_event(http, &events[i]);
     }
 }
