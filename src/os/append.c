@@ -2,6 +2,8 @@
 #include "os/append.h"
 
 #include "base/buffer.h"
+#include "base/memory.h"
+#include "os/directory.h"
 #include "os/process.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -83,12 +85,13 @@ const char *os_append_refusal(const char *path)
 
 const char *os_create_forecast(const char *path)
 {
-    const char *slash = strrchr(path, '/');
+    /* With "/.", a parent that is a file fails as it does for open: with ENOTDIR. */
+    char *parent = directory_parent(path);
     struct buffer directory = { 0 };
-    buffer_printf(&directory, "%.*s.", slash != NULL ? (int)(slash + 1 - path) : 0, path);
-    buffer_append_byte(&directory, '\0');
+    buffer_printf(&directory, "%s/.%c", parent, '\0');
     const char *refusal = access(directory.data, W_OK | X_OK) == 0 ? NULL : strerror(errno);
     buffer_fini(&directory);
+    memory_free(parent);
     return refusal;
 }
 

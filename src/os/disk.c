@@ -6,6 +6,7 @@
 #include "base/ensure.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "os/directory.h"
 #include "os/orphans.h"
 #include "os/owner.h"
 #include "os/pipe_file.h"
@@ -285,16 +286,11 @@ static enum err os_disk_create_like(struct disk *disk, const char *name, const c
 /* A rename is durable only when the directory that holds the name is. */
 static enum err sync_directory_of(const char *name)
 {
-    char directory[4096] = ".";
-    const char *slash = strrchr(name, '/');
-    if (slash != NULL) {
-        size_t size = slash == name ? 1 : (size_t)(slash - name);
-        if (size >= sizeof(directory)) return ERR_TOO_LARGE;
-        memcpy(directory, name, size);
-        directory[size] = 0;
-    }
-    int fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0) return err_from_errno(errno);
+    char *parent = directory_parent(name);
+    int fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int cause = errno;
+    memory_free(parent);
+    if (fd < 0) return err_from_errno(cause);
     /* Folders that are shared with another machine or system often cannot be synced at all: then
      * the name is as durable as it gets, and what was renamed is in its place. */
     bool is_failed = fsync(fd) < 0 && errno != EINVAL && errno != EBADF && errno != ENOTSUP;
