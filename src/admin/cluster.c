@@ -14,7 +14,6 @@
 #include "base/memory.h"
 #include "cluster/view.h"
 #include "keyspace/pinned.h"
-#include "node/aof/aof.h"
 #include "node/backup/cut.h"
 #include "node/backup/last.h"
 #include "node/bus/bus.h"
@@ -160,15 +159,6 @@ static bool may_open_slot(struct call *call, const struct cluster_order *order)
  *
  * A pending SETSLOT NODE is not propagated. It may fail, and a replica that had closed the slot
  * would delete the imported keys when it is promoted. The commit closes the slot on all nodes. */
-/* MIGRATE deletes each key at the source, so a crash of this node would lose it. */
-static bool may_import(struct call *call, const struct cluster_order *order)
-{
-    if (order->set_slot != SET_SLOT_IMPORTING || order->is_replicated) return true;
-    const char *why = aof_why_unwritable(node_of(call));
-    if (why != NULL) reply_error_format(call, "ERR The target cannot write its AOF: %s", why);
-    return why == NULL;
-}
-
 static void run_setslot(struct call *call)
 {
     struct node *node = node_of(call);
@@ -196,7 +186,7 @@ static void run_setslot(struct call *call)
     order.slot_has_keys = data_slot_key_count(node, order.slot) > 0;
     struct cluster_answer answer;
     if (!setslot_action(call, &order) || !may_open_slot(call, &order)) return;
-    if (!may_import(call, &order) || !try_order(call, &order, &answer)) return;
+    if (!try_order(call, &order, &answer)) return;
     if (!node_is_replica(node) || !is_for_group) call_changed(call);
     migrations_confirm(call, timeout_ms);
 }

@@ -107,7 +107,10 @@ static bool read_target(struct call *call, uint32_t *at, struct node_id *target)
 static bool read_group(struct call *call, uint32_t *at, struct slot_set *named, struct group *group)
 {
     ptrdiff_t owner;
-    if (!call_arg_is(call, (*at)++, "slotsrange")) return refuse(call, "ERR syntax error");
+    /* valkey-cli 9.1 sends the terminator of this word too, and Valkey accepts that. */
+    bool is_terminated = bytes_equal(call_arg(call, *at), BYTES("SLOTSRANGE\0"));
+    if (!call_arg_is(call, (*at)++, "slotsrange") && !is_terminated)
+        return refuse(call, "ERR syntax error");
     if (!read_ranges(call, at, &group->ranges) || !find_owner(call, &group->ranges, &owner))
         return false;
     if (owner != 0) return refuse(call, "ERR Slots are not served by this node.");

@@ -197,6 +197,16 @@ static void restore(struct call *call)
     reply_ok(call);
 }
 
+/* MIGRATE sends this and then deletes its key, so a crash here would lose the only copy. */
+static void restore_asking(struct call *call)
+{
+    const char *why = call_is_replayed(call) ? NULL : engine_permit(call->engine)->lacks_aof;
+    if (why != NULL)
+        reply_error_format(call, "MISCONF Errors writing to the AOF file: %s", why);
+    else
+        restore(call);
+}
+
 /* clang-format off */
 const struct command dump_commands[] = {
     { .name = "dump", .run = dump, .arity = 2, .flags = CMD_READ, .acl = ACL_KEYSPACE,
@@ -220,7 +230,7 @@ const struct command dump_commands[] = {
           "O(log(N)).", .summary = "Creates a key from the serialized representation of a value.",
       .history = "3.0.0 Added the `REPLACE` modifier.\n5.0.0 Added the `ABSTTL` "
           "modifier.\n5.0.0 Added the `IDLETIME` and `FREQ` options." },
-    { .name = "restore-asking", .run = restore, .arity = -4,
+    { .name = "restore-asking", .run = restore_asking, .arity = -4,
       .flags = CMD_WRITE | CMD_DENY_OOM | CMD_ASKING, .acl = ACL_DANGEROUS | ACL_KEYSPACE,
       .keys = KEY_AT(1), .key_flags = KEY_OW | KEY_UPDATE, .group = GROUP_SERVER,
       .args = "key ttl:integer serialized-value [REPLACE@3.0.0] [ABSTTL@5.0.0] "

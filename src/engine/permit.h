@@ -85,6 +85,10 @@ struct permit {
     bool takes_deletions;   /* in spite of it: commands that remove whole keys */
     struct misconf misconf_sources[MISCONF_SOURCE_COUNT];
 
+    /* NULL, or why writes would not reach the AOF; static. This is also set where a first base has
+     * failed, which stops no writes. The node then takes no keys over from another one. */
+    const char *lacks_aof;
+
     /* Written by engine_set_restore_mark. While it is closed, commands that use keys get LOADING,
      * except in the session `restorer_id` (0: none). */
     struct restore_mark restore_mark;

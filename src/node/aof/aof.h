@@ -104,9 +104,6 @@ void aof_data_replaced(struct node *node);
 uint64_t aof_queued(const struct node *node);
 uint64_t aof_unwritten(const struct node *node);
 time_ms aof_oldest_age_ms(const struct node *node);
-/* Why new writes would not reach the AOF, or NULL. Unlike `failure`, this includes a first base
- * that has failed, which stops no writes. Such a node must not take slots over from another. */
-const char *aof_why_unwritable(const struct node *node);
 /* How many times AOF_TIMEOUT_MS has passed since writes were first refused. */
 unsigned aof_alarms(const struct node *node);
 

@@ -21,14 +21,6 @@ uint64_t aof_unwritten(const struct node *node)
     return aof_queued(node) - (node->aof->status.err ? 0 : node->aof->status.queued);
 }
 
-const char *aof_why_unwritable(const struct node *node)
-{
-    const struct aof *aof = node->aof;
-    if (aof->failure != NULL) return aof->failure;
-    bool lacks_base = aof->state == AOF_NEEDS_BASE && aof->rewrite.last_err;
-    return lacks_base ? err_text(aof->rewrite.last_err) : NULL;
-}
-
 time_ms aof_oldest_age_ms(const struct node *node)
 {
     const struct aof *aof = node->aof;
@@ -86,6 +78,9 @@ void aof_check_health(struct node *node)
     if (steps != aof->steps) aof->moved_ms = node->clock.now_ms;
     aof->steps = steps;
     const char *failure = find_failure(node);
+    bool lacks_base = aof->state == AOF_NEEDS_BASE && aof->rewrite.last_err;
+    engine_permit(node->engine)->lacks_aof =
+        failure == NULL && lacks_base ? text_of(aof->rewrite.last_err) : failure;
     bool takes_deletions =
         failure != NULL && aof->state == AOF_ON && !aof->status.err && !aof_is_stalled(node);
     if (failure == aof->failure && takes_deletions == aof->takes_deletions) return;

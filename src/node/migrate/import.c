@@ -127,7 +127,7 @@ static time_ms replicas_awaited_ms(const struct node *node, const struct slot_jo
 /* Until the slots are requested, the source can still keep them. */
 static void check_aof(const struct node *node, struct slot_job *job)
 {
-    const char *why = aof_why_unwritable(node);
+    const char *why = engine_permit(node->engine)->lacks_aof;
     if (why != NULL) slot_job_decide(job, END_REFUSED, "The target cannot write its AOF: %s", why);
 }
 

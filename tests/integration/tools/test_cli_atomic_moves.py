@@ -81,21 +81,38 @@ class AtomicMoves(eirtest.TestCase):
         self.assertEqual([job["state"] for job in jobs(self.source)], ["failed"])
         self.expect_moved(by_keys=True)
 
-    def test_a_target_that_cannot_write_its_aof_gets_no_keys(self):
-        self.form()
+    def fail_first_aof(self):
         pathlib.Path(self.target.folder, "appendonlydir", "temp-appendonly.aof.base", "x").mkdir(
             parents=True)
         self.target.call("CONFIG", "SET", "appendonly", "yes")
         wait_until(lambda: self.target.client().info()["aof_last_bgrewrite_status"] == "err")
+
+    def test_a_target_that_cannot_write_its_aof_gets_no_keys(self):
+        self.form()
+        self.fail_first_aof()
         for way in [(), BY_KEYS]:
             done = run(eirtest.eir_cli(), *self.words(2), *way)
             self.assertEqual(done.status, 1)
-            self.assertIn("The target cannot write its AOF", done.out)
+            self.assertIn("MISCONF Errors writing to the AOF file", done.out)
             self.assertEqual(self.source.call("GET", KEY), b"v")
             eir("check", place(self.source))
         self.target.call("CONFIG", "SET", "appendonly", "no")
         eir(*self.words(2), *BY_KEYS)
         self.expect_moved(by_keys=True)
+
+    def test_a_slot_that_was_open_before_the_aof_failed_gets_no_keys_either(self):
+        self.form()
+        self.target.call("CLUSTER", "SETSLOT", 0, "IMPORTING", node_id(self.source))
+        self.source.call("CLUSTER", "SETSLOT", 0, "MIGRATING", node_id(self.target))
+        self.fail_first_aof()
+        self.assertIn("MISCONF", run(eirtest.eir_cli(), "fix", place(self.source)).out)
+        self.assertEqual(self.source.call("GET", KEY), b"v")
+
+    @eirtest.needs_peer
+    def test_valkey_cli_moves_slots_atomically(self):
+        self.form()
+        run(eirtest.peer("valkey-cli"), *self.words(2), "--cluster-use-atomic-slot-migration")
+        self.expect_moved(by_keys=False)
 
     def start_held(self):
         self.form()
