@@ -131,6 +131,7 @@ void config_destroy(struct config *config)
     renames_fini(&config->renames);
     config_list.fini(&config->ignored);
     config_list.fini(&config->adjusted);
+    config_destroy(config->as_given);
     memory_free(config->file);
     memory_free(config);
 }
@@ -298,6 +299,14 @@ bool config_print(const struct config *config, struct bytes name, struct buffer 
     if (row == NULL) return false;
     row->kind->print(row, config_field_const(config, row), into);
     return true;
+}
+
+bool config_print_as_given(const struct config *config, struct bytes name, struct buffer *into)
+{
+    const struct config_row *row = config_row_find(name);
+    const struct config *given = config->as_given;
+    bool is_kept = row != NULL && given != NULL && !config_is_default(given, row);
+    return config_print(is_kept ? given : config, name, into);
 }
 
 void config_print_changed(const struct config *config, struct buffer *into)

@@ -123,6 +123,9 @@ void config_get(const struct config *config, const struct bytes *patterns, size_
                 void (*visit)(void *context, struct bytes name, struct bytes value), void *context);
 /* The value of one option as CONFIG GET prints it; false when there is no such name. */
 bool config_print(const struct config *config, struct bytes name, struct buffer *into);
+/* The same, with the numbers that the files gave, before they were pulled in. This text stays the
+ * same when a release narrows the usable range. */
+bool config_print_as_given(const struct config *config, struct bytes name, struct buffer *into);
 
 /* The options that are not at their default, a line each; of secrets the name alone. */
 void config_print_changed(const struct config *config, struct buffer *into);
@@ -178,6 +181,9 @@ enum config_flag {
     CONFIG_ALWAYS_SHARED = 1 << 7, /* whatever cluster-share says */
     CONFIG_NEW_DEFAULT = 1 << 8,   /* an earlier release does not start with its default value */
     CONFIG_ZERO_IS_OFF = 1 << 9,   /* 0 is usable too, although it is below `least` */
+
+    /* config_print_as_given pulls it in too, since every release has taken its digest that way. */
+    CONFIG_NOT_AS_GIVEN = 1 << 10,
 };
 
 struct config_kind;

@@ -111,6 +111,22 @@ static void open_remove(struct parser *parser, const struct config_row *row)
     }
 }
 
+/* Reads valid words once more, without the usable range, for config_print_as_given. */
+static void keep_as_given(struct parser *parser, const struct config_row *row,
+                          const struct bytes *words, size_t count)
+{
+    if (row->least == row->most || row->flags & CONFIG_NOT_AS_GIVEN) return;
+    struct config *config = parser->config;
+    if (config->as_given == NULL) config->as_given = config_create();
+    struct config_row wide = *row;
+    wide.least = wide.most = 0;
+    struct buffer reason = { 0 };
+    bool is_read = row->kind->read(&wide, words, count, parser->named[config_row_index(row)],
+                                   config_field(config->as_given, row), &reason);
+    ensure(is_read);
+    buffer_fini(&reason);
+}
+
 static bool option_read(struct parser *parser, const struct config_row *row,
                         const struct bytes *words, size_t count)
 {
@@ -129,6 +145,7 @@ static bool option_read(struct parser *parser, const struct config_row *row,
         refuse(parser, reason.data);
     } else {
         config_warn_of_adjusted(parser->config, row, buffer_bytes(&reason));
+        keep_as_given(parser, row, words, count);
     }
     buffer_fini(&reason);
     config_line_fini(&inner);

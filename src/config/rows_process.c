@@ -197,7 +197,7 @@ static const struct config_row rows[] = {
               "disables prefetching.",
       .unused = "the batch size is fixed" },
     { .name = "hz", .kind = &config_int, CONFIG_FIELD(hz), .preset = "10", .max = INT32_MAX,
-      .least = 1, .most = 500, .area = CONFIG_AREA_TIMERS,
+      .least = 1, .most = 500, .flags = CONFIG_NOT_AS_GIVEN, .area = CONFIG_AREA_TIMERS,
       .text = "How many times per second background tasks run.",
       .more = "Values are clamped to the range 1 to 500.",
       .unused = "background tasks run at their own deadlines" },

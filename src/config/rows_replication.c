@@ -95,7 +95,7 @@ static const struct config_row rows[] = {
               "min-replicas-to-write." },
     { .name = "repl-backlog-size", .kind = &config_memory, CONFIG_FIELD(repl_backlog_size_bytes),
       .preset = "10485760", .min = 1, .max = INT64_MAX, .least = 16384, .most = INT64_MAX,
-      .area = CONFIG_AREA_REPLICATION,
+      .flags = CONFIG_NOT_AS_GIVEN, .area = CONFIG_AREA_REPLICATION,
       .text = "Bytes of the replication stream kept for replicas that reconnect; the minimum is 16 "
               "KiB.",
       .more = "A replica that has missed no more than this resumes with a partial sync; otherwise "

@@ -288,12 +288,12 @@ struct config {
     int64_t loading_interval_bytes;
     int64_t key_load_delay_us; /* negative: so many keys a microsecond */
     int64_t rdb_key_save_delay_us;
-
     /* outside CONFIG GET and SET */
     struct config_users users;
     uint64_t requirepass_sets; /* to another value: each replaces the default user's passwords */
     struct config_renames renames;
     struct config_words ignored, adjusted; /* warnings: of Redis's lines; of numbers pulled in */
+    struct config *as_given; /* owned, and not copied; may be NULL: config_print_as_given */
     char *file; /* absolute path of the configuration file; empty: none */
 };
 

@@ -7,6 +7,8 @@ void own_files_init(struct node *node)
 {
     struct own_files *files = &share_of(node)->files;
     files->config = config_copy(node->config);
+    files->config->as_given = node->config->as_given;
+    node->config->as_given = NULL;
     shared_users_collect(node, &files->users);
     if (!shared_items_fit(&files->users)) shared_items_fini(&files->users);
 }
@@ -44,7 +46,8 @@ static uint32_t digest_of_users(const struct shared_items *items)
     return digest;
 }
 
-/* False for what no file holds. */
+/* False for what no file holds. A file that an upgrade leaves alone must keep its digest, or it
+ * would count as changed, and undo a later CONFIG SET. */
 static bool entry_of(const struct own_files *files, struct bytes setting, struct note_entry *entry)
 {
     if (bytes_equal(setting, BYTES(SHARED_USERS))) {
@@ -53,7 +56,7 @@ static bool entry_of(const struct own_files *files, struct bytes setting, struct
         return files->users.count > 0;
     }
     struct buffer value = { 0 };
-    bool is_option = config_print(files->config, setting, &value);
+    bool is_option = config_print_as_given(files->config, setting, &value);
     *entry = (struct note_entry){ setting, shared_digest(buffer_bytes(&value)),
                                   files->is_config_written };
     buffer_fini(&value);
@@ -90,7 +93,10 @@ static void compare(struct node *node, const struct shared_items *items, struct 
     if ((guarantee != NULL && guarantee->ignores_files) ||
         sync_option_is_weaker(share_of(node)->files.config, items, setting))
         remedy = SHARE_BY_COMMAND;
-    if (entry.digest != digest_in_effect(items, setting))
+    const struct shared_item *item = shared_items_find(items, SHARED_OPTION, setting);
+    bool is_same_if_adjusted =
+        item != NULL && shared_option_has_value(share_of(node)->files.config, setting, item->value);
+    if (entry.digest != digest_in_effect(items, setting) && !is_same_if_adjusted)
         node_emit(node, EVENT_SHARED_FILE_DIFFERS, .name = setting, .cause = remedy);
 }
 

@@ -304,6 +304,29 @@ class Warnings(RangesCase):
         self.commit(cluster, "cluster-node-timeout", 15000)
         cluster.wait_ok()
 
+    @eirtest.needs_release(4)
+    def test_an_adjusted_value_is_no_changed_file_at_an_upgrade_or_on_the_way_back(self):
+        later = {"cluster-link-sendbuf-limit": 8000000, "repl-backlog-size": 2000000}
+        cluster = self.new_cluster(1, 2, cluster_secret="sesame", cluster_secret_required="yes",
+                                   cluster_share=" ".join([*later, "maxmemory"]),
+                                   **dict.fromkeys(later, 16000))
+        for node in cluster.nodes:
+            node.program = eirtest.released_server(4)
+        cluster.start()
+        for name, value in later.items():
+            self.commit(cluster, name, value)
+        for size, program in (10 ** 8, eirtest.eir_server()), (10 ** 9, eirtest.released_server(4)):
+            for node in cluster.nodes:
+                node.stop()
+                node.program, node.options["maxmemory"] = program, size
+                node.start()
+                cluster.wait_ok()
+            # A real change of the files shows that their digests have been compared.
+            for node in cluster.nodes:
+                wait_until(lambda: int(node.call("CONFIG", "GET", "maxmemory")[1]) == size)
+                for name, value in later.items():
+                    self.assertEqual(int(node.call("CONFIG", "GET", name)[1]), value)
+
 
 @eirtest.soak
 class Singly(RangesCase):
