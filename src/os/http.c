@@ -45,7 +45,7 @@ struct client {
     loop_handle handle;
     time_ms since_ms;   /* when it entered its state */
     time_ms timeout_ms; /* of that state, in running time (base/pauses.h) */
-    unsigned source; /* that it waits for */
+    unsigned source;    /* that it waits for */
     bool wants_head_only;
     bool has_more_input; /* more input may follow the request head */
     struct buffer input;

@@ -31,8 +31,9 @@ struct copies {
 struct judgement {
     const struct survival_facts *facts;
     struct survival *survival;
-    struct copies *copies; /* owned; by the primary's index */
-    int spare_voters;      /* reachable ones beyond a majority */
+    struct copies *copies;                     /* owned; by the primary's index */
+    int spare_voters;                          /* those that can vote, beyond a majority */
+    const struct survival_node *unsaved_voter; /* a reachable one that cannot save, or NULL */
     unsigned fewest_copies;
     const struct survival_node *weakest; /* the first primary with that many; NULL: no slots */
     unsigned weakest_count;
@@ -55,11 +56,18 @@ static const char *domain_of(const struct survival_node *node, enum domain domai
     return domain == DOMAIN_HOST ? node->name.host : node->zone;
 }
 
+static bool can_vote(const struct survival_node *node)
+{
+    return node->is_voter && node->is_up && !node->cannot_save;
+}
+
 static void count_node(struct judgement *judgement, const struct survival_node *node)
 {
     judgement->survival->voters += node->is_voter;
     if (!node->is_up || (!node->is_voter && node->owner < 0)) return;
     judgement->survival->voters_reachable += node->is_voter;
+    judgement->spare_voters += can_vote(node);
+    if (node->is_voter && node->cannot_save) judgement->unsaved_voter = node;
     for (enum domain domain = 0; domain < DOMAIN_COUNT; domain++)
         judgement->is_unknown[domain] |= domain_of(node, domain)[0] == '\0';
     if (node->owner < 0) return;
@@ -76,7 +84,7 @@ static void count_all(struct judgement *judgement)
     const struct survival_facts *facts = judgement->facts;
     const struct survival *survival = judgement->survival;
     for (size_t i = 0; i < facts->count; i++) count_node(judgement, &facts->nodes[i]);
-    judgement->spare_voters = (int)survival->voters_reachable - (int)(survival->voters / 2 + 1);
+    judgement->spare_voters -= (int)(survival->voters / 2 + 1);
     judgement->fewest_copies = UINT_MAX;
     for (size_t i = 0; i < facts->count; i++) {
         const struct survival_node *node = &facts->nodes[i];
@@ -106,8 +114,7 @@ static unsigned find_most_voters(const struct judgement *judgement, enum domain 
     const char **names = memory_alloc(facts->count * sizeof(*names));
     size_t count = 0;
     for (size_t i = 0; i < facts->count; i++)
-        if (facts->nodes[i].is_voter && facts->nodes[i].is_up)
-            names[count++] = domain_of(&facts->nodes[i], domain);
+        if (can_vote(&facts->nodes[i])) names[count++] = domain_of(&facts->nodes[i], domain);
     qsort(names, count, sizeof(*names), compare_texts);
     unsigned most = 0, run = 0;
     for (size_t i = 0; i < count; i++) {
@@ -203,7 +210,12 @@ static void say_no_loss(struct judgement *judgement)
 {
     const struct survival *survival = judgement->survival;
     const struct survival_node *weakest = judgement->weakest;
-    if (judgement->spare_voters < 0) {
+    if (judgement->spare_voters <= 0 && judgement->unsaved_voter != NULL) {
+        say(judgement,
+            "does not survive the loss of a voter: " NODE_FORMAT
+            " cannot save its files, and so cannot vote",
+            NODE_TEXT(judgement->unsaved_voter));
+    } else if (judgement->spare_voters < 0) {
         say(judgement, "cannot fail over: this node reaches %u of the %u voters, and %u are needed",
             survival->voters_reachable, survival->voters, survival->voters / 2 + 1);
     } else if (judgement->fewest_copies == 0) {

@@ -9,6 +9,7 @@ struct survival_node {
     const char *zone;       /* empty: none */
     bool is_voter;
     bool is_up;
+    bool cannot_save; /* its nodes.conf or metadata, as each vote requires */
     /* The index of the primary with slots that it is, or that it could replace; else -1. */
     ptrdiff_t owner;
 };

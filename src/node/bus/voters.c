@@ -57,13 +57,17 @@ static struct survival_node describe(const struct node *node, const struct group
     struct cluster_peer_view peer;
     cluster_peer_view(node->cluster, index, &peer);
     enum voter_state state = voters_state_of(node, group, index);
+    const struct health_report *report = health->nodes[index].report;
     struct survival_node described = {
         .name = cluster_event_node(node->cluster, cluster_peer_id(node->cluster, index)),
         .zone = peer.zone,
         .is_voter = state != VOTER_NOT,
         .is_up = state != VOTER_UNREACHABLE && health->nodes[index].contact < CONTACT_SILENT,
+        .cannot_save = report != NULL && report->cannot_save,
         .owner = health_find_unacked(health, index) != NULL ? -1 : find_owner(node, index, &peer),
     };
+    /* A successor serves only when it has saved its new role. */
+    if (described.cannot_save && peer.slot_count == 0) described.owner = -1;
     if (described.name.host == NULL) described.name.host = "";
     return described;
 }

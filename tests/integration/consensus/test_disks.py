@@ -46,6 +46,21 @@ class FullDisk(PlannerCase):
             wait_until(lambda: voters.info(node)["eir_health"] == "serving")
         self.assertEqual(cluster.running(), cluster.nodes)
 
+    def test_a_replica_that_cannot_save_counts_for_no_loss_that_is_survived(self):
+        for shards, size in (1, 3), (3, 2):
+            cluster = self.new_cluster(shards, size).start()
+
+            def wait_survived(count):
+                for node in cluster.nodes:
+                    wait_until(lambda: voters.info(node)["eir_losses_survived"] == count)
+            wait_survived("1")
+            obstacles = fill_disk(cluster.replicas_of(cluster.primary_of(0))[0])
+            voters.write_everywhere(cluster, "first")  # the first keys are recorded at once
+            wait_survived("0")
+            for path in obstacles:
+                path.rmdir()
+            wait_survived("1")
+
     def test_a_promoted_replica_that_cannot_save_keeps_the_only_copy(self):
         cluster = self.form(3, 2)
         primary = cluster.primary_of(0)

@@ -9,7 +9,8 @@
 static struct survival survival;
 
 /* One word for each node: the index of its shard's primary or '-', 'v' for a voter or '.', a host
- * (L: loopback), a zone or '.', and '!' if it is down. Its id is its index. */
+ * (L: loopback), a zone or '.', and '!' if it is down or '?' if it cannot save. Its id is its
+ * index. */
 static const char *judge(const char *words, bool is_classic)
 {
     static char texts[NODES_MAX][3][2];
@@ -25,6 +26,7 @@ static const char *judge(const char *words, bool is_classic)
             .zone = texts[count][2],
             .is_voter = word[1] == 'v',
             .is_up = word[4] != '!',
+            .cannot_save = word[4] == '?',
             .owner = word[0] == '-' ? -1 : word[0] - '0',
         };
         if (word[2] == 'L') nodes[count].name.host = "127.0.0.2";
@@ -68,6 +70,9 @@ static const struct {
     { "0va. 0vb. 0vc.!", 0,
       "does not survive the loss of another voter: this node reaches 2 of the 3, and a failover "
       "needs 2" },
+    { "0va. 0vb. -vc.?", 0,
+      "does not survive the loss of a voter: 2 (c:1) cannot save its files, and so cannot vote" },
+    { "0va.? 0vb. 0vc. 0vd. 0ve.", 1, "survives the loss of any one node" },
     { "0va. 0vb.! 0vc.!", 0,
       "cannot fail over: this node reaches 1 of the 3 voters, and 2 are needed" },
     { "0va. 0vb. 2vc.", 0,
