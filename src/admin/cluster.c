@@ -17,6 +17,7 @@
 #include "node/backup/cut.h"
 #include "node/backup/last.h"
 #include "node/bus/bus.h"
+#include "node/bus/nodes_conf.h"
 #include "node/core/data.h"
 #include "node/core/state.h"
 #include "node/migrate/changes.h"
@@ -318,8 +319,16 @@ static void run_bumpepoch(struct call *call)
     give_order(call, &order);
 }
 
+/* The order's own save follows the reply, and its failure may end the process. So this one comes
+ * first. The order is still needed: it ends the silence of a core whose last save has failed. */
 static void run_saveconfig(struct call *call)
 {
+    nodes_conf_flush(node_of(call));
+    enum err err = nodes_conf_error(node_of(call));
+    if (err) {
+        reply_error_format(call, "ERR error saving the cluster node config: %s", err_text(err));
+        return;
+    }
     struct cluster_order order = order_of(call, ORDER_SAVE_CONFIG);
     give_order(call, &order);
 }

@@ -46,6 +46,17 @@ class FullDisk(PlannerCase):
             wait_until(lambda: voters.info(node)["eir_health"] == "serving")
         self.assertEqual(cluster.running(), cluster.nodes)
 
+    def test_saveconfig_reports_its_failure_and_ends_no_node(self):
+        node = self.start_server(cluster_enabled="yes")
+        obstacles = fill_disk(node)
+        with self.assertRaisesRegex(eirtest.ReplyError, "ERR error saving the cluster node config"):
+            node.call("CLUSTER", "SAVECONFIG")
+        self.assertEqual(voters.info(node)["eir_cluster_save_status"], "err")
+        for path in obstacles:
+            path.rmdir()
+        self.assertEqual(node.call("CLUSTER", "SAVECONFIG"), "OK")
+        self.assertEqual(voters.info(node)["eir_cluster_save_status"], "ok")
+
     def test_a_replica_that_cannot_save_counts_for_no_loss_that_is_survived(self):
         for shards, size in (1, 3), (3, 2):
             cluster = self.new_cluster(shards, size).start()
