@@ -281,6 +281,12 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
     if (may_load_again(cluster, peer)) copy->presence = COPY_LOADING;
     if (!peer_is_heard(peer)) return;
     const struct position_report *report = position_report_find(cluster, peer);
+    /* A new link may lead to a new process with less data, which would take over when asked. Its
+     * first answer shows that, and removes the report. */
+    bool may_be_stale =
+        mine->is_primary && report != NULL && peer->answered_ms < peer->outbound->created_ms;
+    COVERAGE_MARK("report-is-older-than-link", may_be_stale);
+    if (may_be_stale) return;
     if (peer->primary != peer_shard_primary(cluster->me)) {
         if (has_left_shard(cluster, peer, mine)) copy->presence = COPY_GONE;
     } else if (report == NULL && position_is_spoken_by(peer)) {

@@ -83,6 +83,8 @@ pinned_seeds = [
     'replica-syncs-before-winner-is-polled'],
   ['a reply leaves after the next owner has written', [], '1798697808777',
     'late-reply-follows-next-owner'],
+  ['the replica that is asked to take over restarts with less', [], '1798713294359',
+    'report-is-older-than-link'],
   ['an empty node takes back a lost promotion', ['--only', 'lost-promotion'], '68',
     'empty-primary-awaits-former'],
 ]
