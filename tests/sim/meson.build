@@ -291,8 +291,6 @@ pinned_seeds = [
   [[], '80945807', 'copy-has-passed-unrecorded-epoch'],
   # An Eir replica and a Valkey one with more have restarted, and their primary without data.
   [[], '80946354', 'restarted-valkey-replica-has-most'],
-  # A hung replica reads the request to take over after its primary has given it up.
-  [[], '80970025', 'request-to-take-over-may-be-old'],
   # Two nodes wait with ADDSLOTS for one slot while the disks stall, and then the group ends.
   [[], '80974213', 'addslots-outlives-group'],
   # A replica wakes from a pause, and reads a FAIL of its primary that has long been cleared.

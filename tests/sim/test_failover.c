@@ -1,6 +1,8 @@
 /* Stories of failover: who takes over, how fast, and what the old primary may still do. */
 #include "sim/story_test.h"
 
+#include <string.h>
+
 static bool first_shard_has_a_new_primary(struct sim *sim)
 {
     unsigned owner = sim_owner_of(sim, 0);
@@ -145,6 +147,34 @@ START_TEST(an_owner_that_restarts_empty_leaves_the_shard_to_its_replica)
 }
 END_TEST
 
+static bool first_primary_asks_its_replica(struct sim *sim)
+{
+    return strstr(sim_trace(sim, PRIMARY(0)), "asking replica") != NULL;
+}
+
+static bool first_primary_may_write(struct sim *sim)
+{
+    return sim_may_write(sim, PRIMARY(0));
+}
+
+START_TEST(a_replica_that_was_given_up_while_it_hung_ignores_the_request_to_take_over)
+{
+    struct sim *sim = healthy_world((struct sim_options){
+        .primaries = 3, .replicas = 1, .accept_loss = LOSS_YES, .poll_ms = 1,
+        .seed = (uint64_t)_i });
+    sim_crash(sim, PRIMARY(0));
+    sim_restart(sim, PRIMARY(0), RESTART_EMPTY);
+    wait_for(sim, first_primary_asks_its_replica, 2000, PRIMARY(0));
+    sim_freeze(sim, REPLICA(0, 0), 70000);
+    wait_for(sim, first_primary_may_write, 69000, PRIMARY(0));
+    sim_run(sim, 15000);
+    expect_reached("request-to-take-over-may-be-old");
+    wait_for(sim, sim_is_healthy, 15000, PRIMARY(0));
+    ck_assert(sim_is_primary(sim, PRIMARY(0)));
+    sim_destroy(sim);
+}
+END_TEST
+
 START_TEST(a_manual_failover_under_load_loses_nothing)
 {
     struct sim *sim =
@@ -201,6 +231,8 @@ int main(void)
                         1, 11);
     tcase_add_loop_test(tcase, a_primary_that_comes_back_follows_its_successor, 1, 6);
     tcase_add_loop_test(tcase, an_owner_that_restarts_empty_leaves_the_shard_to_its_replica, 1, 6);
+    tcase_add_loop_test(
+        tcase, a_replica_that_was_given_up_while_it_hung_ignores_the_request_to_take_over, 1, 5);
     tcase_add_loop_test(tcase, a_failover_that_another_node_requests_loses_nothing, 1, 11);
     tcase_add_loop_test(tcase, a_manual_failover_under_load_loses_nothing, 1, 11);
     tcase_add_loop_test(tcase, a_stopping_primary_hands_over_to_its_replica, 1, 6);

@@ -378,7 +378,8 @@ struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_sh
         if (is_primary) add_primary(outage, node, at_best, &facts);
         if (!is_primary || at_best) add_replica(outage, node, at_best, &facts);
     }
-    bool seems_silent = facts.primary == ORACLE_GONE && !at_best && has_unadmitted_without_power(outage);
+    bool seems_silent =
+        facts.primary == ORACLE_GONE && !at_best && has_unadmitted_without_power(outage);
     COVERAGE_MARK("wiped-primary-seems-silent", seems_silent);
     if (seems_silent) facts.primary = ORACLE_UNHEARD;
     const struct outage_node *primary = truth_find_node(outage, &shard->primary);
