@@ -232,8 +232,6 @@ pinned_seeds = [
     'operator-forgets-dead-candidate'],
   # A replica takes its rebooted primary for a duplicate.
   [['--outage'], '3100428', 'unheard-replica-is-pinged-again'],
-  # The machine of a primary returns wiped, and loses power before it is admitted.
-  [[], '85306975', 'wiped-primary-seems-silent'],
   # A voter returns from a power loss, and both links of its last process are still open.
   [[], '77202225', 'first-process-has-another-link'],
   # A forced failover that has long timed out reaches its primary, and then another primary dies.

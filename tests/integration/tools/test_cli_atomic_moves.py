@@ -96,6 +96,7 @@ class AtomicMoves(eirtest.TestCase):
             self.assertIn("MISCONF Errors writing to the AOF file", done.out)
             self.assertEqual(self.source.call("GET", KEY), b"v")
             eir("check", place(self.source))
+        self.assertIn("The target cannot write its AOF", jobs(self.source)[0]["message"])
         self.target.call("CONFIG", "SET", "appendonly", "no")
         eir(*self.words(2), *BY_KEYS)
         self.expect_moved(by_keys=True)

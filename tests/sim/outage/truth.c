@@ -336,14 +336,6 @@ static void add_in_sync(struct outage *outage, const struct outage_node *node, b
         outage->settings->syncs_every_write && !(outage->actions & 1u << OUTAGE_START_EMPTY);
 }
 
-/* A wiped machine that loses power before its admission leaves nothing that shows the end of its
- * former node: the address is silent, as that of a node that is cut off with all its keys. */
-static bool has_unadmitted_without_power(struct outage *outage)
-{
-    NODES_EACH(outage, node) if (node->is_powered_off && !node->is_placed) return true;
-    return false;
-}
-
 struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_shard *shard,
                                    bool at_best)
 {
@@ -378,10 +370,6 @@ struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_sh
         if (is_primary) add_primary(outage, node, at_best, &facts);
         if (!is_primary || at_best) add_replica(outage, node, at_best, &facts);
     }
-    bool seems_silent =
-        facts.primary == ORACLE_GONE && !at_best && has_unadmitted_without_power(outage);
-    COVERAGE_MARK("wiped-primary-seems-silent", seems_silent);
-    if (seems_silent) facts.primary = ORACLE_UNHEARD;
     const struct outage_node *primary = truth_find_node(outage, &shard->primary);
     if (primary != NULL && knowledge_has_crashed_load(outage, primary, at_best) && !at_best)
         facts.has_up_to_date = false;
