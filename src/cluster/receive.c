@@ -49,7 +49,7 @@ static void apply_role(struct cluster *cluster, struct peer *sender,
         if (!peer_is_replica(sender)) return;
         emit_promotion(cluster, sender, message);
         /* The epoch that it has shown so far was its primary's, and would tie with that one's. */
-        if (!IS_CLASSIC(cluster) && !sender->is_member)
+        if (!IS_CLASSIC(cluster) && !epochs_is_claim_ignored(cluster, message))
             sender->config_epoch = message->config_epoch;
         peer_set_primary(cluster, sender, NULL);
         return;

@@ -29,6 +29,12 @@ bool epochs_bump(struct cluster *cluster)
     return true;
 }
 
+bool epochs_is_claim_ignored(const struct cluster *cluster, const struct cluster_message *message)
+{
+    if (cluster->mode->follows_claims || !node_id_is_none(&message->primary_id)) return false;
+    return !slot_set_is_empty(slot_map_set(message->slots));
+}
+
 void epochs_on_header(struct cluster *cluster, struct peer *sender,
                       const struct cluster_message *message)
 {
@@ -38,6 +44,11 @@ void epochs_on_header(struct cluster *cluster, struct peer *sender,
         cluster_save_later(cluster);
     }
     if (sender->is_member) return;
+    bool is_ignored = epochs_is_claim_ignored(cluster, message);
+    COVERAGE_MARK("epoch-of-ignored-claim",
+                  is_ignored && cluster->mode->kind == MODE_PREPARING && peer_is_replica(sender));
+    sender->group.claimed_epoch = is_ignored ? message->config_epoch : 0;
+    if (is_ignored) return;
     /* A replica shows its primary's epoch: its own stays what it was. */
     if (message->config_epoch <= sender->config_epoch) return;
     /* A primary's epoch is taken only with its slots. A replica that knew the one without the other

@@ -147,6 +147,9 @@ uint64_t epochs_highest(const struct cluster *cluster);
 bool epochs_bump(struct cluster *cluster);
 /* Makes the current epoch, which was just raised, this node's config epoch. */
 void epochs_adopt(struct cluster *cluster);
+/* The header claims slots while only commits move them. Its config epoch must be ignored with them:
+ * once this node has left the group, it would take an UPDATE with that epoch for old news. */
+bool epochs_is_claim_ignored(const struct cluster *cluster, const struct cluster_message *message);
 /* Raises the current epoch, and what is known of the sender's, to what its header shows. */
 void epochs_on_header(struct cluster *cluster, struct peer *sender,
                       const struct cluster_message *message);
