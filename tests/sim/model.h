@@ -146,6 +146,7 @@ struct sim_node {
     bool is_classic;
     bool is_foreign;
     bool was_reset; /* by order, after which it stays out until a MEET */
+    bool was_forgotten; /* an operator has run CLUSTER FORGET for it */
     enum node_state state;
     bool is_powered; /* the machine answers for a dead process */
     bool listens;
