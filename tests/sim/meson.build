@@ -236,8 +236,6 @@ pinned_seeds = [
   [[], '86405391', 'epoch-of-ignored-claim'],
   # The last node of a shard is forgotten, and a member that runs Valkey takes its old claim.
   [[], '86400809', 'operator-restores-forgotten-owner'],
-  # A replica that lags resumes just when its failed primary starts from a newer snapshot.
-  [[], '87502730', 'failed-primary-is-back-with-more'],
   # A voter returns from a power loss, and both links of its last process are still open.
   [[], '77202225', 'first-process-has-another-link'],
   # A forced failover that has long timed out reaches its primary, and then another primary dies.

@@ -175,6 +175,50 @@ START_TEST(a_replica_that_was_given_up_while_it_hung_ignores_the_request_to_take
 }
 END_TEST
 
+/* The primary has failed with more than its replica, which sleeps for another second. */
+static struct sim *world_with_sleeping_replica(int seed, uint64_t offset)
+{
+    struct sim *sim = healthy_world((struct sim_options){
+        .primaries = 3, .replicas = 1, .no_writes = true, .node_timeout_ms = 5000,
+        .seed = (uint64_t)seed });
+    sim_freeze(sim, REPLICA(0, 0), 10000);
+    sim_run(sim, 100);
+    sim_set_offset(sim, PRIMARY(0), offset);
+    sim_crash(sim, PRIMARY(0));
+    sim_run(sim, 8900);
+    return sim;
+}
+
+static void expect_first_primary_to_keep(struct sim *sim, uint64_t offset)
+{
+    sim_run(sim, 5000);
+    sim_heal(sim);
+    wait_for(sim, sim_is_healthy, 15000, PRIMARY(0));
+    ck_assert(sim_is_primary(sim, PRIMARY(0)));
+    ck_assert_uint_ge(sim_offset(sim, PRIMARY(0)), offset);
+    sim_destroy(sim);
+}
+
+START_TEST(a_replica_that_wakes_with_its_primary_leaves_it_the_shard)
+{
+    struct sim *sim = world_with_sleeping_replica(_i, 50000);
+    sim_run(sim, 1000 + 150 * _i);
+    sim_restart(sim, PRIMARY(0), RESTART_WITH_DATA);
+    expect_first_primary_to_keep(sim, 50000);
+}
+END_TEST
+
+START_TEST(voters_do_not_elect_a_replica_that_lags_during_the_restart_check)
+{
+    struct sim *sim = world_with_sleeping_replica(_i, 50000);
+    sim_cut(sim, PRIMARY(0), REPLICA(0, 0)); /* it keeps the FAIL, and the check waits for it */
+    sim_run(sim, 1500);
+    sim_restart(sim, PRIMARY(0), RESTART_WITH_DATA);
+    expect_first_primary_to_keep(sim, 50000);
+    expect_reached("paused-primary-has-more");
+}
+END_TEST
+
 START_TEST(a_manual_failover_under_load_loses_nothing)
 {
     struct sim *sim =
@@ -233,6 +277,9 @@ int main(void)
     tcase_add_loop_test(tcase, an_owner_that_restarts_empty_leaves_the_shard_to_its_replica, 1, 6);
     tcase_add_loop_test(
         tcase, a_replica_that_was_given_up_while_it_hung_ignores_the_request_to_take_over, 1, 5);
+    tcase_add_loop_test(tcase, a_replica_that_wakes_with_its_primary_leaves_it_the_shard, 1, 6);
+    tcase_add_loop_test(tcase, voters_do_not_elect_a_replica_that_lags_during_the_restart_check, 1,
+                        6);
     tcase_add_loop_test(tcase, a_failover_that_another_node_requests_loses_nothing, 1, 11);
     tcase_add_loop_test(tcase, a_manual_failover_under_load_loses_nothing, 1, 11);
     tcase_add_loop_test(tcase, a_stopping_primary_hands_over_to_its_replica, 1, 6);

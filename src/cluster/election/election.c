@@ -480,32 +480,32 @@ static bool sees_quorum(const struct cluster *cluster)
     return seen >= lease_quorum(cluster);
 }
 
-/* Classic voters keep a FAIL for a while after the primary is back, and would elect this replica in
- * the middle of the restart check. The bound is for a primary that only this replica hears. */
-static bool leaves_it_to_primary(const struct cluster *cluster)
-{
-    const struct peer *primary = cluster->me->primary;
-    if (IS_CLASSIC(cluster) || !may_promises_bind(cluster)) return false;
-    if (!peer_is_connected(primary) || !peer_is_failed(primary) || !failure_is_answered(primary))
-        return false;
-    struct position mine = position_of_me(cluster);
-    bool has_more = position_compare(&cluster->positions.of_primary, &mine) > 0;
-    COVERAGE_MARK("failed-primary-is-back-with-more", has_more);
-    return has_more;
-}
-
 const char *election_obstacle_to_votes(const struct cluster *cluster, bool is_automatic)
 {
     if (!sees_quorum(cluster)) return "no majority of the voters is reachable";
-    if (is_automatic && leaves_it_to_primary(cluster)) return "the primary is back with newer data";
     if (is_automatic && leaves_it_to_sibling(cluster)) return "another replica has newer data";
     return NULL;
+}
+
+/* What a replica reads after a pause is old: its primary may be back, or about to be. But it must
+ * not lose its turn to a sibling with less, which does not wait. */
+static bool awaits_primary_after_pause(const struct cluster *cluster)
+{
+    if (IS_CLASSIC(cluster) || cluster->resumed_ms == 0) return false;
+    if (cluster->now_ms - cluster->resumed_ms >= RELINK_MS) return false;
+    PEERS_EACH(cluster, peer) {
+        if (is_sibling(cluster, peer) && may_stand(cluster, peer) && !is_better(cluster, peer))
+            return false;
+    }
+    return true;
 }
 
 const char *election_obstacle(const struct cluster *cluster, enum election_kind kind)
 {
     const char *reason = why_not(cluster, kind);
     if (reason != NULL) return reason;
+    if (kind == ELECTION_FAILURE && awaits_primary_after_pause(cluster))
+        return "this process has just been paused";
     return cluster->mode->election_obstacle(cluster, kind == ELECTION_FAILURE);
 }
 

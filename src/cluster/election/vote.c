@@ -247,6 +247,19 @@ static bool has_voted_for_rival(const struct cluster *cluster, const struct peer
     return false;
 }
 
+/* A primary also shows a pause during its restart check. That invites the replica that it asks, and
+ * not one that has less and still stands on the FAIL of its former process. */
+static bool has_more_than_candidate(const struct cluster *cluster, const struct peer *primary,
+                                    const struct cluster_message *message)
+{
+    if (IS_CLASSIC(cluster) || !message->eir.is_present) return false;
+    if (!(message->flags & NODE_PRIMARY_FAILED) || vote_is_ordered(cluster, message)) return false;
+    if (primary == cluster->me) return message->offset < position_offset_shown(cluster);
+    /* Not by FAIL, which the candidate may just have spread again. */
+    bool is_heard = cluster->now_ms - primary->data_received_ms < cluster->options.node_timeout_ms;
+    return is_heard && !primary->evidence.has_crashed && message->offset < primary->offset;
+}
+
 static struct vote_request request_facts(const struct cluster *cluster,
                                          const struct peer *candidate,
                                          const struct cluster_message *message)
@@ -268,10 +281,13 @@ static struct vote_request request_facts(const struct cluster *cluster,
     facts.has_rival = is_me && !IS_CLASSIC(cluster) && has_voted_for_rival(cluster, candidate);
     COVERAGE_MARK("primary-has-voted-for-rival", facts.has_rival);
     bool is_paused = is_me ? manual_is_paused(cluster) : primary->lease.is_paused;
+    bool has_more = is_paused && has_more_than_candidate(cluster, primary, message);
+    COVERAGE_MARK("paused-primary-has-more", has_more);
+    is_paused &= !has_more;
     bool is_hard = !is_me && primary->evidence.is_hard;
     bool speaks_eir = message->eir.is_present && !IS_CLASSIC(cluster);
     bool has_force = (message->message_flags & MESSAGE_FORCEACK) != 0;
-    facts.primary_failed = !is_me && peer_is_failed(primary);
+    facts.primary_failed = !is_me && peer_is_failed(primary) && !has_more;
     bool is_ordered = vote_is_ordered(cluster, message);
     facts.is_forced = has_force && (!speaks_eir || is_ordered || is_paused);
     /* Who forces an election knows what the candidate lacks. */

@@ -166,7 +166,6 @@ void group_on_position(struct cluster *cluster, struct peer *sender,
     if (is_of_shard) group_review_at(cluster, cluster->now_ms);
     if (told->purpose == POSITION_QUESTION) {
         bool is_my_primary = is_of_shard && sender == cluster->me->primary;
-        if (is_my_primary) cluster->positions.of_primary = told->position;
         /* It would serve without the writes that this replica is about to apply. It asks again. */
         COVERAGE_MARK("draining-replica-is-asked", is_my_primary && election_is_draining(cluster));
         if (is_my_primary && election_is_draining(cluster)) return;

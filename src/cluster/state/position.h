@@ -48,8 +48,7 @@ struct positions {
     /* When this node, paused, gave its slots to its present primary; else 0. It then had all that
      * the shard had, like a replica whose link broke at that moment. */
     time_ms handed_over_ms;
-    time_ms draining_until_ms;  /* election_is_draining */
-    struct position of_primary; /* what it had loaded when it last asked for this replica's */
+    time_ms draining_until_ms; /* election_is_draining */
 };
 
 /* Positive if `a` holds more than `b`, 0 if they hold the same. */
