@@ -276,7 +276,6 @@ static void on_suspended(struct cluster *cluster, const struct cluster_event *ev
     bool has_lease = peer_is_owner(cluster->me) && cluster->lease.guarantee == GUARANTEE_LEASE;
     cluster_emit(cluster, has_lease ? EVENT_PAUSED_LEASE_LOST : EVENT_PAUSED,
                  .duration_ms = event->gap_ms);
-    if (event->gap_ms > cluster->promises.silence_ms) cluster->resumed_ms = cluster->now_ms;
     lease_on_suspended(cluster);
     election_on_suspended(cluster);
     PEERS_EACH(cluster, peer)

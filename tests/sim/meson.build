@@ -295,8 +295,6 @@ pinned_seeds = [
   [[], '80946354', 'restarted-valkey-replica-has-most'],
   # Two nodes wait with ADDSLOTS for one slot while the disks stall, and then the group ends.
   [[], '80974213', 'addslots-outlives-group'],
-  # A replica wakes from a pause, and reads a FAIL of its primary that has long been cleared.
-  [[], '82304689', 'fail-read-after-pause'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

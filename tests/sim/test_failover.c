@@ -175,13 +175,14 @@ START_TEST(a_replica_that_was_given_up_while_it_hung_ignores_the_request_to_take
 }
 END_TEST
 
-/* The primary has failed with more than its replica, which sleeps for another second. */
+/* The primary has failed with more than its replica, which sleeps for another second. With an odd
+ * seed a long command blocks it, which its shell does not report as a pause. */
 static struct sim *world_with_sleeping_replica(int seed, uint64_t offset)
 {
     struct sim *sim = healthy_world((struct sim_options){
         .primaries = 3, .replicas = 1, .no_writes = true, .node_timeout_ms = 5000,
-        .seed = (uint64_t)seed });
-    sim_freeze(sim, REPLICA(0, 0), 10000);
+        .silence_timeout_ms = seed % 4 < 2 ? 2000 : 0, .seed = (uint64_t)seed });
+    (seed % 2 == 0 ? sim_freeze : sim_keep_busy)(sim, REPLICA(0, 0), 10000);
     sim_run(sim, 100);
     sim_set_offset(sim, PRIMARY(0), offset);
     sim_crash(sim, PRIMARY(0));
@@ -216,6 +217,21 @@ START_TEST(voters_do_not_elect_a_replica_that_lags_during_the_restart_check)
     sim_restart(sim, PRIMARY(0), RESTART_WITH_DATA);
     expect_first_primary_to_keep(sim, 50000);
     expect_reached("paused-primary-has-more");
+    expect_reached("fail-read-after-pause");
+}
+END_TEST
+
+START_TEST(a_replica_that_is_paused_again_and_again_takes_over)
+{
+    struct sim *sim = world_with_sleeping_replica(_i, 50000);
+    sim_run(sim, 1000);
+    for (int i = 0; i < 5; i++) {
+        sim_run(sim, 800);
+        sim_freeze(sim, REPLICA(0, 0), 3000);
+        sim_run(sim, 3000);
+    }
+    ck_assert(first_shard_has_a_new_primary(sim));
+    sim_destroy(sim);
 }
 END_TEST
 
@@ -280,6 +296,7 @@ int main(void)
     tcase_add_loop_test(tcase, a_replica_that_wakes_with_its_primary_leaves_it_the_shard, 1, 6);
     tcase_add_loop_test(tcase, voters_do_not_elect_a_replica_that_lags_during_the_restart_check, 1,
                         6);
+    tcase_add_loop_test(tcase, a_replica_that_is_paused_again_and_again_takes_over, 1, 5);
     tcase_add_loop_test(tcase, a_failover_that_another_node_requests_loses_nothing, 1, 11);
     tcase_add_loop_test(tcase, a_manual_failover_under_load_loses_nothing, 1, 11);
     tcase_add_loop_test(tcase, a_stopping_primary_hands_over_to_its_replica, 1, 6);

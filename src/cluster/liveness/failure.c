@@ -130,10 +130,24 @@ static void tell_voters(struct cluster *cluster, struct peer *subject, uint8_t f
 
 /* --- FAIL --- */
 
+#define LONG_PAUSE_MS 1000 /* without a heartbeat timeout */
+
+static time_ms long_pause_ms(const struct cluster *cluster)
+{
+    return cluster->promises.silence_ms > 0 ? cluster->promises.silence_ms : LONG_PAUSE_MS;
+}
+
+/* CLUSTER_SUSPENDED does not tell of a long command, nor of a pause that began in the middle of a
+ * turn. Messages have waited in their sockets all the same. */
+void failure_on_step_begin(struct cluster *cluster)
+{
+    if (heap_due_ms(&cluster->deadlines) < cluster->now_ms - long_pause_ms(cluster))
+        cluster->resumed_ms = cluster->now_ms;
+}
+
 bool failure_input_is_fresh(const struct cluster *cluster, time_ms read_ms)
 {
-    return cluster->resumed_ms == 0 ||
-           read_ms >= cluster->resumed_ms + cluster->promises.silence_ms / 2;
+    return cluster->resumed_ms == 0 || read_ms >= cluster->resumed_ms + long_pause_ms(cluster) / 2;
 }
 
 static void set_failed(struct cluster *cluster, struct peer *peer)

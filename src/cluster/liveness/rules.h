@@ -12,6 +12,8 @@ bool failure_hears_majority(const struct cluster *cluster, time_ms within_ms);
 /* The peer is marked FAIL but has answered since: only the timer keeps the mark. */
 bool failure_is_answered(const struct peer *peer);
 bool failure_is_news(const struct cluster *cluster, const struct peer *peer); /* of a failed peer */
+/* Notices that this step comes after a pause, by a deadline that is long overdue. */
+void failure_on_step_begin(struct cluster *cluster);
 /* False for a message that was read before this node's last pause, or just after it: that one has
  * waited in a socket. */
 bool failure_input_is_fresh(const struct cluster *cluster, time_ms read_ms);
