@@ -493,12 +493,11 @@ static bool awaits_primary_after_pause(const struct cluster *cluster)
 {
     const struct peer *primary = cluster->me->primary;
     if (IS_CLASSIC(cluster) || primary == NULL || !peer_is_failed(primary)) return false;
-    if (cluster->now_ms - primary->failed_ms >= RELINK_MS) return false;
-    if (failure_input_is_fresh(cluster, primary->failed_ms)) return false;
-    PEERS_EACH(cluster, peer) {
+    bool is_over = cluster->now_ms - primary->failed_ms >= RELINK_MS;
+    if (is_over || failure_input_is_fresh(cluster, primary->failed_ms)) return false;
+    PEERS_EACH(cluster, peer)
         if (is_sibling(cluster, peer) && may_stand(cluster, peer) && !is_better(cluster, peer))
             return false;
-    }
     return true;
 }
 

@@ -29,7 +29,6 @@ struct group_peer {
     struct peer_name *name;   /* owned; NULL: it has shown none */
     uint64_t status_number;   /* the group that this status is about */
     uint64_t number, version; /* from its last group message */
-    uint64_t claimed_epoch;   /* no member: of the slots that it claims in vain; 0: of none */
     time_ms status_ms;        /* when its last status arrived; 0: none has */
     time_ms asked_ms;         /* when it was last asked for one */
     time_ms waiting_ms;       /* since when such a question is unanswered; 0: none is */

@@ -111,7 +111,7 @@ static void outbid(struct draft *draft, const struct peer *peer)
 {
     const struct metadata_shard *shard = metadata_find_shard(draft_read(draft), &peer->shard_id);
     if (shard == NULL || shard->state != SHARD_SERVING || !peer_is_primary(peer)) return;
-    uint64_t epoch = peer->group.claimed_epoch;
+    uint64_t epoch = peer->claimed_epoch;
     if (epoch < shard->config_epoch || node_id_equal(&shard->primary.node, &peer->id)) return;
     bool can_exceed = epoch <= MIN(draft->context.current_epoch, STAMP_NUMBER_MAX - 2);
     if (!can_exceed || !metadata_shard_has_slots(draft_read(draft), shard)) return;

@@ -47,7 +47,7 @@ void epochs_on_header(struct cluster *cluster, struct peer *sender,
     bool is_ignored = epochs_is_claim_ignored(cluster, message);
     COVERAGE_MARK("epoch-of-ignored-claim",
                   is_ignored && cluster->mode->kind == MODE_PREPARING && peer_is_replica(sender));
-    sender->group.claimed_epoch = is_ignored ? message->config_epoch : 0;
+    sender->claimed_epoch = is_ignored ? message->config_epoch : 0;
     if (is_ignored) return;
     /* A replica shows its primary's epoch: its own stays what it was. */
     if (message->config_epoch <= sender->config_epoch) return;

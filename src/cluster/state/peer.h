@@ -163,6 +163,7 @@ struct peer {
     struct peer *primary; /* borrowed; NULL: is a primary, or its primary is unknown */
     struct node_id shard_id;
     uint64_t config_epoch;
+    uint64_t claimed_epoch; /* no member: that of a claim which is ignored; else 0 */
     uint64_t offset; /* replication offset it showed last */
     uint64_t former_offset; /* made a replica up to date before its last restart; 0: unknown */
     time_ms offset_heard_ms;
