@@ -29,11 +29,11 @@ void step_begin(struct cluster *cluster, time_ms now_ms, time_ms wall_ms,
     ensure(cluster->magic == CLUSTER_MAGIC);
     ensure(cluster->effects == NULL);
     ensure(now_ms >= cluster->now_ms);
+    failure_notice_pause(cluster, now_ms);
     cluster->now_ms = now_ms;
     cluster->wall_ms = wall_ms;
     cluster->effects = effects;
     cluster->reveals = false;
-    failure_on_step_begin(cluster);
     promises_on_step_begin(cluster);
     if (!cluster->is_id_saved) {
         cluster->is_id_saved = true;

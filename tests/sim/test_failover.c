@@ -235,6 +235,25 @@ START_TEST(a_replica_that_is_paused_again_and_again_takes_over)
 }
 END_TEST
 
+/* It reads its primary's last words and the FAIL at once, as one that has slept for long does. */
+START_TEST(a_busy_replica_that_is_up_to_date_takes_over_at_once_and_reports_no_loss)
+{
+    struct sim *sim = healthy_world((struct sim_options){
+        .primaries = 3, .replicas = 1, .no_writes = true, .node_timeout_ms = 15000,
+        .silence_timeout_ms = 2000, .has_consensus = true, .seed = (uint64_t)_i });
+    wait_for(sim, sim_has_consensus, 10000, PRIMARY(1));
+    sim_run(sim, 3000);
+    sim_keep_busy(sim, REPLICA(0, 0), 5000);
+    sim_run(sim, 500);
+    sim_power_off(sim, PRIMARY(0));
+    sim_run(sim, 4500);
+    wait_for(sim, first_shard_has_a_new_primary, 800, REPLICA(0, 0));
+    sim_run(sim, 1000);
+    ck_assert_ptr_null(strstr(sim_trace(sim, REPLICA(0, 0)), "are lost"));
+    sim_destroy(sim);
+}
+END_TEST
+
 START_TEST(a_manual_failover_under_load_loses_nothing)
 {
     struct sim *sim =
@@ -297,6 +316,8 @@ int main(void)
     tcase_add_loop_test(tcase, voters_do_not_elect_a_replica_that_lags_during_the_restart_check, 1,
                         6);
     tcase_add_loop_test(tcase, a_replica_that_is_paused_again_and_again_takes_over, 1, 5);
+    tcase_add_loop_test(
+        tcase, a_busy_replica_that_is_up_to_date_takes_over_at_once_and_reports_no_loss, 1, 5);
     tcase_add_loop_test(tcase, a_failover_that_another_node_requests_loses_nothing, 1, 11);
     tcase_add_loop_test(tcase, a_manual_failover_under_load_loses_nothing, 1, 11);
     tcase_add_loop_test(tcase, a_stopping_primary_hands_over_to_its_replica, 1, 6);

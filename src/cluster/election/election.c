@@ -487,14 +487,13 @@ const char *election_obstacle_to_votes(const struct cluster *cluster, bool is_au
     return NULL;
 }
 
-/* A FAIL that is read after a pause may be old, and the primary back, or about to be. But this
- * replica must not lose its turn to a sibling with less, which does not wait. */
+/* After a pause of a node timeout this replica lags, and its primary may be back, or about to be.
+ * But it must not lose its turn to a sibling with less, which does not wait. */
 static bool awaits_primary_after_pause(const struct cluster *cluster)
 {
     const struct peer *primary = cluster->me->primary;
-    if (IS_CLASSIC(cluster) || primary == NULL || !peer_is_failed(primary)) return false;
-    bool is_over = cluster->now_ms - primary->failed_ms >= RELINK_MS;
-    if (is_over || failure_input_is_fresh(cluster, primary->failed_ms)) return false;
+    if (IS_CLASSIC(cluster) || primary == NULL || !failure_is_late(cluster, primary)) return false;
+    if (cluster->now_ms - primary->failed_ms >= RELINK_MS) return false;
     PEERS_EACH(cluster, peer)
         if (is_sibling(cluster, peer) && may_stand(cluster, peer) && !is_better(cluster, peer))
             return false;

@@ -227,8 +227,11 @@ static bool is_up_to_date(const struct cluster *cluster, const struct position *
     if (copies_is_stopped(primary) && !peer_is_failed(primary))
         return position->offset >= primary->offset;
     time_ms timeout_ms = cluster->options.node_timeout_ms;
-    bool has_failed_early = primary->failed_ms - primary->data_received_ms < timeout_ms;
-    bool is_stale = !failure_input_is_fresh(cluster, primary->data_received_ms);
+    time_ms silent_ms = primary->failed_ms - primary->data_received_ms;
+    bool has_failed_early = silent_ms < timeout_ms;
+    /* Its last words may have waited in a socket, so that it has been silent for longer. */
+    bool is_stale =
+        silent_ms + failure_input_delay_ms(cluster, primary->data_received_ms) >= timeout_ms;
     COVERAGE_MARK("paused-replica-misjudges-failure",
                   is_stale && has_failed_early && peer_is_failed(primary) && !primary->failed_hard);
     if (primary->failed_hard || (has_failed_early && !is_stale))

@@ -139,15 +139,28 @@ static time_ms long_pause_ms(const struct cluster *cluster)
 
 /* CLUSTER_SUSPENDED does not tell of a long command, nor of a pause that began in the middle of a
  * turn. Messages have waited in their sockets all the same. */
-void failure_on_step_begin(struct cluster *cluster)
+void failure_notice_pause(struct cluster *cluster, time_ms now_ms)
 {
-    if (heap_due_ms(&cluster->deadlines) < cluster->now_ms - long_pause_ms(cluster))
-        cluster->resumed_ms = cluster->now_ms;
+    if (heap_due_ms(&cluster->deadlines) >= now_ms - long_pause_ms(cluster)) return;
+    bool is_recent = now_ms - cluster->resumed_ms < cluster->options.node_timeout_ms;
+    cluster->pause_ms = MAX(now_ms - cluster->now_ms, is_recent ? cluster->pause_ms : 0);
+    cluster->resumed_ms = now_ms;
 }
 
 bool failure_input_is_fresh(const struct cluster *cluster, time_ms read_ms)
 {
     return cluster->resumed_ms == 0 || read_ms >= cluster->resumed_ms + long_pause_ms(cluster) / 2;
+}
+
+time_ms failure_input_delay_ms(const struct cluster *cluster, time_ms read_ms)
+{
+    return failure_input_is_fresh(cluster, read_ms) ? 0 : cluster->pause_ms;
+}
+
+bool failure_is_late(const struct cluster *cluster, const struct peer *peer)
+{
+    if (!peer_is_failed(peer)) return false;
+    return failure_input_delay_ms(cluster, peer->failed_ms) >= cluster->options.node_timeout_ms;
 }
 
 static void set_failed(struct cluster *cluster, struct peer *peer)

@@ -12,11 +12,15 @@ bool failure_hears_majority(const struct cluster *cluster, time_ms within_ms);
 /* The peer is marked FAIL but has answered since: only the timer keeps the mark. */
 bool failure_is_answered(const struct peer *peer);
 bool failure_is_news(const struct cluster *cluster, const struct peer *peer); /* of a failed peer */
-/* Notices that this step comes after a pause, by a deadline that is long overdue. */
-void failure_on_step_begin(struct cluster *cluster);
+/* Before the time moves on to `now_ms`: a deadline that is long overdue shows a pause. */
+void failure_notice_pause(struct cluster *cluster, time_ms now_ms);
 /* False for a message that was read before this node's last pause, or just after it: that one has
  * waited in a socket. */
 bool failure_input_is_fresh(const struct cluster *cluster, time_ms read_ms);
+/* How long such a message may have waited; 0 for a fresh one. */
+time_ms failure_input_delay_ms(const struct cluster *cluster, time_ms read_ms);
+/* The peer was marked FAIL just after a pause of a node timeout or more. */
+bool failure_is_late(const struct cluster *cluster, const struct peer *peer);
 /* A voter reports `subject` as failing. */
 void failure_on_report(struct cluster *cluster, struct peer *subject, struct peer *reporter);
 /* A node withdraws that report. */

@@ -134,6 +134,7 @@ struct cluster {
     bool is_in_minority;
     time_ms minority_ms;        /* when this node last left a minority; 0: never was in one */
     time_ms resumed_ms;         /* when a pause of over a heartbeat timeout last ended; or 0 */
+    time_ms pause_ms;           /* how long the longest of the recent ones was */
     time_ms deaf_ms;            /* since when it hears no majority of voters; 0: it does */
     unsigned size, slots_assigned; /* primaries with slots, and what they and others own */
     struct peer **suspects;     /* owned; nodes with PFAIL: gossip always names them */
