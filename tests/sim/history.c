@@ -228,7 +228,6 @@ static void order_forget(struct sim *sim, const struct fault *fault)
     /* To forget an owner is to forget its epoch, and a replica's data: the operator's choice. */
     sim->checker.lease_holds = false;
     sim->checker.forgot_us = sim->now_us;
-    sim->nodes[fault->b].was_forgotten = true;
     sim_disturb(sim, &sim->nodes[fault->b]); /* its replicas may declare it failed */
     sim_order(sim, fault->a, &order, NULL);
 }

@@ -234,8 +234,6 @@ pinned_seeds = [
   [['--outage'], '3100428', 'unheard-replica-is-pinged-again'],
   # A primary that is still prepared for a cancelled group hears its successor, which is then lost.
   [[], '86405391', 'epoch-of-ignored-claim'],
-  # The last node of a shard is forgotten, and a member that runs Valkey takes its old claim.
-  [[], '86400809', 'operator-restores-forgotten-owner'],
   # A voter returns from a power loss, and both links of its last process are still open.
   [[], '77202225', 'first-process-has-another-link'],
   # A forced failover that has long timed out reaches its primary, and then another primary dies.

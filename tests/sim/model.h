@@ -145,7 +145,7 @@ struct sim_node {
     uint32_t index;
     bool is_classic;
     bool is_foreign;
-    bool was_reset, was_forgotten; /* by order, after which it stays out until a MEET */
+    bool was_reset; /* by order, after which it stays out until a MEET */
     enum node_state state;
     bool is_powered; /* the machine answers for a dead process */
     bool listens;

@@ -245,32 +245,9 @@ static void assign_slots_of_reset_owner(struct sim *sim)
     }
 }
 
-/* To forget the last node of a shard leaves its slots to the operator. A member that ran Valkey
- * meanwhile may have taken its old claim, and in classic mode only a new claim replaces that. */
-static void assign_slots_of_forgotten_owner(struct sim *sim, struct sim_node *node)
-{
-    if (!node->was_forgotten || node->state != NODE_RUNNING || node->group.mode != MODE_CLASSIC)
-        return;
-    if (!node->status.is_primary || sim_is_primary(sim, node->index)) return;
-    for (uint32_t i = 0; i < sim->member_count && sim->group.valkey_us != 0; i++) {
-        const struct cluster *core = sim->nodes[i].core;
-        if (core == NULL || sim->nodes[i].group.mode != MODE_CLASSIC) continue;
-        int peer = cluster_peer_find(core, &node->id);
-        if (peer <= 0) continue;
-        struct slot_set slots = *cluster_peer_slots(core, (size_t)peer);
-        if (slot_set_is_empty(&slots)) continue;
-        struct cluster_order order = { .type = ORDER_ADD_SLOTS, .slots = &slots };
-        bool is_added = sim_order(sim, node->index, &order, NULL);
-        COVERAGE_MARK("operator-restores-forgotten-owner", is_added);
-        if (is_added) return;
-    }
-}
-
 /* Only sample slots were given up by an order. */
 static void assign_free_slots(struct sim *sim)
 {
-    for (uint32_t i = 0; i < sim->member_count; i++)
-        assign_slots_of_forgotten_owner(sim, &sim->nodes[i]);
     uint32_t taker = sim_owner_of(sim, 1);
     if (taker == NOBODY && sim->members_may_change) assign_slots_of_reset_owner(sim);
     if (taker == NOBODY || sim->nodes[taker].group.orders_pending > 0) return;
