@@ -1,4 +1,5 @@
 /* Checks of texts: names of files, hosts, addresses, templates. */
+#include "base/number.h"
 #include "base/subnet.h"
 #include "config/internal.h"
 #include <arpa/inet.h>
@@ -116,6 +117,25 @@ static bool is_address(struct bytes text, int family)
     unsigned char address[sizeof(struct in6_addr)];
     return text.size == 0 ||
            (bytes_to_text(text, copy, sizeof(copy)) && inet_pton(family, copy, address) == 1);
+}
+
+const char *config_check_ports(struct bytes text)
+{
+    struct bytes part;
+    uint64_t port;
+    for (bool has_any = text.size > 0; has_any && bytes_next_part(&text, ',', &part);)
+        if (!number_parse_unsigned(part, &port) || port == 0 || port > UINT16_MAX)
+            return "argument must be ports between 1 and 65535, separated by commas";
+    return NULL;
+}
+
+bool config_is_unreachable(const struct config *config, uint16_t port)
+{
+    struct bytes rest = bytes_text(config->debug_unreachable_ports), part;
+    uint64_t listed;
+    while (bytes_next_part(&rest, ',', &part))
+        if (number_parse_unsigned(part, &listed) && listed == port) return true;
+    return false;
 }
 
 const char *config_check_ipv4(struct bytes text)

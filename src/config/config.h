@@ -152,6 +152,9 @@ int64_t config_bus_port(const struct config *config);
 /* Where the bus would be if tls-cluster had its other value; 0: at the same port. */
 int64_t config_other_bus_port(const struct config *config);
 
+/* Does debug-unreachable-ports name this port? */
+bool config_is_unreachable(const struct config *config, uint16_t port);
+
 /* The working directory, once the caller knows its absolute name. */
 void config_directory_set(struct config *config, const char *directory);
 
@@ -184,6 +187,8 @@ enum config_flag {
 
     /* config_print_as_given pulls it in too, since every release has taken its digest that way. */
     CONFIG_NOT_AS_GIVEN = 1 << 10,
+    /* It injects a fault: CONFIG SET needs enable-debug-command, and CONFIG REWRITE omits it. */
+    CONFIG_FAULT = 1 << 11,
 };
 
 struct config_kind;

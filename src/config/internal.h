@@ -61,6 +61,7 @@ const char *config_check_zone(struct bytes text);
 const char *config_check_announced_ip(struct bytes text);
 const char *config_check_ipv4(struct bytes text);
 const char *config_check_ipv6(struct bytes text);
+const char *config_check_ports(struct bytes text);
 const char *config_check_subnets(struct bytes text);
 const char *config_check_locale(struct bytes text);
 const char *config_check_title(struct bytes text);

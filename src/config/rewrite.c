@@ -34,6 +34,7 @@ static bool option_rewrite(struct rewrite *rewrite, const struct config_line *li
 {
     const struct config_row *row = config_row_find(line->words[0]);
     if (row == NULL) return false;
+    if (row->flags & CONFIG_FAULT) return true;
     bool *written = &rewrite->written[config_row_index(row)];
     /* The file must stay good for a downgrade, unless its author has written that value. */
     if (row->flags & CONFIG_NEW_DEFAULT && config_is_default(rewrite->config, row) &&
@@ -102,6 +103,7 @@ void config_rewrite_text(const struct config *config, struct bytes old, bool wri
     for (size_t i = 0; i < count; i++) {
         const struct config_row *row = config_row_at(i);
         if (rewrite.written[i] || (!writes_all && !needs_line(config, row))) continue;
+        if (row->flags & CONFIG_FAULT) continue;
         headline_append(&rewrite);
         row_append(config, row, into);
     }

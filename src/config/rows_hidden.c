@@ -1,4 +1,4 @@
-/* Hidden options: those that Valkey accepts but does not list, for tests and for rare tuning.
+/* Hidden options, for tests and for rare tuning: most are those that Valkey does not list.
  *
  * Third-party tools set them at startup. CONFIG GET returns them only by their exact names, and
  * they are not in valkey.conf. */
@@ -22,6 +22,11 @@ static const struct config_row rows[] = {
     { .name = "debug-context", .kind = &config_text, CONFIG_FIELD(debug_context), .preset = "",
       .flags = CONFIG_HIDDEN, .area = CONFIG_AREA_PROCESS,
       .text = "Free text to include in crash reports." },
+    { .name = "debug-unreachable-ports", .kind = &config_text,
+      CONFIG_FIELD(debug_unreachable_ports), .preset = "", .check = config_check_ports,
+      .flags = CONFIG_HIDDEN | CONFIG_OURS | CONFIG_FAULT, .area = CONFIG_AREA_PROCESS,
+      .text = "Ports, separated by commas, to which this node cannot connect, as in a network "
+              "partition." },
     { .name = "use-exit-on-panic", .kind = &config_bool, CONFIG_FIELD(use_exit_on_panic),
       .preset = "no", .flags = CONFIG_HIDDEN, .area = CONFIG_AREA_PROCESS,
       .text = "Exits after a crash report, without a core file.",

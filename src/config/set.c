@@ -24,14 +24,17 @@ static bool fail_unknown(struct buffer *error, struct bytes name)
     return false;
 }
 
+static bool allows(enum config_who who, bool is_local)
+{
+    return who == CONFIG_WHO_EVERYBODY || (who == CONFIG_WHO_LOCAL && is_local);
+}
+
 /* Whether the names alone allow the change: known, not fixed, each only once. Ends at the first
  * name that is there twice, so the inner loop is bounded by the number of options. */
 static bool names_check(const struct config *config, const struct bytes *pairs, size_t pair_count,
                         bool is_local, struct buffer *error)
 {
-    enum config_who allowed = config->enable_protected_configs;
-    bool may_change_protected =
-        allowed == CONFIG_WHO_EVERYBODY || (allowed == CONFIG_WHO_LOCAL && is_local);
+    bool may_change_protected = allows(config->enable_protected_configs, is_local);
     for (size_t i = 0; i < pair_count; i++) {
         const struct config_row *row = config_row_find(pairs[2 * i]);
         if (row == NULL) return fail_unknown(error, pairs[2 * i]);
@@ -40,6 +43,8 @@ static bool names_check(const struct config *config, const struct bytes *pairs, 
             return fail(error, name, BYTES("can't set immutable config"));
         if ((row->flags & CONFIG_PROTECTED) && !may_change_protected)
             return fail(error, name, BYTES("can't set protected config"));
+        if ((row->flags & CONFIG_FAULT) && !allows(config->enable_debug_command, is_local))
+            return fail(error, name, BYTES("enable-debug-command does not allow it"));
         for (size_t j = 0; j < i; j++)
             if (bytes_equal_nocase(pairs[2 * j], pairs[2 * i]))
                 return fail(error, name, BYTES("duplicate parameter"));

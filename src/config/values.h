@@ -275,7 +275,7 @@ struct config {
     int64_t cluster_ping_interval_ms; /* 0: a second */
     int64_t cluster_message_gossip_percent;
     bool aof_disable_auto_gc;
-    char *debug_context;
+    char *debug_context, *debug_unreachable_ports;
     bool use_exit_on_panic;
     int64_t watchdog_period_ms;
     bool enable_debug_assert;

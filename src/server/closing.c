@@ -36,3 +36,15 @@ void connection_end(struct server *server, connection_number number)
     input->cause = connection->has_said_goodbye ? CLOSE_BY_PEER : CLOSE_LOCAL;
     connection_forget(server, connection);
 }
+
+/* Every connection between two nodes was dialled by one of them. So if both name each other's
+ * ports, nothing passes between them, and neither must tell a peer from a client. */
+void connections_end_unreachable(struct server *server)
+{
+    const struct config *config = node_config(server->node);
+    for (size_t i = 0; i < server->connection_capacity; i++) {
+        const struct connection *connection = &server->connections[i];
+        if (connection->is_ours && config_is_unreachable(config, connection->port))
+            connection_end(server, connection->number);
+    }
+}

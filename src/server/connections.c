@@ -133,11 +133,14 @@ void connection_open(struct server *server, const struct node_effect *effect)
     struct connection *connection = connection_put(server, effect->connection, LOOP_HANDLE_NONE);
     connection->kind = (uint8_t)effect->kind;
     connection->is_ours = true;
+    connection->port = effect->port;
     connection->peer = bus_gate_peer(effect->host, effect->port);
 
     const struct tls_setup *setup = server->encryption.keyring.setup;
     enum err err = ERR_NONE;
-    if (!wants_tls(server, connection, effect))
+    if (config_is_unreachable(node_config(server->node), effect->port))
+        err = ERR_UNREACHABLE;
+    else if (!wants_tls(server, connection, effect))
         connection->is_unjudged = effect->kind == CONNECTION_BUS;
     else if (setup != NULL)
         secure_attach(server, connection, tls_connect(setup, is_name ? effect->host : NULL));

@@ -47,6 +47,7 @@ struct connection {
     bool is_ours;            /* we made it */
     bool is_unjudged;        /* its first byte, which tells whether it is TLS, has not come */
     bool has_said_goodbye;   /* the peer, by TLS */
+    uint16_t port;           /* ours: the one that was dialled */
     uint32_t peer;           /* ours of the bus: bus_gate_peer */
     struct secure *secure;   /* owned; NULL: it is plain */
     struct handoff *handoff; /* owned; NULL unless it is about to go to the heartbeat thread */
@@ -195,6 +196,8 @@ void handoff_destroy(struct handoff *handoff); /* NULL is allowed */
 void connection_forget(struct server *server, struct connection *connection);
 /* The same when it is the shell's idea: the node hears of it. */
 void connection_end(struct server *server, connection_number number);
+/* Ends those that this node has made to debug-unreachable-ports. */
+void connections_end_unreachable(struct server *server);
 
 /* ---- lingering.c ---- */
 

@@ -52,6 +52,7 @@ static void server_apply(struct server *server, uint32_t areas)
         failed = CONFIG_AREA_PROCESS;
     io_threads_configure(server); /* it cannot fail, and a rollback comes here again */
     descriptors_review(server);
+    if (failed == 0) connections_end_unreachable(server);
     server_add_input(server, NODE_APPLIED)->count = failed;
 }
 
