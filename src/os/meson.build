@@ -12,7 +12,8 @@ os_lib = static_library('eir_os',
     'orphans.c', 'owner.c', 'pages.c', 'pipe_file.c', 'program.c',
     uring_dep.found() ? 'loop_uring.c' : 'loop_uring_absent.c', 'probe.c', 'process.c', 'resolve.c',
     'socket.c', 'symbols.c', 'terminal.c', 'title.c', 'worker.c', 'daemon.c'),
-  openssl_dep.found() ? files('tls.c', tls_library, 'tls_setup.c') : files('tls_absent.c'),
+  openssl_dep.found() ? files('tls.c', 'tls_issue.c', tls_library, 'tls_setup.c') :
+    files('tls_absent.c'),
   static_programs ? files('nss_static.c') : [],
   c_args: '-DEIR_HAS_UNWINDER=@0@'.format(has_unwinder.to_int()),
   include_directories: src_inc, dependencies: [base_dep, uring_dep, openssl_dep, dl_dep])

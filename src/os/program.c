@@ -60,7 +60,12 @@ void program_prepare(void)
 
 struct program program_self(void)
 {
-    return identify(getpid());
+    /* The /proc of another namespace has other processes under the same ids. */
+    char target[32] = { 0 };
+    int64_t pid;
+    bool is_listed = readlink("/proc/self", target, sizeof(target) - 1) > 0 &&
+                     number_parse(bytes_text(target), &pid) && pid == getpid();
+    return is_listed ? identify(getpid()) : (struct program){ 0 };
 }
 
 enum program_state program_state(struct program program)
@@ -200,6 +205,12 @@ enum err program_run(char *const *argv, const char *directory, time_ms timeout_m
     int status = wait_for(child);
     if (!has_ended) return ERR_UNREACHABLE;
     return status == 0 ? ERR_NONE : ERR_INVALID;
+}
+
+enum err program_become(char *const *argv)
+{
+    execvp(argv[0], argv);
+    return err_from_errno(errno);
 }
 
 char *program_find(const char *name, const char *directories)

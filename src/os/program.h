@@ -15,6 +15,7 @@ enum program_state { PROGRAM_ENDED, PROGRAM_RUNNING, PROGRAM_STOPPED };
 
 /* For a tool that starts programs: it can wait for them, and SIGPIPE does not end it half way. */
 void program_prepare(void);
+/* Without the /proc of its own process namespace, a process finds no program, not even itself. */
 struct program program_self(void);
 enum program_state program_state(struct program program);
 /* ERR_NOT_FOUND: it has ended. A process that has got its id since is never signalled. */
@@ -30,6 +31,8 @@ NODISCARD enum err program_start(char *const *argv, const char *directory, const
  * is not 0. ERR_UNREACHABLE: it was killed, at the timeout or because of Ctrl-C. */
 NODISCARD enum err program_run(char *const *argv, const char *directory, time_ms timeout_ms,
                                struct buffer *output);
+/* Becomes argv[0], which is looked for in PATH. Returns only on failure. */
+NODISCARD enum err program_become(char *const *argv);
 /* The first executable file of this name in `directories`, which are separated as in PATH and may
  * be NULL. The caller owns the result; NULL: there is none. */
 char *program_find(const char *name, const char *directories);

@@ -117,6 +117,31 @@ enum err socket_listen(const struct socket_address *address, int backlog, int *f
     return ERR_NONE;
 }
 
+static enum err bind_only(const struct socket_address *address, int type, int reuses, int *fd)
+{
+    union any_address to;
+    socklen_t size = any_address_from(address, &to);
+    ensure(size > 0 && !address->is_unix);
+    *fd = socket(to.any.sa_family, type | SOCK_CLOEXEC, 0);
+    if (*fd < 0) return err_from_errno(errno);
+    setsockopt(*fd, SOL_SOCKET, SO_REUSEADDR, &reuses, sizeof(reuses));
+    return bind(*fd, &to.any, size) < 0 ? fail_and_close(*fd) : ERR_NONE;
+}
+
+/* It does not listen: that would make a server fail which binds the port at this moment. */
+bool socket_is_free(const struct socket_address *address, bool minds_recent_use)
+{
+    int fd;
+    if (bind_only(address, SOCK_STREAM, !minds_recent_use, &fd)) return false;
+    close(fd);
+    return true;
+}
+
+enum err socket_reserve(const struct socket_address *address, int *fd)
+{
+    return bind_only(address, SOCK_DGRAM, 0, fd);
+}
+
 bool socket_has_ip6(void)
 {
     struct socket_address loopback = { .ip = "::1" }; /* and any port */

@@ -10,6 +10,12 @@ bool socket_is_numeric(const struct socket_address *address);
 /* False where the kernel has no IPv6, or has it switched off. */
 bool socket_has_ip6(void);
 NODISCARD enum err socket_listen(const struct socket_address *address, int backlog, int *fd);
+/* Could a server listen there? With `minds_recent_use`, a port counts as taken while the kernel
+ * remembers a connection of it, which is for a minute after its server has ended. */
+bool socket_is_free(const struct socket_address *address, bool minds_recent_use);
+/* Binds the UDP port of that number. Programs that agree on this can exclude each other from a TCP
+ * port before they listen on it. The caller closes *fd. */
+NODISCARD enum err socket_reserve(const struct socket_address *address, int *fd);
 NODISCARD enum err socket_accept(int listener, int *fd);
 /* Gives the socket a descriptor below `ceiling`. False: none is free, and *fd is as it was. */
 bool socket_move_below(int *fd, size_t ceiling);

@@ -58,6 +58,18 @@ const char *tls_setup_check(const struct tls_setup *setup, enum tls_fit fit);
 /* A checksum of the content of all files. Symbolic links are followed. */
 uint64_t tls_files_digest(const struct tls_options *options);
 
+/* ---- certificates for tests ---- */
+
+/* In PEM. */
+struct tls_issued {
+    struct buffer ca, certificate, key;
+};
+
+/* Makes a CA, and one certificate for servers and clients alike, valid for a year. `names` is as in
+ * "IP:127.0.0.1,DNS:localhost". The CA's key is discarded. On failure, appends the reason to `why`.
+ * The caller frees the buffers in either case. */
+bool tls_issue(const char *names, struct tls_issued *issued, struct buffer *why);
+
 /* ---- a link ---- */
 
 #define TLS_RECORD_MAX (16 * KIB) /* of plaintext */

@@ -28,6 +28,11 @@ uint64_t tls_files_digest(const struct tls_options *options)
     return 0;
 }
 
+bool tls_issue(const char *names, struct tls_issued *issued, struct buffer *why)
+{
+    return tls_setup_create(NULL, why) != NULL;
+}
+
 struct tls_link *tls_accept(const struct tls_setup *setup, enum tls_demand demand)
 {
     ensure_unreachable();

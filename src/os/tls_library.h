@@ -39,7 +39,14 @@
     F(X509_STORE_get1_all_certs) F(X509_STORE_load_file) \
     F(X509_STORE_set_default_paths) F(X509_check_purpose) F(X509_free) F(X509_get0_notAfter) \
     F(X509_get0_notBefore) F(X509_get0_serialNumber) F(X509_get_ext_d2i) \
-    F(X509_get_subject_name) F(X509_verify_cert) F(X509_verify_cert_error_string)
+    F(X509_get_subject_name) F(X509_verify_cert) F(X509_verify_cert_error_string) \
+    TLS_ISSUING_FUNCTIONS(F)
+#define TLS_ISSUING_FUNCTIONS(F) \
+    F(ASN1_INTEGER_set_uint64) F(BIO_read) F(BIO_s_mem) F(EVP_PKEY_Q_keygen) F(EVP_sha256) \
+    F(PEM_write_bio_PrivateKey) F(PEM_write_bio_X509) F(X509V3_EXT_nconf) F(X509V3_set_ctx) \
+    F(X509_EXTENSION_free) F(X509_NAME_add_entry_by_txt) F(X509_add_ext) \
+    F(X509_get_serialNumber) F(X509_getm_notAfter) F(X509_getm_notBefore) F(X509_gmtime_adj) \
+    F(X509_new) F(X509_set_issuer_name) F(X509_set_pubkey) F(X509_set_version) F(X509_sign)
 /* clang-format on */
 
 struct tls_library {

@@ -1,5 +1,5 @@
-/* Fuzzes what eir-cli --cluster local reads: cluster.json, and a command line with one argument on
- * each line. */
+/* Fuzzes what eir-cli --cluster local reads: cluster.json, a command line with one argument on
+ * each line, and the output of `docker port`. */
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "tools/local/options.h"
@@ -24,6 +24,9 @@ static void read_state(struct bytes text)
         ensure(state.nodes[i].process.pid == again.nodes[i].process.pid);
         ensure(state.nodes[i].port <= LOCAL_PORT_MAX);
     }
+    for (size_t i = 0; i < state.node_count; i++)
+        ensure(mapping_port(&state.mapping, state.nodes[i].port) ==
+               mapping_port(&again.mapping, state.nodes[i].port));
     local_state_fini(&again);
     local_state_fini(&state);
     buffer_fini(&printed);
@@ -48,10 +51,28 @@ static void read_options(struct bytes text)
     words_fini(&argv);
 }
 
+static void read_mapping(struct bytes text)
+{
+    struct mapping mapping = { 0 };
+    struct bytes host;
+    (void)bytes_next_part(&text, '\n', &host);
+    char *name = bytes_copy_text(host), *fault = mapping_read_host(&mapping, name);
+    if (fault == NULL) {
+        ensure(strpbrk(mapping.host, " ,\"\r\n") == NULL); /* it goes into a certificate's names */
+        memory_free(mapping_read_pair(&mapping, text));
+        fault = mapping_read_listing(&mapping, text);
+    }
+    if (fault == NULL) fault = mapping_check(&mapping);
+    memory_free(fault);
+    memory_free(name);
+    mapping_fini(&mapping);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size == 0) return 0;
     read_state(bytes_of(data, size));
     read_options(bytes_of(data, size));
+    read_mapping(bytes_of(data, size));
     return 0;
 }

@@ -7,6 +7,7 @@
 #include "tools/cli/session.h"
 #include "tools/client/link.h"
 #include "tools/cluster/subcommands.h"
+#include "tools/local/entrypoint.h"
 #include "tools/local/run.h"
 #include <stdio.h>
 
@@ -112,6 +113,8 @@ int main(int argc, char **argv)
 {
     struct cli_options options;
     int status = 1;
+    /* The words after it are a container's command, and no options of this program. */
+    if (argc > 1 && strcmp(argv[1], "--entrypoint") == 0) return entrypoint_run(argv[0], argv + 2);
     terminal_prepare();
     if (cli_options_read(&options, argc, argv)) {
         if (options.shows_password && !options.is_quiet_of_password)

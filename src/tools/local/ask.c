@@ -2,13 +2,14 @@
  * only while its node runs: afterwards it may be somebody else's. */
 #include "tools/local/internal.h"
 
+#include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
 #include <stdarg.h>
 #include <stdio.h>
 
 #define ANSWER_TIMEOUT_MS 2000
-#define REQUEST_WORDS_MAX 8
+#define REQUEST_WORDS_MAX 16
 
 bool ask_prepare(struct local *local)
 {
@@ -56,30 +57,50 @@ static bool log_in(struct local *local, struct cli_link *link, bool with_own)
     return is_in;
 }
 
-static struct resp_value *send_request(struct cli_link *link, const char *request)
+static struct resp_value *send_request(struct cli_link *link, size_t argc, const struct bytes *argv)
 {
-    struct bytes argv[REQUEST_WORDS_MAX], rest = bytes_text(request);
-    size_t argc = 0;
-    while (argc < REQUEST_WORDS_MAX && bytes_next_part(&rest, ' ', &argv[argc])) argc++;
     struct resp_value *reply = NULL;
     if (!cli_link_ask(link, argc, argv, &reply)) return reply;
     cli_link_close(link);
     return NULL;
 }
 
-struct resp_value *ask_link(struct local *local, struct cli_link *link, const char *request)
+static struct resp_value *ask(struct local *local, struct cli_link *link, size_t argc,
+                              const struct bytes *argv)
 {
     if (link->channel.fd < 0 && cli_link_open(link)) return NULL;
-    struct resp_value *reply = send_request(link, request);
+    struct resp_value *reply = send_request(link, argc, argv);
     if (reply != NULL && resp_value_is_error(reply, "NOAUTH") &&
         (log_in(local, link, false) || log_in(local, link, true))) {
         resp_value_destroy(reply);
-        reply = send_request(link, request);
+        reply = send_request(link, argc, argv);
     }
     if (reply != NULL && cli_link_asks_for_view(link, reply)) {
         resp_value_destroy(reply);
-        reply = send_request(link, request);
+        reply = send_request(link, argc, argv);
     }
+    return reply;
+}
+
+struct resp_value *ask_link(struct local *local, struct cli_link *link, const char *request)
+{
+    struct bytes argv[REQUEST_WORDS_MAX], rest = bytes_text(request);
+    size_t argc = 0;
+    while (argc < REQUEST_WORDS_MAX && bytes_next_part(&rest, ' ', &argv[argc])) argc++;
+    return ask(local, link, argc, argv);
+}
+
+struct resp_value *ask_words(struct local *local, const struct local_node *node,
+                             const struct words *request)
+{
+    if (program_state(node->process) != PROGRAM_RUNNING) return NULL;
+    struct bytes argv[REQUEST_WORDS_MAX];
+    ensure(request->count <= REQUEST_WORDS_MAX);
+    for (size_t i = 0; i < request->count; i++) argv[i] = bytes_text(request->items[i]);
+    struct cli_link link;
+    ask_link_init(local, node, &link);
+    struct resp_value *reply = ask(local, &link, request->count, argv);
+    cli_link_fini(&link);
     return reply;
 }
 
@@ -98,6 +119,23 @@ struct resp_value *ask_node(struct local *local, const struct local_node *node, 
     cli_link_fini(&link);
     if (reply == NULL || reply->type != RESP_ERROR) return reply;
     resp_value_destroy(reply);
+    return NULL;
+}
+
+bool ask_members(struct local *local, const struct local_node *node, struct members *members)
+{
+    struct resp_value *reply = ask_node(local, node, "CLUSTER NODES");
+    bool is_read = reply != NULL && members_read(members, reply->text);
+    resp_value_destroy(reply);
+    if (!is_read || members_find_myself(members) != NULL) return is_read;
+    members_fini(members);
+    return false;
+}
+
+const struct member *ask_find_member(const struct members *members, const char *id)
+{
+    for (size_t i = 0; i < members->count; i++)
+        if (strcmp(members->items[i].id, id) == 0) return &members->items[i];
     return NULL;
 }
 
@@ -162,20 +200,21 @@ bool ask_answers(struct local *local, const struct local_node *node)
     return ask_has(ask_node(local, node, "PING"), "PONG");
 }
 
-bool ask_is_ok(struct local *local, const struct local_node *node)
+bool ask_info_is_ok(const struct local *local, const struct resp_value *info)
 {
-    struct resp_value *info = ask_node(local, node, "CLUSTER INFO");
-    bool has_all = info != NULL && info->text.data != NULL &&
-                   strstr(info->text.data, "cluster_slots_ok:16384") != NULL;
+    const char *text = info != NULL && info->text.data != NULL ? info->text.data : "";
     /* proxy-port forwards nothing before consensus mode is on. */
-    if (has_all && local->state.has_proxy)
-        has_all = strstr(info->text.data, "eir_consensus:on") != NULL;
-    return ask_has(info, "cluster_state:ok") && has_all;
+    if (local->state.has_proxy && strstr(text, "eir_consensus:on") == NULL) return false;
+    return strstr(text, "cluster_slots_ok:16384") != NULL &&
+           strstr(text, "cluster_state:ok") != NULL;
 }
 
 bool ask_is_ready(struct local *local, const struct local_node *node)
 {
-    if (!ask_is_ok(local, node)) return false;
+    struct resp_value *info = ask_node(local, node, "CLUSTER INFO");
+    bool is_ok = ask_info_is_ok(local, info);
+    resp_value_destroy(info);
+    if (!is_ok) return false;
     struct role_reply role = ask_role(local, node);
     if (role.role == ROLE_PRIMARY) return role.replica_count >= (size_t)local->state.replicas;
     return strcmp(role.link, "connected") == 0;

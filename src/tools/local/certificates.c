@@ -1,47 +1,48 @@
-/* The certificates of `up --tls`: a CA, and one certificate for nodes and clients alike. The
- * program openssl makes them, since os/tls.h only reads certificates. */
+/* The certificates of `up --tls`: a CA, and one certificate for nodes and clients alike. */
 #include "tools/local/internal.h"
 
 #include "base/memory.h"
 #include "os/directory.h"
-#include <stdlib.h>
+#include "os/disk.h"
+#include "os/tls.h"
 
-static bool issue(struct local *local, const char *openssl, const char *directory, bool is_ca)
+static enum err write_files(const struct local *local, const struct tls_issued *issued)
 {
-    struct words argv = { 0 };
-    struct buffer output = { 0 };
-    words_add(&argv, openssl, "req", "-x509", "-config", "/dev/null", "-newkey", "ec", "-pkeyopt",
-              "ec_paramgen_curve:P-256", "-nodes", "-days", "365", "-addext",
-              "subjectKeyIdentifier=hash", (char *)NULL);
-    if (is_ca)
-        words_add(&argv, "-subj", "/CN=ca", "-keyout", "ca.key", "-out", "ca.crt", "-addext",
-                  "basicConstraints=critical,CA:true", "-addext", "keyUsage=keyCertSign",
-                  (char *)NULL);
-    else
-        words_add(&argv, "-subj", "/CN=node", "-keyout", "node.key", "-out", "node.crt", "-CA",
-                  "ca.crt", "-CAkey", "ca.key", "-addext", "authorityKeyIdentifier=keyid",
-                  "-addext", "subjectAltName=IP:" LOCAL_HOST ",DNS:localhost", (char *)NULL);
-    enum err err = program_run(argv.items, directory, local->options.timeout_ms, &output);
-    if (err)
-        local_fail(local, "%s made no certificate:\n%.*s", openssl, (int)output.size,
-                   output.size > 0 ? output.data : "");
-    buffer_fini(&output);
-    words_fini(&argv);
-    return !err;
+    const struct buffer *contents[] = { &issued->ca, &issued->certificate, &issued->key };
+    struct words paths = { 0 };
+    struct disk *disk = os_disk_create();
+    certificates_add_options(local, "", "", "", &paths);
+    enum err err = ERR_NONE;
+    for (size_t i = 0; i < COUNT_OF(contents) && !err; i++)
+        err = disk_replace_private(disk, paths.items[2 * i + 1], buffer_bytes(contents[i]));
+    os_disk_destroy(disk);
+    words_fini(&paths);
+    return err;
 }
 
 bool certificates_create(struct local *local)
 {
-    char *found = program_find("openssl", getenv("PATH"));
-    if (found == NULL) return local_fail(local, "--tls needs the program openssl");
-    char *openssl = store_absolute(found), *directory = store_path(local, "tls");
-    enum err err = directory_create_private(directory);
-    if (err) local_fail(local, "cannot create %s: %s", directory, err_text(err));
-    bool is_good =
-        !err && issue(local, openssl, directory, true) && issue(local, openssl, directory, false);
+    const char *host = local->state.mapping.host;
+    struct tls_issued issued = { 0 };
+    struct buffer why = { 0 };
+    char *names = word_format("IP:" LOCAL_HOST ",IP:::1,DNS:localhost%s%s",
+                              host == NULL                           ? ""
+                              : mapping_host_kind(host) == HOST_NAME ? ",DNS:"
+                                                                     : ",IP:",
+                              host != NULL ? host : "");
+    char *directory = store_path(local, "tls");
+    enum err err = ERR_NONE;
+    bool is_good = tls_issue(names, &issued, &why) ||
+                   local_fail(local, "cannot make certificates: %.*s", (int)why.size, why.data);
+    if (is_good) err = directory_create_private(directory);
+    if (is_good && !err) err = write_files(local, &issued);
+    if (err) is_good = local_fail(local, "cannot write to %s: %s", directory, err_text(err));
     memory_free(directory);
-    memory_free(openssl);
-    memory_free(found);
+    memory_free(names);
+    buffer_fini(&why);
+    buffer_fini(&issued.ca);
+    buffer_fini(&issued.certificate);
+    buffer_fini(&issued.key);
     return is_good;
 }
 

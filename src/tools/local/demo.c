@@ -103,6 +103,7 @@ static bool kill_under_writes(struct demo *demo, const struct local_node *victim
     while (local_is_running(victim))
         if (!count_up(demo, 1)) return false;
     if (!count_up(demo, WRITES_AFTER)) return false;
+    json_integer(&local->result, "failover_ms", demo->longest_gap_ms);
     const struct local_node *successor = &local->state.nodes[demo->current];
     local_say(local, "Node %d (port %d) has taken over. The client could not write for %lld ms.\n",
               successor->index, successor->port, (long long)demo->longest_gap_ms);
@@ -156,9 +157,10 @@ static bool choose_port(struct local *local)
     struct local_options *options = &local->options;
     int64_t count = options->shards * (1 + options->replicas);
     struct local_state plan = { .port = options->port };
+    if (options->port == 0) return true;
     for (; plan.port < options->port + 2000 && plan.port + count - 1 <= LOCAL_PORT_MAX;
          plan.port += 100) {
-        if (nodes_find_taken_port(&plan, 0, (size_t)count) != 0) continue;
+        if (ports_find_taken(&plan, 0, (size_t)count) != 0) continue;
         options->port = plan.port;
         return true;
     }
@@ -172,7 +174,7 @@ bool local_demo(struct local *local)
         size_t count = local->state.node_count;
         local_say(local, "Stopping the cluster of an earlier run.\n");
         if (!local_down(local)) return false;
-        (void)nodes_await_ports(&ports, 0, count);
+        (void)ports_await(&ports, 0, count);
     }
     store_unlock(local);
     struct node_range victim;

@@ -86,7 +86,8 @@ bool form_cluster(struct local *local)
     struct step step = step_begin("Forming the cluster");
     if (local->state.form == FORM_COMMANDS && !form_by_commands(local, &step)) return false;
     if (local->state.form == FORM_VALKEY_CLI && !form_by_valkey_cli(local)) return false;
-    if (!nodes_await(local, &step, local_nodes_from(local, 0), ask_is_ready, "formation"))
+    if (!nodes_await(local, &step, local_nodes_from(local, 0), ask_is_ready, "formation") ||
+        !wait_until_settled(local, &step))
         return false;
     step_end(local, &step, "all 16384 slots are served");
     return true;

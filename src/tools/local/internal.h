@@ -7,12 +7,13 @@
 #ifndef EIR_TOOLS_LOCAL_INTERNAL_H
 #define EIR_TOOLS_LOCAL_INTERNAL_H
 
+#include "base/json.h"
+#include "base/number_list.h"
 #include "tools/client/link.h"
 #include "tools/common/plural.h"
 #include "tools/local/options.h"
 #include "tools/local/state.h"
 
-#define LOCAL_HOST    "127.0.0.1"
 #define LOCAL_POLL_US 10000
 
 struct local {
@@ -26,6 +27,14 @@ struct local {
     struct cli_options client;     /* for connections to nodes; owns only its TLS setup */
     bool has_open_line;            /* a step's progress is on the terminal */
     bool has_lost_reader;          /* of standard output */
+    int *reservations;             /* owned: see ports.c */
+    size_t reservation_count;
+
+    /* For --json. */
+    struct number_list changed; /* the indexes of the nodes that the verb has acted on */
+    struct json result;         /* more fields, which only this verb has */
+    char *failure;              /* owned: the first message of local_fail; may be NULL */
+    bool has_result;            /* it has been printed */
 };
 
 /* Consecutive nodes: every name means one node or all. */
@@ -45,7 +54,13 @@ static inline bool local_is_running(const struct local_node *node)
     return program_state(node->process) != PROGRAM_ENDED;
 }
 
-/* --- output.c --- */
+/* Can it take part in the cluster? */
+static inline bool local_is_present(const struct local_node *node)
+{
+    return !node->is_isolated && program_state(node->process) == PROGRAM_RUNNING;
+}
+
+/* --- output.c. With --json, only local_write_result writes to standard output. --- */
 
 /* One line that says what is waited for, and then how long it took. */
 struct step {
@@ -55,10 +70,15 @@ struct step {
 
 void local_say(struct local *local, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void local_write(struct local *local, struct bytes text);
+void local_write_result(struct local *local, struct bytes text);
+void local_note_change(struct local *local, const struct local_node *node);
+/* Fails if there is no cluster. */
+bool local_has_nodes(struct local *local);
 /* Prints to standard error, unless the run was interrupted. Returns false. */
 bool local_fail(struct local *local, const char *format, ...) __attribute__((format(printf, 2, 3)));
 struct step step_begin(const char *format, ...) __attribute__((format(printf, 1, 2)));
 void step_show(struct local *local, const struct step *step, size_t done, size_t total);
+void step_show_text(struct local *local, const struct step *step, const char *text);
 void step_end(struct local *local, const struct step *step, const char *result);
 
 /* --- store.c: the cluster's directory. The caller owns returned paths. --- */
@@ -84,6 +104,20 @@ bool store_remove(struct local *local);
 void store_remove_directory(const struct local *local);
 /* Appends the last lines of a node's log: all for 0, and all but the first ones if negative. */
 void store_read_log(const struct local *local, int index, int64_t lines, struct buffer *into);
+/* From the node's nodes.conf; empty if that cannot be read. */
+void store_read_id(const struct local *local, int index, char id[MEMBER_ID_SIZE + 1]);
+/* Creates the empty configuration file of a node, unless it exists. */
+bool store_prepare_config(struct local *local, const char *path, bool *has_content);
+
+/* --- ports.c --- */
+
+/* A port of such nodes that is in use, or 0. */
+int ports_find_taken(const struct local_state *state, size_t first, size_t count);
+/* The same, but it waits for ports that a node which has just ended may still have. */
+int ports_await(const struct local_state *state, size_t first, size_t count);
+/* Sets the plan's first port. No other run chooses these ports until ports_release. */
+bool ports_choose(struct local *local, struct local_state *plan, size_t count);
+void ports_release(struct local *local);
 
 /* --- certificates.c --- */
 
@@ -93,6 +127,22 @@ void certificates_add_options(const struct local *local, const char *ca, const c
                               const char *key, struct words *words);
 /* What eir-cli and valkey-cli need to connect, if anything. */
 void certificates_add_cli_options(const struct local *local, struct words *words);
+
+/* --- arguments.c --- */
+
+struct node_place {
+    const char *directory;
+    const char *config_file; /* may be NULL */
+    bool is_rewritten;       /* CONFIG REWRITE has filled that file */
+};
+
+struct words arguments_list(const struct local *local, const struct local_state *state,
+                            const struct local_node *node, const struct node_place *place);
+/* These add names and values, as CONFIG SET takes them. */
+void arguments_add_addresses(const struct local_state *state, const struct local_node *node,
+                             struct words *pairs);
+void arguments_add_isolation(const struct local_state *state, const struct local_node *node,
+                             struct words *pairs);
 
 /* --- ask.c --- */
 
@@ -115,6 +165,12 @@ struct resp_value *ask_link(struct local *local, struct cli_link *link, const ch
 /* The reply to words that are separated by spaces. NULL: an error, or no answer. */
 struct resp_value *ask_node(struct local *local, const struct local_node *node, const char *format,
                             ...) __attribute__((format(printf, 3, 4)));
+/* The reply, which may be an error, or NULL. */
+struct resp_value *ask_words(struct local *local, const struct local_node *node,
+                             const struct words *request);
+/* False: no answer, and nothing needs to be freed. Else the node itself is among them. */
+bool ask_members(struct local *local, const struct local_node *node, struct members *members);
+const struct member *ask_find_member(const struct members *members, const char *id);
 /* Is there a reply, and does it contain the text? Destroys the reply. */
 bool ask_has(struct resp_value *reply, const char *text);
 struct role_reply ask_role(struct local *local, const struct local_node *node);
@@ -123,9 +179,9 @@ char *ask_slots(struct local *local, const struct local_node *node);
 /* Does a node with this role call itself a primary only because no shard uses it? */
 bool ask_is_spare(struct local *local, const struct local_node *node, struct role_reply role);
 bool ask_answers(struct local *local, const struct local_node *node);
-/* Does it see all slots served? */
-bool ask_is_ok(struct local *local, const struct local_node *node);
-/* That, and is it in sync with its primary, or does it have all its replicas? */
+/* Does this reply to CLUSTER INFO, which may be NULL, show all slots served? */
+bool ask_info_is_ok(const struct local *local, const struct resp_value *info);
+/* Does the node see that, and is it in sync with its primary, or does it have all its replicas? */
 bool ask_is_ready(struct local *local, const struct local_node *node);
 
 /* --- nodes.c: the processes --- */
@@ -135,10 +191,6 @@ typedef bool node_condition(struct local *local, const struct local_node *node);
 /* By number, port, primary:N, replica:N or all. */
 bool nodes_find(struct local *local, const char *name, struct node_range *range);
 size_t nodes_count_running(const struct local *local);
-/* A port of such nodes that is in use, or 0. */
-int nodes_find_taken_port(const struct local_state *state, size_t first, size_t count);
-/* The same, but it waits for ports that a node which has just ended may still have. */
-int nodes_await_ports(const struct local_state *state, size_t first, size_t count);
 /* Has the server check the options of the plan, if it can do that without starting. */
 bool nodes_check_options(struct local *local, const struct local_state *plan);
 /* Needs the lock. */
@@ -149,14 +201,60 @@ bool nodes_signal(struct local *local, const struct local_node *node, const char
 bool nodes_await_end(struct node_range range, time_ms timeout_ms);
 /* SIGTERM, and SIGKILL after `grace_ms`; with 0 only that. Returns when they have ended. */
 bool nodes_end(struct local *local, struct node_range range, time_ms grace_ms);
+/* Fails with the end of its log if one of them has ended. */
+bool nodes_check_running(struct local *local, struct node_range range);
+/* Repeats the request until the node has accepted it. A node that is down or paused is skipped. */
+bool nodes_order(struct local *local, const struct local_node *node, const struct words *request);
+/* The same for CONFIG SET. */
+bool nodes_configure(struct local *local, const struct local_node *node, const struct words *pairs);
 /* Waits until each node has met the condition; fails if one of them ends. */
 bool nodes_await(struct local *local, const struct step *step, struct node_range range,
                  node_condition *condition, const char *what);
 
-/* --- form.c, status.c, supervise.c, up.c, verbs.c, demo.c --- */
+/* --- settled.c and wait.c --- */
+
+enum obstacle_kind {
+    OBSTACLE_NONE,
+    OBSTACLE_DATA,      /* a node is loading or copying its data, which may take long */
+    OBSTACLE_SUCCESSOR, /* nothing but that a replica could not take over */
+    OBSTACLE_SHARD,     /* all nodes of a shard are missing; only settled_judge_node tells */
+    OBSTACLE_OTHER,
+};
+
+struct obstacle {
+    enum obstacle_kind kind;
+    char text[100];
+};
+
+/* What keeps the cluster from being settled, or one node from being in sync. */
+void settled_judge(struct local *local, struct obstacle *obstacle);
+void settled_judge_node(struct local *local, const struct local_node *node,
+                        struct obstacle *obstacle);
+/* These three load the state anew, so pointers to nodes become invalid. The first takes the lock,
+ * and succeeds also if no cluster appears. */
+bool wait_for_formation(struct local *local);
+bool wait_until_settled(struct local *local, const struct step *step);
+/* Waits until each node that the verb has changed is in sync, or needs others that are missing.
+ * Ends the step, and says there which it was. */
+bool wait_for_changed(struct local *local, const struct step *step);
+
+/* --- isolate.c and verbs.c. These need the lock. --- */
+
+/* Tells a running node, or all of them, which others it cannot reach. */
+bool isolation_tell(struct local *local, const struct local_node *node);
+bool isolation_tell_all(struct local *local);
+bool isolation_heal(struct local *local);
+/* Starts or resumes those that do not run, and notes them as changed. */
+bool verbs_launch(struct local *local, struct node_range range);
+
+/* --- The verbs --- */
 
 /* Makes a cluster of nodes that answer, if they do not do that themselves. */
 bool form_cluster(struct local *local);
+/* Fails if clients would not be told the ports of these nodes. */
+bool announce_check_ports(struct local *local, size_t first, size_t count);
+/* The JSON document of every verb but `status`. */
+void status_print_result(struct local *local, bool is_good);
 bool local_status(struct local *local);
 /* Returns after SIGTERM or `down`, when the nodes have ended. */
 bool local_supervise(struct local *local);
@@ -169,6 +267,11 @@ bool local_stop(struct local *local);
 bool local_pause(struct local *local);
 bool local_start(struct local *local);
 bool local_restart(struct local *local);
+bool local_announce(struct local *local);
+bool local_wait(struct local *local);
+bool local_reset(struct local *local);
+bool local_isolate(struct local *local);
+bool local_heal(struct local *local);
 bool local_logs(struct local *local);
 bool local_down(struct local *local);
 bool local_demo(struct local *local);

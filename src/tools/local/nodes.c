@@ -6,12 +6,9 @@
 #include "os/clock.h"
 #include "os/directory.h"
 #include "os/process.h"
-#include "os/socket.h"
 #include "os/terminal.h"
 
-#define KILL_TIMEOUT_MS 10000
-/* The kernel closes the listeners of an io_uring some time after its process has ended. */
-#define PORT_TIMEOUT_MS   2000
+#define KILL_TIMEOUT_MS   10000
 #define FAILURE_LOG_LINES 15
 #define CHECK_TIMEOUT_MS  10000
 
@@ -22,6 +19,7 @@ static bool find_by_role(struct local *local, struct bytes role, int64_t number,
     int64_t count = 0;
     for (size_t i = 0; i < local->state.node_count; i++) {
         struct local_node *node = &local->state.nodes[i];
+        if (node->is_isolated) continue; /* it may still take itself for a primary */
         struct role_reply reply = ask_role(local, node);
         if (reply.role != wanted || ask_is_spare(local, node, reply) || count++ != number) continue;
         *range = (struct node_range){ node, node + 1 };
@@ -59,94 +57,6 @@ size_t nodes_count_running(const struct local *local)
     return count;
 }
 
-static bool is_taken(int64_t port)
-{
-    struct socket_address address = { .ip = LOCAL_HOST, .port = (uint16_t)port };
-    int fd;
-    if (socket_listen(&address, 1, &fd)) return true;
-    connect_close(fd);
-    return false;
-}
-
-int nodes_find_taken_port(const struct local_state *state, size_t first, size_t count)
-{
-    for (int64_t index = (int64_t)first; index < (int64_t)(first + count); index++) {
-        int64_t port = state->port + index;
-        int64_t ports[] = { port, port + LOCAL_BUS_OFFSET,
-                            local_state_has_plain_port(state) ? port + LOCAL_PLAIN_OFFSET : 0,
-                            state->is_standalone ? port + LOCAL_SENTINEL_OFFSET : 0,
-                            state->http_port != 0 ? state->http_port + index : 0 };
-        for (size_t i = 0; i < COUNT_OF(ports); i++)
-            if (ports[i] != 0 && is_taken(ports[i])) return (int)ports[i];
-    }
-    return 0;
-}
-
-int nodes_await_ports(const struct local_state *state, size_t first, size_t count)
-{
-    for (time_ms deadline_ms = clock_now_ms() + PORT_TIMEOUT_MS;; terminal_pause(LOCAL_POLL_US)) {
-        int port = nodes_find_taken_port(state, first, count);
-        if (port == 0 || clock_now_ms() >= deadline_ms || terminal_is_interrupted()) return port;
-    }
-}
-
-static void add_number(struct words *argv, const char *name, int64_t number)
-{
-    words_add(argv, name, (char *)NULL);
-    words_adopt(argv, word_format("%lld", (long long)number));
-}
-
-static void add_user_option(struct words *argv, const char *option)
-{
-    option += strspn(option, "-");
-    size_t name_size = strcspn(option, "=");
-    words_adopt(argv, word_format("--%.*s", (int)name_size, option));
-    struct bytes rest = bytes_text(option + name_size + (option[name_size] == '=')), value;
-    if (rest.size == 0) words_add(argv, "", (char *)NULL);
-    for (bool has_value = rest.size > 0; has_value && bytes_next_part(&rest, ' ', &value);)
-        words_adopt(argv, bytes_copy_text(value));
-}
-
-/* Of two values of an option, the server takes the later one. */
-static struct words list_arguments(const struct local *local, const struct local_state *state,
-                                   const struct local_node *node, const char *directory)
-{
-    struct words argv = { 0 };
-    words_add(&argv, state->server, (char *)NULL);
-    add_number(&argv, "--port", node->port);
-    words_add(&argv, "--bind", LOCAL_HOST, "--dir", directory, "--cluster-enabled", "yes", "--save",
-              "", "--cluster-node-timeout", "5000", (char *)NULL);
-    if (state->form == FORM_SEEDS) {
-        words_add(&argv, "--cluster-seeds", (char *)NULL);
-        words_adopt(&argv, word_format(LOCAL_HOST ":%lld", (long long)state->port));
-        add_number(&argv, "--cluster-shards", state->shards);
-        add_number(&argv, "--cluster-replicas-per-shard", state->replicas);
-    }
-    if (state->is_standalone) {
-        words_add(&argv, "--cluster-client-mode", "standalone", (char *)NULL);
-        add_number(&argv, "--primary-port", node->port + LOCAL_PLAIN_OFFSET);
-        add_number(&argv, "--sentinel-port", node->port + LOCAL_SENTINEL_OFFSET);
-    }
-    if (state->has_proxy) {
-        add_number(&argv, "--proxy-port", node->port + LOCAL_PLAIN_OFFSET);
-        words_add(&argv, "--proxy-split-databases", "0", "--cluster-pinned-databases", "1-15",
-                  (char *)NULL);
-    }
-    if (state->has_tls) {
-        add_number(&argv, "--port", 0);
-        add_number(&argv, "--tls-port", node->port);
-        words_add(&argv, "--tls-cluster", "yes", "--tls-replication", "yes", (char *)NULL);
-        certificates_add_options(local, "--tls-ca-cert-file", "--tls-cert-file", "--tls-key-file",
-                                 &argv);
-    }
-    if (state->http_port != 0) words_add(&argv, "--http-bind", LOCAL_HOST, (char *)NULL);
-    for (size_t i = 0; i < state->options.count; i++)
-        add_user_option(&argv, state->options.items[i]);
-    words_add(&argv, "--daemonize", "no", (char *)NULL); /* or the node would escape `down` */
-    if (state->http_port != 0) add_number(&argv, "--http-port", state->http_port + node->index);
-    return argv;
-}
-
 /* Another server would take that option for a mistake. */
 static bool can_check(const char *server)
 {
@@ -172,7 +82,8 @@ bool nodes_check_options(struct local *local, const struct local_state *plan)
     char *directory = store_path(local, "check");
     const char *place = directory_create_private(directory) ? local->directory : directory;
     struct local_node first = { .port = (uint16_t)plan->port };
-    struct words argv = list_arguments(local, &checked, &first, place);
+    struct words argv =
+        arguments_list(local, &checked, &first, &(struct node_place){ .directory = place });
     struct buffer said = { 0 };
     words_add(&argv, "--check-config", (char *)NULL);
     enum err err = program_run(argv.items, place, CHECK_TIMEOUT_MS, &said);
@@ -193,9 +104,16 @@ static bool launch(struct local *local, struct local_node *node, const char *dir
     if (!directory_is_real(directory))
         return local_fail(local, "%s is not the directory that was made there", directory);
     /* Whoever has the port would answer in the node's place. */
-    int taken = nodes_await_ports(&local->state, (size_t)node->index, 1);
+    int taken = ports_await(&local->state, (size_t)node->index, 1);
     if (taken != 0) return local_fail(local, "port %d is in use", taken);
-    struct words argv = list_arguments(local, &local->state, node, directory);
+    /* The file is there for CONFIG REWRITE. */
+    char *config_file = word_format("%s/eir.conf", directory);
+    struct node_place place = { .directory = directory, .config_file = config_file };
+    bool has_file = store_prepare_config(local, config_file, &place.is_rewritten);
+    struct words argv =
+        has_file ? arguments_list(local, &local->state, node, &place) : (struct words){ 0 };
+    memory_free(config_file);
+    if (!has_file) return false;
     enum err err =
         program_start(argv.items, directory, "log", local->options.is_foreground, &node->process);
     words_fini(&argv);
@@ -253,10 +171,11 @@ bool nodes_end(struct local *local, struct node_range range, time_ms grace_ms)
            local_fail(local, "a node still runs %d s after SIGKILL", KILL_TIMEOUT_MS / 1000);
 }
 
-static bool check_running(struct local *local, struct node_range range)
+bool nodes_check_running(struct local *local, struct node_range range)
 {
     for (const struct local_node *node = range.first; node != range.end; node++) {
         if (local_is_running(node)) continue;
+        if (node->stays_down) return local_fail(local, "node %d has been ended", node->index);
         struct buffer log = { 0 };
         store_read_log(local, node->index, FAILURE_LOG_LINES, &log);
         local_fail(local, "node %d ended by itself; the end of its log:\n%.*s", node->index,
@@ -265,6 +184,41 @@ static bool check_running(struct local *local, struct node_range range)
         return false;
     }
     return true;
+}
+
+static bool is_passing(const struct resp_value *reply)
+{
+    return reply == NULL || resp_value_is_error(reply, "LOADING") ||
+           resp_value_is_error(reply, "BUSY") || resp_value_is_error(reply, "TRYAGAIN");
+}
+
+bool nodes_order(struct local *local, const struct local_node *node, const struct words *request)
+{
+    time_ms deadline_ms = clock_now_ms() + local->options.timeout_ms;
+    struct resp_value *reply = NULL;
+    bool runs;
+    while ((runs = program_state(node->process) == PROGRAM_RUNNING) &&
+           is_passing(reply = ask_words(local, node, request)) && clock_now_ms() < deadline_ms) {
+        resp_value_destroy(reply);
+        reply = NULL;
+        terminal_pause(LOCAL_POLL_US);
+    }
+    bool is_done = !runs || (reply != NULL && reply->type != RESP_ERROR);
+    if (!is_done)
+        local_fail(local, "node %d has not done %s %s: %s", node->index, request->items[0],
+                   request->items[1], reply != NULL ? reply->text.data : "it does not answer");
+    resp_value_destroy(reply);
+    return is_done;
+}
+
+bool nodes_configure(struct local *local, const struct local_node *node, const struct words *pairs)
+{
+    struct words request = { 0 };
+    words_add(&request, "CONFIG", "SET", (char *)NULL);
+    for (size_t i = 0; i < pairs->count; i++) words_add(&request, pairs->items[i], (char *)NULL);
+    bool is_done = pairs->count == 0 || nodes_order(local, node, &request);
+    words_fini(&request);
+    return is_done;
 }
 
 static void report_timeout(struct local *local, const char *what, const int *waiting, size_t count)
@@ -291,7 +245,7 @@ bool nodes_await(struct local *local, const struct step *step, struct node_range
             if (!condition(local, &local->state.nodes[waiting[i]])) waiting[left++] = waiting[i];
         count = left;
         step_show(local, step, total - count, total);
-        is_good = !terminal_is_interrupted() && (count == 0 || check_running(local, range));
+        is_good = !terminal_is_interrupted() && (count == 0 || nodes_check_running(local, range));
         if (is_good && count > 0 && clock_now_ms() > deadline_ms) {
             report_timeout(local, what, waiting, count);
             is_good = false;

@@ -36,8 +36,13 @@ static const struct verb_row verbs[VERB_COUNT] = {
     [VERB_KILL] = { "kill", "NODE", "end it by SIGKILL, as in a crash" },
     [VERB_STOP] = { "stop", "NODE", "shut it down gracefully" },
     [VERB_PAUSE] = { "pause", "NODE", "freeze it by SIGSTOP, like a host that hangs" },
-    [VERB_START] = { "start", "NODE", "start it again, or let it go on after a pause" },
+    [VERB_START] = { "start", "NODE", "start or resume it, and wait until it is in sync" },
     [VERB_RESTART] = { "restart", "NODE", "stop it and start it" },
+    [VERB_ISOLATE] = { "isolate", "NODE", "cut it off from the other nodes, but not from clients" },
+    [VERB_HEAL] = { "heal", "", "reconnect all isolated nodes, and wait until they are in sync" },
+    [VERB_WAIT] = { "wait", "", "wait until the cluster has settled, as after a failover" },
+    [VERB_RESET] = { "reset", "", "heal, start all nodes, and delete keys, functions and scripts" },
+    [VERB_ANNOUNCE] = { "announce", "HOST", "send clients to this host, and to the ports that follow" },
     [VERB_ADD] = { "add", "COUNT", "start more nodes, which join as spares" },
     [VERB_LOGS] = { "logs", "NODE", "print the end of its log" },
     [VERB_DOWN] = { "down", "", "end all nodes and remove their data" },
@@ -56,26 +61,31 @@ static const struct option_row rows[] = {
     { "--replicas", "<count>", CREATING, KIND_INTEGER, FIELD(replicas), 0, 1000,
       "up: replicas per shard (default: 1)." },
     { "--cluster-replicas", "", CREATING, KIND_INTEGER, FIELD(replicas), 0, 1000, NULL },
-    { "--port", "<port>", CREATING, KIND_INTEGER, FIELD(port), 1, LOCAL_PORT_MAX,
-      "up: the port of node 0; the others follow (default: 7000)." },
-    { "-p", "", CREATING, KIND_INTEGER, FIELD(port), 1, LOCAL_PORT_MAX, NULL },
+    { "--port", "<port>", CREATING, KIND_INTEGER, FIELD(port), 0, LOCAL_PORT_MAX,
+      "up: the port of node 0 (default: 7000); 0 finds free ports." },
+    { "-p", "", CREATING, KIND_INTEGER, FIELD(port), 0, LOCAL_PORT_MAX, NULL },
     { "--http-port", "<port>", CREATING, KIND_INTEGER, FIELD(http_port), 0, UINT16_MAX,
       "up: the HTTP port of node 0; the others follow." },
     { "--option", "<name=value>", CREATING, KIND_LIST, FIELD(server_options), 0, 0,
       "up: an option of every node; may be repeated." },
     { "--tls", "", CREATING, KIND_FLAG, FIELD(has_tls), 0, 0,
-      "up: encrypt everything, with certificates made by openssl." },
+      "up: encrypt everything, with certificates made for it." },
     { "--standalone", "", FOR(UP), KIND_FLAG, FIELD(is_standalone), 0, 0,
       "up: one shard with 2 replicas, for clients that know no cluster." },
-    { "--proxy", "", FOR(UP), KIND_FLAG, FIELD(has_proxy), 0, 0,
-      "up: add proxy-port; database 0 is split, 1 to 15 are pinned." },
+    { "--proxy", "", FOR(UP) | FOR(ANNOUNCE), KIND_FLAG, FIELD(has_proxy), 0, 0,
+      "up: add proxy-port. announce: serve cluster clients there." },
+    { "--proxy-port", "<port>", FOR(UP), KIND_INTEGER, FIELD(proxy_port), 1, UINT16_MAX,
+      "up: --proxy, with this port for node 0; the others follow." },
+    { "--announce", "<host>", FOR(UP), KIND_TEXT, FIELD(host), 0, 0,
+      "up: send clients to this host, not to 127.0.0.1." },
     { "--foreground", "", FOR(UP), KIND_FLAG, FIELD(is_foreground), 0, 0,
       "up: stay, restart nodes that crash, and end all on SIGTERM." },
     { "--server", "<program>", CREATING, KIND_TEXT, FIELD(server), 0, 0,
       "up: the server (default: eir-server beside eir-cli, or in PATH)." },
     { "--form", "<how>", CREATING, KIND_TEXT, FIELD(form), 0, 0,
       "up: form it by seeds, commands or valkey-cli (default: auto)." },
-    { "--json", "", FOR(STATUS), KIND_FLAG, FIELD(is_json), 0, 0, "status: print JSON." },
+    { "--json", "", ALL, KIND_FLAG, FIELD(is_json), 0, 0,
+      "Print JSON, with the address, role and id of each node." },
     { "--check", "", FOR(STATUS), KIND_FLAG, FIELD(checks), 0, 0,
       "status: exit with 1 unless all slots are served." },
     { "--signal", "<name>", FOR(KILL), KIND_TEXT, FIELD(signal), 0, 0,
@@ -104,6 +114,7 @@ void local_options_init(struct local_options *options)
 void local_options_fini(struct local_options *options)
 {
     words_fini(&options->server_options);
+    words_fini(&options->more);
 }
 
 void local_options_append_help(struct buffer *into)
@@ -111,9 +122,12 @@ void local_options_append_help(struct buffer *into)
     buffer_append_text(into, "Usage: eir-cli --cluster local VERB [OPTIONS]\n\n"
                              "Runs a cluster for tests on this machine, on 127.0.0.1.\n\n");
     for (size_t i = 0; i < VERB_COUNT; i++)
-        buffer_printf(into, "  %-7s %-6s %s\n", verbs[i].name, verbs[i].argument, verbs[i].help);
-    buffer_append_text(into, "\nNODE is a node's number, its port, primary:N, replica:N or all.\n"
-                             "After --, up takes options in the server's own form.\n\n");
+        buffer_printf(into, "  %-8s %-6s %s\n", verbs[i].name, verbs[i].argument, verbs[i].help);
+    buffer_append_text(
+        into, "\nNODE is a node's number, its port, primary:N, replica:N or all.\n"
+              "After --, up takes options in the server's own form.\n"
+              "After its HOST, announce takes pairs such as 7000=32771, or - to read\n"
+              "the output of `docker port`; without them the ports keep their numbers.\n\n");
     for (size_t i = 0; i < COUNT_OF(rows); i++)
         if (rows[i].help != NULL)
             buffer_printf(into, "  %-12s %-12s %s\n", rows[i].name, rows[i].value, rows[i].help);
@@ -174,7 +188,12 @@ static char *take_option(struct local_options *options, size_t argc, char **argv
     }
     struct guess guess = { .typed = name };
     for (size_t i = 0; i < COUNT_OF(rows); i++) guess_offer(&guess, rows[i].name, NULL);
-    return refuse_name("option", &guess);
+    char *fault = refuse_name("option", &guess);
+    if (options->verb != VERB_UP || !bytes_starts_with(name, BYTES("--"))) return fault;
+    char *hint = word_format("%s; for an option of the server write --option %.*s=VALUE", fault,
+                             (int)name.size - 2, name.data + 2);
+    memory_free(fault);
+    return hint;
 }
 
 static char *take_word(struct local_options *options, const char *word)
@@ -186,6 +205,10 @@ static char *take_word(struct local_options *options, const char *word)
             guess_offer(&guess, verbs[verb].name, NULL);
         }
         return options->verb == VERB_COUNT ? refuse_name("verb", &guess) : NULL;
+    }
+    if (options->argument != NULL && options->verb == VERB_ANNOUNCE) {
+        words_add(&options->more, word, (char *)NULL);
+        return NULL;
     }
     if (options->argument != NULL || verbs[options->verb].argument[0] == '\0')
         return word_format("unexpected argument '%s'", word);
@@ -226,6 +249,7 @@ static char *complete(struct local_options *options, const bool *given)
     if (options->directory[0] == '\0') options->directory = ".";
     if (local_form_find(bytes_text(options->form)) == FORM_COUNT)
         return word_format("--form must be auto, seeds, commands or valkey-cli");
+    options->has_proxy |= options->proxy_port != 0;
     if (options->is_standalone && options->shards > 1)
         return word_format("--standalone has one shard");
     if (options->is_standalone && options->has_proxy)
@@ -242,6 +266,9 @@ char *local_options_read(struct local_options *options, size_t argc, char **argv
 {
     bool given[COUNT_OF(rows)] = { false };
     char *fault = NULL;
+    /* A mistake before it is reported as JSON too. */
+    for (size_t at = 0; at < argc && strcmp(argv[at], "--") != 0; at++)
+        options->is_json |= strcmp(argv[at], "--json") == 0;
     for (size_t at = 0; at < argc && fault == NULL; at++) {
         const char *word = argv[at];
         if (strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0) {
@@ -252,7 +279,7 @@ char *local_options_read(struct local_options *options, size_t argc, char **argv
             fault = take_server_options(&options->server_options, argc - at, argv + at);
             break;
         }
-        bool is_option = word[0] == '-' && (word[1] < '0' || word[1] > '9');
+        bool is_option = word[0] == '-' && word[1] != '\0' && (word[1] < '0' || word[1] > '9');
         fault = is_option ? take_option(options, argc, argv, &at, given) : take_word(options, word);
     }
     return fault != NULL ? fault : complete(options, given);

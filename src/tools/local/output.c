@@ -1,6 +1,7 @@
 /* What the tool prints. Programs read these lines from tools/cluster, so their wording stays. */
 #include "tools/local/internal.h"
 
+#include "base/memory.h"
 #include "os/clock.h"
 #include "os/terminal.h"
 #include <errno.h>
@@ -17,35 +18,67 @@ static void flush(struct local *local)
     local->has_lost_reader = true;
 }
 
-void local_write(struct local *local, struct bytes text)
+static void write_out(struct local *local, struct bytes text)
 {
     if (local->has_lost_reader || text.size == 0) return;
     (void)fwrite(text.data, 1, text.size, stdout);
     flush(local);
 }
 
+void local_write_result(struct local *local, struct bytes text)
+{
+    local->has_result = true;
+    write_out(local, text);
+}
+
+/* What a supervisor reports after the JSON document goes to standard error. */
+void local_write(struct local *local, struct bytes text)
+{
+    if (!local->options.is_json)
+        write_out(local, text);
+    else if (local->has_result && text.size > 0)
+        (void)fwrite(text.data, 1, text.size, stderr);
+}
+
 void local_say(struct local *local, const char *format, ...)
 {
-    if (local->has_lost_reader) return;
     va_list arguments;
     va_start(arguments, format);
-    (void)vprintf(format, arguments);
+    char *text = word_format_list(format, arguments);
     va_end(arguments);
-    flush(local);
+    local_write(local, bytes_text(text));
+    memory_free(text);
 }
 
 bool local_fail(struct local *local, const char *format, ...)
 {
     if (terminal_is_interrupted()) return false;
-    if (local->is_wrapped || local->has_open_line) (void)fputs("\n", stderr);
-    local->has_open_line = false;
-    (void)fprintf(stderr, "%s: ", local->is_wrapped ? local->command : "eir-cli");
     va_list arguments;
     va_start(arguments, format);
-    (void)vfprintf(stderr, format, arguments);
+    char *text = word_format_list(format, arguments);
     va_end(arguments);
-    (void)fputs("\n", stderr);
+    (void)fprintf(stderr, "%s%s: %s\n", local->is_wrapped || local->has_open_line ? "\n" : "",
+                  local->is_wrapped ? local->command : "eir-cli", text);
+    local->has_open_line = false;
+    if (local->failure == NULL)
+        local->failure = text;
+    else
+        memory_free(text);
     return false;
+}
+
+bool local_has_nodes(struct local *local)
+{
+    return local->state.node_count > 0 ||
+           local_fail(local, "there is no cluster in %s; start one with `%s up`", local->directory,
+                      local->command);
+}
+
+void local_note_change(struct local *local, const struct local_node *node)
+{
+    for (size_t i = 0; i < local->changed.count; i++)
+        if (local->changed.items[i] == (uint64_t)node->index) return;
+    number_list_add(&local->changed, (uint64_t)node->index);
 }
 
 struct step step_begin(const char *format, ...)
@@ -58,11 +91,21 @@ struct step step_begin(const char *format, ...)
     return step;
 }
 
+void step_show_text(struct local *local, const struct step *step, const char *text)
+{
+    if (!terminal_is_attached(TERMINAL_OUT) || local->options.is_json) return;
+    /* A line that wraps cannot be cleared. */
+    char *line = word_format("%s ... %s", step->text, text);
+    local_say(local, CLEAR_LINE "%.*s", (int)terminal_columns() - 1, line);
+    memory_free(line);
+    local->has_open_line = true;
+}
+
 void step_show(struct local *local, const struct step *step, size_t done, size_t total)
 {
-    if (!terminal_is_attached(TERMINAL_OUT)) return;
-    local_say(local, CLEAR_LINE "%s ... %zu of %zu", step->text, done, total);
-    local->has_open_line = true;
+    char text[60];
+    (void)snprintf(text, sizeof(text), "%zu of %zu", done, total);
+    step_show_text(local, step, text);
 }
 
 void step_end(struct local *local, const struct step *step, const char *result)

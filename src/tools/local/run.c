@@ -16,7 +16,7 @@ static bool print_help(struct local *local)
 {
     struct buffer text = { 0 };
     local_options_append_help(&text);
-    local_write(local, buffer_bytes(&text));
+    local_write_result(local, buffer_bytes(&text));
     buffer_fini(&text);
     return true;
 }
@@ -32,6 +32,11 @@ static const struct {
     [VERB_PAUSE] = { local_pause, CHANGES },
     [VERB_START] = { local_start, CHANGES },
     [VERB_RESTART] = { local_restart, CHANGES },
+    [VERB_ISOLATE] = { local_isolate, CHANGES },
+    [VERB_HEAL] = { local_heal, CHANGES },
+    [VERB_WAIT] = { local_wait, 0 },
+    [VERB_RESET] = { local_reset, CHANGES },
+    [VERB_ANNOUNCE] = { local_announce, 0 },
     [VERB_ADD] = { local_add, CHANGES },
     [VERB_LOGS] = { local_logs, NEED_STATE | NEED_NODES },
     [VERB_DOWN] = { local_down, NEED_LOCK | NEED_STATE },
@@ -49,7 +54,7 @@ static bool read_options(struct local *local)
     options->has_tls = cli->tls.is_wanted;
     options->shards = cli->cluster.shards;
     options->replicas = cli->cluster.replicas;
-    if (cli->port != 6379 && cli->port != 0) options->port = cli->port;
+    if (cli->port != 6379) options->port = cli->port;
     char *fault = local_options_read(options, cli->cluster.word_count, cli->cluster.words);
     if (fault == NULL) return true;
     local_fail(local, "%s; see `%s --help`", fault, local->command);
@@ -61,11 +66,12 @@ static bool run_verb(struct local *local)
 {
     unsigned needs = verbs[local->options.verb].needs;
     local->directory = store_absolute(local->options.directory);
+    if (local->options.verb != VERB_HELP && program_self().pid == 0)
+        return local_fail(local, "the nodes are found through /proc, which is not mounted here, or "
+                                 "is that of another process namespace");
     if ((needs & NEED_LOCK) != 0 && !store_lock(local)) return false;
     if ((needs & NEED_STATE) != 0 && !store_load(local)) return false;
-    if ((needs & NEED_NODES) != 0 && local->state.node_count == 0)
-        return local_fail(local, "there is no cluster in %s; start one with `%s up`",
-                          local->directory, local->command);
+    if ((needs & NEED_NODES) != 0 && !local_has_nodes(local)) return false;
     return verbs[local->options.verb].run(local);
 }
 
@@ -84,6 +90,14 @@ int local_run(const struct cli_options *cli)
         status = STATUS_INTERRUPTED;
     }
     store_unlock(&local);
+    if (local.options.is_json && !local.has_result) {
+        if (status == 0 && !ask_prepare(&local)) status = 1;
+        status_print_result(&local, status == 0);
+    }
+    ports_release(&local);
+    number_list_fini(&local.changed);
+    json_fini(&local.result);
+    memory_free(local.failure);
     tls_setup_destroy(local.client.tls.setup);
     local_state_fini(&local.state);
     local_options_fini(&local.options);

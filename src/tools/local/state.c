@@ -19,12 +19,20 @@ enum local_form local_form_find(struct bytes name)
     return form;
 }
 
+bool local_state_has_isolated(const struct local_state *state)
+{
+    for (size_t i = 0; i < state->node_count; i++)
+        if (state->nodes[i].is_isolated) return true;
+    return false;
+}
+
 void local_state_fini(struct local_state *state)
 {
     memory_free(state->server);
     memory_free(state->first_node);
     memory_free(state->nodes);
     words_fini(&state->options);
+    mapping_fini(&state->mapping);
     *state = (struct local_state){ 0 };
 }
 
@@ -83,6 +91,7 @@ static bool take_node_field(struct bytes *rest, struct bytes name, struct local_
     if (bytes_is_word(name, "start_time"))
         return take_integer(rest, INT64_MAX, &node->process.start_time);
     if (bytes_is_word(name, "paused")) return take_flag(rest, &node->is_paused);
+    if (bytes_is_word(name, "isolated")) return take_flag(rest, &node->is_isolated);
     if (bytes_is_word(name, "stays_down")) return take_flag(rest, &node->stays_down);
     if (bytes_is_word(name, "dir") && node->index == 0) return take_text(rest, &state->first_node);
     return json_skip_value(rest);
@@ -110,6 +119,29 @@ static bool take_options(struct bytes *rest, struct words *options)
     return json_take_char(rest, ']');
 }
 
+static bool take_pairs(struct bytes *rest, struct mapping *mapping)
+{
+    struct words pairs = { 0 };
+    bool is_good = take_options(rest, &pairs);
+    for (size_t i = 0; i < pairs.count && is_good; i++) {
+        char *fault = mapping_read_pair(mapping, bytes_text(pairs.items[i]));
+        is_good = fault == NULL;
+        memory_free(fault);
+    }
+    words_fini(&pairs);
+    return is_good;
+}
+
+static bool take_mapping_field(struct bytes *rest, struct bytes name, struct local_state *state)
+{
+    struct mapping *mapping = &state->mapping;
+    if (bytes_is_word(name, "host"))
+        return take_text(rest, &mapping->host) && mapping_host_kind(mapping->host) != HOST_INVALID;
+    if (bytes_is_word(name, "ports")) return take_pairs(rest, mapping);
+    if (bytes_is_word(name, "proxy")) return take_flag(rest, &mapping->is_for_proxy);
+    return json_skip_value(rest);
+}
+
 static bool take_cluster_field(struct bytes *rest, struct bytes name, struct local_state *state)
 {
     struct bytes form;
@@ -118,6 +150,10 @@ static bool take_cluster_field(struct bytes *rest, struct bytes name, struct loc
         return take_integer(rest, LOCAL_PORT_MAX, &state->replicas);
     if (bytes_is_word(name, "port")) return take_integer(rest, LOCAL_PORT_MAX, &state->port);
     if (bytes_is_word(name, "http_port")) return take_integer(rest, UINT16_MAX, &state->http_port);
+    if (bytes_is_word(name, "plain_port"))
+        return take_integer(rest, UINT16_MAX, &state->plain_port);
+    if (bytes_is_word(name, "announce"))
+        return take_object(rest, take_mapping_field, state) && state->mapping.host != NULL;
     if (bytes_is_word(name, "boot_id")) return take_integer(rest, INT64_MAX, &state->boot_id);
     if (bytes_is_word(name, "supervisor_pid"))
         return take_integer(rest, INT32_MAX, &state->supervisor.pid);
@@ -142,6 +178,7 @@ bool local_state_parse(struct bytes text, struct local_state *state)
                    state->shards > 0 && state->port > 0 && state->server != NULL &&
                    state->form != FORM_AUTO && state->node_count > 0 &&
                    state->port + (int64_t)state->node_count - 1 <= LOCAL_PORT_MAX;
+    if (state->plain_port == 0) state->plain_port = state->port + LOCAL_PLAIN_OFFSET;
     if (!is_good) local_state_fini(state);
     for (size_t i = 0; i < state->node_count; i++) state->nodes[i].port = (int)state->port + (int)i;
     return is_good;
@@ -190,7 +227,21 @@ static void print_node(const struct local_node *node, const char *directory, str
     append_integer(into, node->process.pid > 0 ? "'pid': @, " : "'pid': null, ", node->process.pid);
     append_integer(into, "'start_time': @, ", node->process.start_time);
     append_with(into, "'paused': @, ", node->is_paused ? "true" : "false");
+    if (node->is_isolated) append_with(into, "'isolated': @, ", "true");
     append_with(into, "'stays_down': @}", node->stays_down ? "true" : "false");
+}
+
+static void print_mapping(const struct mapping *mapping, struct buffer *into)
+{
+    append_with(into, "  'announce': {'host': '@', ", mapping->host);
+    append_with(into, "'proxy': @, 'ports': [", mapping->is_for_proxy ? "true" : "false");
+    const char *separator = "";
+    for (int inner = 1; inner <= UINT16_MAX && mapping->ports != NULL; inner++) {
+        if (mapping->ports[inner] == 0) continue;
+        buffer_printf(into, "%s\"%d=%d\"", separator, inner, mapping->ports[inner]);
+        separator = ", ";
+    }
+    buffer_append_text(into, "]},\n");
 }
 
 void local_state_print(const struct local_state *state, const char *directory, struct buffer *into)
@@ -199,6 +250,9 @@ void local_state_print(const struct local_state *state, const char *directory, s
     append_integer(into, "  'replicas': @,\n", state->replicas);
     append_integer(into, "  'port': @,\n", state->port);
     append_integer(into, "  'http_port': @,\n", state->http_port);
+    if (local_state_has_plain_port(state))
+        append_integer(into, "  'plain_port': @,\n", state->plain_port);
+    if (state->mapping.host != NULL) print_mapping(&state->mapping, into);
     append_integer(into, "  'boot_id': @,\n", state->boot_id);
     append_integer(into, "  'supervisor_pid': @,\n", state->supervisor.pid);
     append_integer(into, "  'supervisor_start_time': @,\n", state->supervisor.start_time);

@@ -3,11 +3,12 @@
 #define EIR_TOOLS_LOCAL_STATE_H
 
 #include "os/program.h"
+#include "tools/local/mapping.h"
 #include "tools/local/words.h"
 
 #define LOCAL_STATE_SIZE_MAX (16 * MIB)
 /* From a node's port to its others. */
-#define LOCAL_PLAIN_OFFSET    100 /* primary-port or proxy-port: a node has at most one */
+#define LOCAL_PLAIN_OFFSET    100 /* primary-port or proxy-port, unless it is named */
 #define LOCAL_SENTINEL_OFFSET 200
 #define LOCAL_BUS_OFFSET      10000
 #define LOCAL_PORT_MAX        (UINT16_MAX - LOCAL_BUS_OFFSET)
@@ -18,19 +19,22 @@ struct local_node {
     int index;
     int port;
     struct program process;
-    bool is_paused;  /* by `pause` */
+    bool is_paused; /* by `pause` */
+    bool is_isolated;
     bool stays_down; /* `kill` or `stop` ended it, so a supervisor does not restart it */
 };
 
 struct local_state {
     int64_t shards, replicas;
-    int64_t port;      /* of node 0; the others follow */
-    int64_t http_port; /* likewise; 0: none */
-    int64_t boot_id;   /* of the boot that the start times count from; 0: not known */
-    char *server;      /* owned */
-    char *first_node;  /* owned: the directory of node 0 when the file was written; may be NULL */
+    int64_t port;       /* of node 0; the others follow */
+    int64_t http_port;  /* likewise; 0: none */
+    int64_t plain_port; /* likewise: primary-port or proxy-port, if the nodes have one */
+    int64_t boot_id;    /* of the boot that the start times count from; 0: not known */
+    char *server;       /* owned */
+    char *first_node;   /* owned: the directory of node 0 when the file was written; may be NULL */
     enum local_form form;
     struct words options; /* NAME=VALUE */
+    struct mapping mapping;
     bool is_standalone;
     bool has_proxy;
     bool has_tls;
@@ -40,7 +44,7 @@ struct local_state {
     size_t node_count;
 };
 
-/* Can clients that know no cluster connect, at LOCAL_PLAIN_OFFSET? */
+/* Can clients that know no cluster connect, at `plain_port`? */
 static inline bool local_state_has_plain_port(const struct local_state *state)
 {
     return state->is_standalone || state->has_proxy;
@@ -48,6 +52,7 @@ static inline bool local_state_has_plain_port(const struct local_state *state)
 
 /* FORM_COUNT for an unknown name. */
 enum local_form local_form_find(struct bytes name);
+bool local_state_has_isolated(const struct local_state *state);
 void local_state_fini(struct local_state *state);
 /* Pointers to nodes become invalid. */
 void local_state_add_node(struct local_state *state);

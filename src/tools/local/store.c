@@ -12,8 +12,9 @@
 #include "os/process.h"
 #include "os/terminal.h"
 
-#define STATE_NAME    "cluster.json"
-#define LOG_BYTES_MAX (256 * MIB)
+#define STATE_NAME     "cluster.json"
+#define LOG_BYTES_MAX  (256 * MIB)
+#define NODES_CONF_MAX (16 * MIB)
 
 char *store_absolute(const char *path)
 {
@@ -218,4 +219,41 @@ void store_read_log(const struct local *local, int index, int64_t lines, struct 
     if (text.size > 0) buffer_append(into, bytes_from(buffer_bytes(&text), start));
     buffer_fini(&text);
     file_close(file);
+}
+
+void store_read_id(const struct local *local, int index, char id[MEMBER_ID_SIZE + 1])
+{
+    struct file *file = NULL;
+    struct buffer text = { 0 };
+    char *path = word_format("%s/node-%d/nodes.conf", local->directory, index);
+    id[0] = '\0';
+    if (!os_disk_open_regular(path, &file)) {
+        (void)read_end(file, NODES_CONF_MAX, &text);
+        file_close(file);
+    }
+    /* A line begins with the id, the address and the flags. */
+    for (struct bytes rest = buffer_bytes(&text), line, first, flags;
+         bytes_next_part(&rest, '\n', &line);)
+        if (bytes_next_part(&line, ' ', &first) && bytes_next_part(&line, ' ', &flags) &&
+            bytes_next_part(&line, ' ', &flags) && bytes_starts_with(flags, BYTES("myself")))
+            (void)bytes_to_text(first, id, MEMBER_ID_SIZE + 1);
+    buffer_fini(&text);
+    memory_free(path);
+}
+
+bool store_prepare_config(struct local *local, const char *path, bool *has_content)
+{
+    struct file *file = NULL;
+    uint64_t size = 0;
+    enum err err = os_disk_open_regular(path, &file);
+    if (!err) {
+        err = file_size(file, &size);
+        file_close(file);
+    } else if (err == ERR_NOT_FOUND) {
+        struct disk *disk = os_disk_create();
+        err = disk_replace_private(disk, path, BYTES_EMPTY);
+        os_disk_destroy(disk);
+    }
+    *has_content = size > 0;
+    return !err || local_fail(local, "cannot use %s: %s", path, err_text(err));
 }

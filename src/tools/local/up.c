@@ -22,7 +22,7 @@ static char *find_server(const char *given)
         char *slash = strrchr(own, '/');
         if (slash == NULL || (level == 1 && strcmp(slash, "/tools") != 0)) break;
         *slash = '\0';
-        found = program_find("eir-server", own);
+        found = program_find("eir-server", own[0] != '\0' ? own : "/.");
     }
     if (found == NULL) found = program_find(given != NULL ? given : "eir-server", getenv("PATH"));
     char *server = found != NULL ? store_absolute(found) : NULL;
@@ -57,7 +57,8 @@ static bool choose_server(struct local *local, struct local_state *plan)
 
 static int64_t count_possible_nodes(const struct local_state *state)
 {
-    return MIN(LOCAL_PORT_MAX - state->port, UINT16_MAX - state->http_port) + 1;
+    int64_t highest_other = MAX(state->http_port, state->plain_port);
+    return MIN(LOCAL_PORT_MAX - state->port, UINT16_MAX - highest_other) + 1;
 }
 
 /* All that can be refused before anything is changed. */
@@ -80,11 +81,24 @@ static bool make_plan(struct local *local, size_t count, struct local_state *pla
     if (nodes_count_running(local) > 0 || program_state(local->state.supervisor) != PROGRAM_ENDED)
         return local_fail(local, "a cluster runs already in %s; `%s down` stops it",
                           local->directory, local->command);
+    char *fault = options->host != NULL ? mapping_read_host(&plan->mapping, options->host) : NULL;
+    if (fault != NULL) {
+        local_fail(local, "%s", fault);
+        memory_free(fault);
+        return false;
+    }
+    if (plan->port == 0 && !ports_choose(local, plan, count)) return false;
+    plan->plain_port =
+        options->proxy_port != 0 ? options->proxy_port : plan->port + LOCAL_PLAIN_OFFSET;
     if ((int64_t)count > count_possible_nodes(plan))
-        return local_fail(local, "%zu nodes do not fit: the last port is %d, for HTTP %d", count,
-                          LOCAL_PORT_MAX, UINT16_MAX);
-    int taken = nodes_await_ports(plan, 0, count);
-    if (taken != 0) return local_fail(local, "port %d is in use; choose others with --port", taken);
+        return local_fail(local,
+                          "%zu nodes do not fit: the last port is %d, for HTTP and the proxy %d",
+                          count, LOCAL_PORT_MAX, UINT16_MAX);
+    int taken = ports_await(plan, 0, count);
+    if (taken != 0)
+        return local_fail(
+            local, "port %d is in use; choose others with --port, or free ones with --port 0",
+            taken);
     return choose_server(local, plan);
 }
 
@@ -110,8 +124,10 @@ static bool create(struct local *local)
 static bool start_all(struct local *local, const struct step *step, struct node_range range)
 {
     if (!ask_prepare(local)) return false;
-    for (struct local_node *node = range.first; node != range.end; node++)
+    for (struct local_node *node = range.first; node != range.end; node++) {
         if (terminal_is_interrupted() || !nodes_start(local, node)) return false;
+        local_note_change(local, node);
+    }
     return nodes_await(local, step, range, ask_answers, "start");
 }
 
@@ -124,6 +140,7 @@ static bool bring_up(struct local *local)
         plural((size_t)state->shards), (long long)state->replicas, plural((size_t)state->replicas),
         (long long)state->port, state->nodes[state->node_count - 1].port);
     if (!start_all(local, &step, local_nodes_from(local, 0))) return false;
+    ports_release(local);
     step_end(local, &step, "all answer");
     if (!form_cluster(local)) return false;
     state->is_forming = false;
@@ -138,7 +155,7 @@ char *local_connect_line(const struct local *local)
     bool is_plain = local_state_has_plain_port(state);
     if (!is_plain) words_add(&words, "-c", (char *)NULL);
     words_add(&words, "-p", (char *)NULL);
-    words_adopt(&words, word_format("%d", (int)state->port + (is_plain ? LOCAL_PLAIN_OFFSET : 0)));
+    words_adopt(&words, word_format("%d", (int)(is_plain ? state->plain_port : state->port)));
     certificates_add_cli_options(local, &words);
     char *line = words_quote(&words);
     words_fini(&words);
@@ -169,26 +186,31 @@ bool local_up(struct local *local)
     }
     store_unlock(local);
     if (state->is_standalone) {
-        say_ports(local, "primary-port", state->port + LOCAL_PLAIN_OFFSET);
+        say_ports(local, "primary-port", state->plain_port);
         say_ports(local, "sentinel-port", state->port + LOCAL_SENTINEL_OFFSET);
     }
     if (state->has_proxy) {
-        say_ports(local, "proxy-port", state->port + LOCAL_PLAIN_OFFSET);
-        local_say(local, "Address for any client: %s://" LOCAL_HOST ":%d\n",
-                  state->has_tls ? "rediss" : "redis", (int)state->port + LOCAL_PLAIN_OFFSET);
+        say_ports(local, "proxy-port", state->plain_port);
+        char *address = mapping_address(&state->mapping, state->plain_port);
+        local_say(local, "Address for any client: %s://%s\n", state->has_tls ? "rediss" : "redis",
+                  address);
+        memory_free(address);
     }
     if (state->http_port != 0) say_ports(local, "http-port", state->http_port);
     char *line = local_connect_line(local);
     local_say(local, "Connect with: %s\n", line);
     memory_free(line);
-    return !local->options.is_foreground || local_supervise(local);
+    if (!local->options.is_foreground) return true;
+    if (local->options.is_json) status_print_result(local, true);
+    /* Testcontainers' modules for Redis and Valkey wait for these words of a server's log. */
+    local_say(local, "* Ready to accept connections\n");
+    return local_supervise(local);
 }
 
 static const struct local_node *find_member(const struct local *local)
 {
     for (size_t i = 0; i < local->state.node_count; i++)
-        if (program_state(local->state.nodes[i].process) == PROGRAM_RUNNING)
-            return &local->state.nodes[i];
+        if (local_is_present(&local->state.nodes[i])) return &local->state.nodes[i];
     return NULL;
 }
 
@@ -210,8 +232,11 @@ bool local_add(struct local *local)
     if (!number_parse(bytes_text(local->options.argument), &count) || count < 1 || count > most)
         return local_fail(local, "the number of nodes must be from 1 to %lld", (long long)most);
     if (find_member(local) == NULL)
-        return local_fail(local, "no node runs; `%s start all` starts them", local->command);
-    int taken = nodes_await_ports(state, first, (size_t)count);
+        return local_fail(local, "no node runs%s; `%s start all` starts them",
+                          local_state_has_isolated(state) ? " that is not isolated" : "",
+                          local->command);
+    if (!announce_check_ports(local, first, (size_t)count)) return false;
+    int taken = ports_await(state, first, (size_t)count);
     if (taken != 0) return local_fail(local, "port %d is in use", taken);
     int port = (int)state->port + (int)first;
     struct step step = step_begin("Adding %d node%s on ports %d-%d", (int)count,
@@ -221,6 +246,7 @@ bool local_add(struct local *local)
         return false;
     struct node_range added = local_nodes_from(local, first);
     if (!start_all(local, &step, added)) return false;
+    if (local_state_has_isolated(state) && !isolation_tell_all(local)) return false;
     store_unlock(local);
     const struct local_node *member = find_member(local);
     /* Node 0 is the only seed. */

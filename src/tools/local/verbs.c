@@ -5,6 +5,7 @@
 #include "os/clock.h"
 #include "os/process.h"
 #include <ctype.h>
+#include <stdio.h>
 
 #define STOP_GRACE_MS   10000
 #define KILL_TIMEOUT_MS 10000
@@ -16,6 +17,21 @@ static void await_pause(struct node_range range)
     for (const struct local_node *node = range.first; node != range.end; node++)
         while (program_state(node->process) == PROGRAM_RUNNING && clock_now_ms() < deadline_ms)
             process_wait(1000);
+}
+
+/* A process goes on only when it next gets the CPU. It has missed what other verbs have told the
+ * nodes meanwhile. */
+static bool catch_up(struct local *local, const struct local_node *node)
+{
+    time_ms deadline_ms = clock_now_ms() + KILL_TIMEOUT_MS;
+    while (program_state(node->process) == PROGRAM_STOPPED && clock_now_ms() < deadline_ms)
+        process_wait(1000);
+    struct words pairs = { 0 };
+    arguments_add_addresses(&local->state, node, &pairs);
+    bool is_good =
+        ask_prepare(local) && isolation_tell(local, node) && nodes_configure(local, node, &pairs);
+    words_fini(&pairs);
+    return is_good;
 }
 
 static bool send_signal(struct local *local, const char *name, bool is_pause)
@@ -30,6 +46,8 @@ static bool send_signal(struct local *local, const char *name, bool is_pause)
             continue;
         }
         if (!nodes_signal(local, node, name)) return false;
+        if (strcmp(name, "CONT") == 0 && !catch_up(local, node)) return false;
+        local_note_change(local, node);
         if (is_job_control) node->is_paused = is_pause;
         node->stays_down |= !is_job_control;
         local_say(local, "SIG%s sent to node %d (port %d, process %lld)\n", name, node->index,
@@ -67,36 +85,39 @@ static bool stop_nodes(struct local *local, struct node_range range)
         if (!store_save(local) ||
             !nodes_end(local, (struct node_range){ node, node + 1 }, STOP_GRACE_MS))
             return false;
+        local_note_change(local, node);
         local_say(local, "node %d (port %d) has ended\n", node->index, node->port);
+    }
+    return true;
+}
+
+bool verbs_launch(struct local *local, struct node_range range)
+{
+    for (struct local_node *node = range.first; node != range.end; node++) {
+        if (!node->is_paused && program_state(node->process) == PROGRAM_RUNNING) continue;
+        local_note_change(local, node);
+        node->is_paused = false;
+        bool is_good = local_is_running(node) ? nodes_signal(local, node, "CONT") &&
+                                                    store_save(local) && catch_up(local, node)
+                                              : nodes_start(local, node);
+        if (!is_good) return false;
     }
     return true;
 }
 
 static bool start_nodes(struct local *local, struct node_range range)
 {
-    if (!ask_prepare(local)) return false;
-    int *started = memory_alloc(local->state.node_count * sizeof(int));
-    size_t count = 0;
-    for (const struct local_node *node = range.first; node != range.end; node++)
-        if (node->is_paused || program_state(node->process) != PROGRAM_RUNNING)
-            started[count++] = node->index;
-    struct step step = step_begin("Starting %zu node%s", count, plural(count));
-    bool is_good = true;
-    for (size_t i = 0; i < count && is_good; i++) {
-        struct local_node *node = &local->state.nodes[started[i]];
-        node->is_paused = false;
-        is_good = local_is_running(node) ? nodes_signal(local, node, "CONT") && store_save(local)
-                                         : nodes_start(local, node);
-    }
+    struct step step = step_begin("Starting");
+    if (!ask_prepare(local) || !verbs_launch(local, range)) return false;
     store_unlock(local);
-    for (size_t i = 0; i < count && is_good; i++) {
-        struct local_node *node = &local->state.nodes[started[i]];
-        is_good =
-            nodes_await(local, &step, (struct node_range){ node, node + 1 }, ask_answers, "start");
+    size_t count = local->changed.count;
+    (void)snprintf(step.text, sizeof(step.text), "Starting %zu node%s", count, plural(count));
+    for (size_t i = 0; i < count; i++) {
+        struct local_node *node = &local->state.nodes[local->changed.items[i]];
+        if (!nodes_await(local, &step, (struct node_range){ node, node + 1 }, ask_answers, "start"))
+            return false;
     }
-    memory_free(started);
-    if (is_good) step_end(local, &step, "all answer");
-    return is_good;
+    return wait_for_changed(local, &step);
 }
 
 bool local_stop(struct local *local)
@@ -122,12 +143,20 @@ bool local_logs(struct local *local)
 {
     struct node_range range;
     if (!nodes_find(local, local->options.argument, &range)) return false;
+    json_open(&local->result, "logs", '[');
     for (const struct local_node *node = range.first; node != range.end; node++) {
         struct buffer log = { 0 };
         store_read_log(local, node->index, local->options.lines, &log);
         local_write(local, buffer_bytes(&log));
+        if (local->options.is_json) {
+            json_open(&local->result, NULL, '{');
+            json_integer(&local->result, "node", node->index);
+            json_bytes(&local->result, "text", buffer_bytes(&log));
+            json_close(&local->result, '}');
+        }
         buffer_fini(&log);
     }
+    json_close(&local->result, ']');
     return true;
 }
 

@@ -50,16 +50,23 @@ char *words_quote(const struct words *words)
     return buffer_take(&line, &size);
 }
 
-char *word_format(const char *format, ...)
+char *word_format_list(const char *format, va_list arguments)
 {
-    va_list arguments, again;
-    va_start(arguments, format);
+    va_list again;
     va_copy(again, arguments);
     int size = vsnprintf(NULL, 0, format, arguments);
     size_t capacity = (size_t)MAX(size, 0) + 1;
     char *text = memory_alloc_zero(capacity);
     (void)vsnprintf(text, capacity, format, again);
     va_end(again);
+    return text;
+}
+
+char *word_format(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    char *text = word_format_list(format, arguments);
     va_end(arguments);
     return text;
 }

@@ -3,6 +3,7 @@
 #define EIR_TOOLS_LOCAL_WORDS_H
 
 #include "base/buffer.h"
+#include <stdarg.h>
 
 /* All zero is the empty list. */
 struct words {
@@ -18,5 +19,6 @@ void words_add(struct words *words, ...) __attribute__((sentinel));
 char *words_quote(const struct words *words);
 /* The caller owns the result. */
 char *word_format(const char *format, ...) __attribute__((format(printf, 1, 2)));
+char *word_format_list(const char *format, va_list arguments) __attribute__((format(printf, 1, 0)));
 
 #endif

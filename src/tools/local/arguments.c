@@ -1,0 +1,116 @@
+/* The options of a node: its command line, and the part of them that verbs change later. */
+#include "tools/local/internal.h"
+
+#include "base/memory.h"
+
+static void add_number(struct words *argv, const char *name, int64_t number)
+{
+    words_add(argv, name, (char *)NULL);
+    words_adopt(argv, word_format("%lld", (long long)number));
+}
+
+void arguments_add_addresses(const struct local_state *state, const struct local_node *node,
+                             struct words *pairs)
+{
+    const struct mapping *mapping = &state->mapping;
+    if (mapping->host == NULL) return;
+    enum host_kind kind = mapping_host_kind(mapping->host);
+    /* All of them, so that nothing remains of an earlier `announce`. */
+    words_add(pairs, "cluster-announce-client-ipv4", kind == HOST_IPV4 ? mapping->host : "",
+              "cluster-announce-client-ipv6", kind == HOST_IPV6 ? mapping->host : "",
+              "cluster-announce-hostname", kind == HOST_NAME ? mapping->host : "",
+              "cluster-preferred-endpoint-type", kind == HOST_NAME ? "hostname" : "ip",
+              (char *)NULL);
+    add_number(pairs,
+               state->has_tls ? "cluster-announce-client-tls-port" : "cluster-announce-client-port",
+               mapping->ports != NULL ? mapping_port(mapping, node->port) : 0);
+    int64_t proxy_port = state->plain_port + node->index;
+    if (!mapping->is_for_proxy) return;
+    words_add(pairs, "proxy-announce", (char *)NULL);
+    words_adopt(pairs, mapping_port(mapping, proxy_port) != 0 ? mapping_address(mapping, proxy_port)
+                                                              : memory_copy_text(""));
+}
+
+void arguments_add_isolation(const struct local_state *state, const struct local_node *node,
+                             struct words *pairs)
+{
+    struct buffer ports = { 0 };
+    size_t size;
+    for (size_t i = 0; i < state->node_count; i++) {
+        const struct local_node *other = &state->nodes[i];
+        if (other != node && (node->is_isolated || other->is_isolated))
+            buffer_printf(&ports, "%s%d,%d", ports.size > 0 ? "," : "", other->port,
+                          other->port + LOCAL_BUS_OFFSET);
+    }
+    words_add(pairs, "debug-unreachable-ports", (char *)NULL);
+    words_adopt(pairs, buffer_take(&ports, &size));
+}
+
+static void add_user_option(struct words *argv, const char *option)
+{
+    option += strspn(option, "-");
+    struct bytes name = bytes_of(option, strcspn(option, "="));
+    words_adopt(argv, word_format("--%.*s", (int)name.size, option));
+    struct bytes rest = bytes_text(option + name.size + (option[name.size] == '=')), value;
+    /* A password is one value, whatever it contains. */
+    char separator = bytes_is_word(name, "requirepass") ? '\0' : ' ';
+    while (bytes_next_part(&rest, separator, &value)) words_adopt(argv, bytes_copy_text(value));
+}
+
+static void add_defaults(const struct local_state *state, const struct local_node *node,
+                         struct words *argv)
+{
+    add_number(argv, "--port", node->port);
+    words_add(argv, "--bind", LOCAL_HOST, "--cluster-enabled", "yes", "--save", "",
+              "--cluster-node-timeout", "5000", "--enable-debug-command", "local", (char *)NULL);
+    if (state->form == FORM_SEEDS) {
+        words_add(argv, "--cluster-seeds", (char *)NULL);
+        words_adopt(argv, word_format(LOCAL_HOST ":%lld", (long long)state->port));
+        add_number(argv, "--cluster-shards", state->shards);
+        add_number(argv, "--cluster-replicas-per-shard", state->replicas);
+    }
+    if (state->is_standalone) {
+        words_add(argv, "--cluster-client-mode", "standalone", (char *)NULL);
+        add_number(argv, "--primary-port", state->plain_port + node->index);
+        add_number(argv, "--sentinel-port", node->port + LOCAL_SENTINEL_OFFSET);
+    }
+    if (state->has_proxy) {
+        add_number(argv, "--proxy-port", state->plain_port + node->index);
+        words_add(argv, "--proxy-split-databases", "0", "--cluster-pinned-databases", "1-15",
+                  (char *)NULL);
+    }
+    if (state->has_tls) {
+        add_number(argv, "--port", 0);
+        add_number(argv, "--tls-port", node->port);
+        words_add(argv, "--tls-cluster", "yes", "--tls-replication", "yes", (char *)NULL);
+    }
+    if (state->http_port != 0) words_add(argv, "--http-bind", LOCAL_HOST, (char *)NULL);
+}
+
+/* Of two values of an option, the server takes the later one. */
+struct words arguments_list(const struct local *local, const struct local_state *state,
+                            const struct local_node *node, const struct node_place *place)
+{
+    struct words argv = { 0 }, pairs = { 0 };
+    words_add(&argv, state->server, place->config_file, (char *)NULL);
+    /* Paths are given anew in any case, because the cluster's directory may have been copied. */
+    words_add(&argv, "--dir", place->directory, (char *)NULL);
+    if (state->has_tls)
+        certificates_add_options(local, "--tls-ca-cert-file", "--tls-cert-file", "--tls-key-file",
+                                 &argv);
+    /* CONFIG REWRITE has put these into the file, with the changes that the user wants to keep. */
+    if (!place->is_rewritten) {
+        add_defaults(state, node, &argv);
+        for (size_t i = 0; i < state->options.count; i++)
+            add_user_option(&argv, state->options.items[i]);
+    }
+    arguments_add_addresses(state, node, &pairs);
+    /* Other servers do not know that option. */
+    if (local_state_has_isolated(state)) arguments_add_isolation(state, node, &pairs);
+    for (size_t i = 0; i < pairs.count; i++)
+        words_adopt(&argv, word_format("%s%s", i % 2 == 0 ? "--" : "", pairs.items[i]));
+    words_fini(&pairs);
+    words_add(&argv, "--daemonize", "no", (char *)NULL); /* or the node would escape `down` */
+    if (state->http_port != 0) add_number(&argv, "--http-port", state->http_port + node->index);
+    return argv;
+}

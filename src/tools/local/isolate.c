@@ -1,0 +1,69 @@
+/* `isolate` and `heal`: a network partition between the nodes, which needs no privileges.
+ *
+ * Each node is told the ports that it cannot reach (debug-unreachable-ports). Clients are not
+ * affected. A node that is down or paused is told when it is started. */
+#include "tools/local/internal.h"
+
+static bool may_be_cut(struct local *local, const struct local_node *node)
+{
+    struct words request = { 0 };
+    words_add(&request, "CONFIG", "GET", "debug-unreachable-ports", (char *)NULL);
+    struct resp_value *reply = ask_words(local, node, &request);
+    bool may_be = reply == NULL || (reply->count == 2 && reply->items[1].text.size > 0);
+    resp_value_destroy(reply);
+    words_fini(&request);
+    return may_be;
+}
+
+bool isolation_tell(struct local *local, const struct local_node *node)
+{
+    struct words pairs = { 0 };
+    arguments_add_isolation(&local->state, node, &pairs);
+    /* Another server, or one without debug commands, refuses the option but has no cut to end. */
+    bool is_needless = pairs.items[1][0] == '\0' && !may_be_cut(local, node);
+    bool is_told = is_needless || nodes_configure(local, node, &pairs);
+    words_fini(&pairs);
+    return is_told;
+}
+
+bool isolation_tell_all(struct local *local)
+{
+    for (size_t i = 0; i < local->state.node_count; i++)
+        if (!isolation_tell(local, &local->state.nodes[i])) return false;
+    return true;
+}
+
+bool local_isolate(struct local *local)
+{
+    struct node_range range;
+    if (!nodes_find(local, local->options.argument, &range) || !ask_prepare(local)) return false;
+    for (struct local_node *node = range.first; node != range.end; node++) node->is_isolated = true;
+    /* It is saved last: a node must not be restarted with an option that its server refuses. */
+    if (!isolation_tell_all(local) || !store_save(local)) return false;
+    for (const struct local_node *node = range.first; node != range.end; node++) {
+        local_note_change(local, node);
+        local_say(local, "node %d (port %d) is cut off from the other nodes\n", node->index,
+                  node->port);
+    }
+    return true;
+}
+
+bool isolation_heal(struct local *local)
+{
+    struct node_range all = local_nodes_from(local, 0);
+    for (struct local_node *node = all.first; node != all.end; node++) {
+        if (node->is_isolated) local_note_change(local, node);
+        node->is_isolated = false;
+    }
+    /* All are told in any case: an `isolate` that was interrupted has recorded nothing. */
+    return isolation_tell_all(local) && store_save(local);
+}
+
+bool local_heal(struct local *local)
+{
+    if (!ask_prepare(local) || !isolation_heal(local)) return false;
+    store_unlock(local);
+    struct step step =
+        step_begin("Reconnecting %zu node%s", local->changed.count, plural(local->changed.count));
+    return wait_for_changed(local, &step);
+}

@@ -1,0 +1,33 @@
+/* Where clients reach a local cluster whose ports are published at another address. */
+#ifndef EIR_TOOLS_LOCAL_MAPPING_H
+#define EIR_TOOLS_LOCAL_MAPPING_H
+
+#include "base/buffer.h"
+
+#define LOCAL_HOST "127.0.0.1"
+
+enum host_kind { HOST_INVALID, HOST_IPV4, HOST_IPV6, HOST_NAME };
+
+/* All zero: clients use the nodes' own addresses. */
+struct mapping {
+    char *host;        /* owned; an IPv6 address has no brackets */
+    uint16_t *ports;   /* owned: the published port, by inner port. NULL: the numbers stay */
+    bool is_for_proxy; /* cluster clients use the proxy, and the nodes need not be published */
+};
+
+void mapping_fini(struct mapping *mapping);
+enum host_kind mapping_host_kind(const char *host);
+/* The functions that read return NULL, or what is wrong; the caller owns that text. */
+char *mapping_read_host(struct mapping *mapping, const char *host);
+/* "7000=32771" */
+char *mapping_read_pair(struct mapping *mapping, struct bytes pair);
+/* The output of `docker port`, with lines like "7000/tcp -> 0.0.0.0:32771". Needs the host. */
+char *mapping_read_listing(struct mapping *mapping, struct bytes text);
+/* Refuses two ports that are published as one. */
+char *mapping_check(const struct mapping *mapping);
+/* The port for clients; 0: it is not published. */
+int mapping_port(const struct mapping *mapping, int64_t inner);
+/* "host:port" of a published port; the caller owns it. */
+char *mapping_address(const struct mapping *mapping, int64_t inner);
+
+#endif

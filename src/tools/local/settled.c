@@ -1,0 +1,255 @@
+/* Whether the cluster has settled, and whether one node is in sync: what verbs wait for.
+ *
+ * Both are judged from what each node says of the others, since a client may ask any of them. A
+ * node is *present* if it runs and is not isolated. Nothing here is printed. */
+#include "tools/local/internal.h"
+
+#include "base/memory.h"
+#include "base/number.h"
+#include <stdarg.h>
+#include <stdio.h>
+
+/* What one node has said. */
+struct view {
+    char id[MEMBER_ID_SIZE + 1]; /* empty: not known */
+    struct members members;      /* none: it is not present, or has not answered */
+    const struct member *self;
+    struct resp_value *info; /* owned: CLUSTER INFO; may be NULL */
+};
+
+struct survey {
+    struct local *local;
+    struct view *views; /* owned; by the node's index */
+    struct obstacle *obstacle;
+};
+
+static bool __attribute__((format(printf, 3, 4)))
+found(struct survey *survey, enum obstacle_kind kind, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    survey->obstacle->kind = kind;
+    (void)vsnprintf(survey->obstacle->text, sizeof(survey->obstacle->text), format, arguments);
+    va_end(arguments);
+    return false;
+}
+
+static void survey_init(struct survey *survey, struct local *local, struct obstacle *obstacle)
+{
+    *obstacle = (struct obstacle){ .kind = OBSTACLE_NONE };
+    *survey = (struct survey){ .local = local, .obstacle = obstacle };
+    survey->views = memory_alloc_zero(local->state.node_count * sizeof(struct view));
+    for (size_t i = 0; i < local->state.node_count; i++) {
+        const struct local_node *node = &local->state.nodes[i];
+        struct view *view = &survey->views[i];
+        if (local_is_present(node) && ask_members(local, node, &view->members)) {
+            view->self = members_find_myself(&view->members);
+            view->info = ask_node(local, node, "CLUSTER INFO");
+            memcpy(view->id, view->self->id, sizeof(view->id));
+        } else {
+            store_read_id(local, node->index, view->id);
+        }
+    }
+}
+
+static void survey_fini(struct survey *survey)
+{
+    for (size_t i = 0; i < survey->local->state.node_count; i++) {
+        members_fini(&survey->views[i].members);
+        resp_value_destroy(survey->views[i].info);
+    }
+    memory_free(survey->views);
+}
+
+/* -1 if there is no such field, as with Valkey. */
+static int64_t number_in(const struct view *view, const char *field)
+{
+    struct bytes rest = view->info != NULL ? view->info->text : BYTES_EMPTY, line, name;
+    int64_t number;
+    while (bytes_next_part(&rest, '\n', &line))
+        if (bytes_next_part(&line, ':', &name) && bytes_equal(name, bytes_text(field)))
+            return number_parse(bytes_trim(line), &number) ? number : -1;
+    return -1;
+}
+
+static bool has_slots(const struct member *member)
+{
+    struct slot_range range;
+    return slot_set_find_range(&member->slots, 0, &range);
+}
+
+static int index_of(const struct survey *survey, const char *id)
+{
+    for (size_t i = 0; i < survey->local->state.node_count && id[0] != '\0'; i++)
+        if (strcmp(survey->views[i].id, id) == 0) return (int)i;
+    return -1;
+}
+
+/* `--cluster del-node` or CLUSTER RESET has taken it out of the cluster. */
+static bool is_outside(const struct survey *survey, int index)
+{
+    const struct view *view = &survey->views[index];
+    if (view->members.count != 1 || has_slots(view->self)) return false;
+    bool has_cluster = false;
+    for (size_t i = 0; i < survey->local->state.node_count; i++) {
+        const struct members *members = &survey->views[i].members;
+        if ((int)i != index && ask_find_member(members, view->id) != NULL) return false;
+        has_cluster |= members->count > 1;
+    }
+    return has_cluster;
+}
+
+static bool is_seen_by_all(struct survey *survey, int index)
+{
+    const struct member *self = survey->views[index].self;
+    for (int i = 0; i < (int)survey->local->state.node_count; i++) {
+        const struct view *view = &survey->views[i];
+        if (i == index || view->self == NULL || is_outside(survey, i)) continue;
+        const struct member *seen = ask_find_member(&view->members, self->id);
+        const struct member *back = ask_find_member(&survey->views[index].members, view->id);
+        if (seen == NULL || !seen->is_heard || back == NULL || !back->is_heard)
+            return found(survey, OBSTACLE_OTHER, "the nodes %d and %d do not hear each other yet",
+                         index, i);
+        if (strcmp(seen->primary_id, self->primary_id) != 0 ||
+            memcmp(&seen->slots, &self->slots, sizeof(self->slots)) != 0)
+            return found(survey, OBSTACLE_OTHER,
+                         "node %d does not know the role and the slots of node %d", i, index);
+    }
+    return true;
+}
+
+static bool follows_primary(struct survey *survey, int index)
+{
+    struct local *local = survey->local;
+    int primary = index_of(survey, survey->views[index].self->primary_id);
+    if (primary >= 0 && survey->views[primary].self == NULL)
+        return found(survey, OBSTACLE_OTHER, "node %d is a replica of node %d, which is missing",
+                     index, primary);
+    /* The primary is asked first: under a load of writes the two offsets are never equal. */
+    int64_t wanted = primary >= 0 ? ask_role(local, &local->state.nodes[primary]).offset : 0;
+    struct role_reply role = ask_role(local, &local->state.nodes[index]);
+    if (strcmp(role.link, "connected") == 0 && role.offset >= wanted) return true;
+    bool is_copying = strcmp(role.link, "sync") == 0 || strcmp(role.link, "connected") == 0;
+    return found(survey, is_copying ? OBSTACLE_DATA : OBSTACLE_OTHER,
+                 "node %d is not in sync with its primary", index);
+}
+
+/* Of a shard whose replicas have its data: could each of them take over? */
+static bool has_successors(struct survey *survey, int primary)
+{
+    const struct view *view = &survey->views[primary];
+    int64_t count = 0;
+    for (size_t i = 0; i < survey->local->state.node_count; i++) {
+        const struct member *other = survey->views[i].self;
+        count += other != NULL && strcmp(other->primary_id, view->id) == 0;
+    }
+    int64_t successors = number_in(view, "eir_successors");
+    bool is_set_short =
+        number_in(view, "eir_sync_copies") > 0 && number_in(view, "eir_in_sync_copies") <= count;
+    if (!has_slots(view->self) || ((successors < 0 || successors >= count) && !is_set_short))
+        return true;
+    return found(survey, OBSTACLE_SUCCESSOR, "a replica of node %d cannot take over", primary);
+}
+
+/* Is there a shard of which no node is present? No failover can help then. */
+static bool lacks_shard(const struct survey *survey, const struct members *members)
+{
+    for (size_t i = 0; i < members->count; i++) {
+        const struct member *primary = &members->items[i];
+        bool is_lacking = has_slots(primary) && index_of(survey, primary->id) >= 0;
+        for (size_t j = 0; j < survey->local->state.node_count && is_lacking; j++) {
+            const struct member *self = survey->views[j].self;
+            is_lacking = self == NULL || (strcmp(self->id, primary->id) != 0 &&
+                                          strcmp(self->primary_id, primary->id) != 0);
+        }
+        if (is_lacking) return true;
+    }
+    return false;
+}
+
+static bool serves(struct survey *survey, int index)
+{
+    struct local *local = survey->local;
+    const struct view *view = &survey->views[index];
+    if (view->self == NULL) return found(survey, OBSTACLE_DATA, "node %d does not answer", index);
+    if (!ask_answers(local, &local->state.nodes[index]))
+        return found(survey, OBSTACLE_DATA, "node %d is loading its data, or busy", index);
+    if (view->self->is_replica && !follows_primary(survey, index)) return false;
+    if (!ask_info_is_ok(local, view->info) || number_in(view, "eir_serves") == 0)
+        return found(survey, OBSTACLE_OTHER, "node %d does not see all slots served", index);
+    return is_seen_by_all(survey, index);
+}
+
+void settled_judge_node(struct local *local, const struct local_node *node,
+                        struct obstacle *obstacle)
+{
+    struct survey survey;
+    survey_init(&survey, local, obstacle);
+    const struct member *self = survey.views[node->index].self;
+    if (serves(&survey, node->index)) {
+        int primary = self->is_replica ? index_of(&survey, self->primary_id) : node->index;
+        if (primary >= 0) (void)has_successors(&survey, primary);
+    }
+    if (obstacle->kind == OBSTACLE_OTHER &&
+        lacks_shard(&survey, &survey.views[node->index].members))
+        obstacle->kind = OBSTACLE_SHARD;
+    survey_fini(&survey);
+}
+
+/* No present node sends clients to this one any more. */
+static bool is_given_up(struct survey *survey, const struct local_node *node)
+{
+    struct local *local = survey->local;
+    if (!local_is_running(node) && !node->stays_down &&
+        program_state(local->state.supervisor) != PROGRAM_ENDED)
+        return found(survey, OBSTACLE_OTHER, "node %d is about to be restarted", node->index);
+    for (size_t i = 0; i < local->state.node_count; i++) {
+        const struct member *seen =
+            ask_find_member(&survey->views[i].members, survey->views[node->index].id);
+        if (seen != NULL && has_slots(seen))
+            return found(survey, OBSTACLE_OTHER, "no replica has taken over from node %d",
+                         node->index);
+        /* A node that has joined since knows no address of it, and names it to no client. */
+        if (seen != NULL && seen->is_reachable && !seen->is_failed)
+            return found(survey, OBSTACLE_OTHER, "node %zu has not marked node %d as failed", i,
+                         node->index);
+    }
+    return true;
+}
+
+static bool moves_nothing(struct survey *survey, int index)
+{
+    const struct view *view = &survey->views[index];
+    bool is_moving = view->self->open_count > 0 || number_in(view, "eir_slots_to_move") > 0 ||
+                     strstr(view->info->text.data, "eir_shape_state:changing") != NULL;
+    return !is_moving ||
+           found(survey, OBSTACLE_OTHER, "node %d sees slots or replicas being moved", index);
+}
+
+static bool has_settled(struct survey *survey)
+{
+    const struct local_state *state = &survey->local->state;
+    size_t present = 0;
+    for (size_t i = 0; i < state->node_count; i++) {
+        present += local_is_present(&state->nodes[i]);
+        if (!local_is_present(&state->nodes[i]) && !is_given_up(survey, &state->nodes[i]))
+            return false;
+    }
+    if (present == 0)
+        return found(survey, OBSTACLE_OTHER, "every node is down, paused or isolated");
+    for (int i = 0; i < (int)state->node_count; i++) {
+        if (!local_is_present(&state->nodes[i]) || is_outside(survey, i)) continue;
+        if (!serves(survey, i) || !moves_nothing(survey, i)) return false;
+    }
+    for (int i = 0; i < (int)state->node_count; i++)
+        if (survey->views[i].self != NULL && !has_successors(survey, i)) return false;
+    return true;
+}
+
+void settled_judge(struct local *local, struct obstacle *obstacle)
+{
+    struct survey survey;
+    survey_init(&survey, local, obstacle);
+    (void)has_settled(&survey);
+    survey_fini(&survey);
+}

@@ -1,0 +1,144 @@
+/* Waiting for the cluster: until it has formed, until it has settled, and until a node is in sync.
+ */
+#include "tools/local/internal.h"
+
+#include "os/clock.h"
+#include "os/terminal.h"
+
+/* From the start of a container until `up` has written cluster.json. */
+#define APPEARANCE_MS 5000
+/* A replica is counted as a successor within a few messages, unless an option forbids it to take
+ * over; then no wait helps. */
+#define SUCCESSOR_MS 3000
+/* While other nodes are missing, `start` waits this long for anything but a copy of the data: a
+ * failover after silence takes 2 s, or with another server the node timeout of 5 s and an
+ * election. */
+#define WITHOUT_OTHERS_MS 8000
+
+static bool is_being_made(const struct local_state *state)
+{
+    return state->is_forming && program_state(state->supervisor) != PROGRAM_ENDED;
+}
+
+/* After the restart of a container, its directory still has the cluster of the last run. */
+static bool may_be_replaced(const struct local *local)
+{
+    const struct local_state *state = &local->state;
+    return state->node_count == 0 ||
+           (nodes_count_running(local) == 0 && program_state(state->supervisor) == PROGRAM_ENDED);
+}
+
+bool wait_for_formation(struct local *local)
+{
+    time_ms start_ms = clock_now_ms();
+    /* `up` holds the lock until the cluster has formed. */
+    while (store_lock(local) && store_load(local)) {
+        time_ms waited_ms = clock_now_ms() - start_ms;
+        bool is_awaited =
+            is_being_made(&local->state) || (may_be_replaced(local) && waited_ms < APPEARANCE_MS);
+        if (!is_awaited || waited_ms >= local->options.timeout_ms) return true;
+        store_unlock(local);
+        terminal_pause(LOCAL_POLL_US);
+    }
+    return false;
+}
+
+/* How long the obstacle has been of its kind. */
+struct watch {
+    struct obstacle obstacle;
+    enum obstacle_kind last_kind;
+    time_ms since_ms;
+};
+
+static time_ms watch_note(struct watch *watch)
+{
+    if (watch->since_ms == 0 || watch->obstacle.kind != watch->last_kind)
+        watch->since_ms = clock_now_ms();
+    watch->last_kind = watch->obstacle.kind;
+    return clock_now_ms() - watch->since_ms;
+}
+
+static bool is_over(struct watch *watch)
+{
+    time_ms lasted_ms = watch_note(watch);
+    return watch->obstacle.kind == OBSTACLE_NONE ||
+           (watch->obstacle.kind == OBSTACLE_SUCCESSOR && lasted_ms >= SUCCESSOR_MS);
+}
+
+static bool may_go_on(struct local *local, const struct step *step, const struct watch *watch,
+                      const char *what)
+{
+    if (clock_now_ms() - step->start_ms >= local->options.timeout_ms)
+        return local_fail(local, "%s after %g s: %s; see `%s status`", what,
+                          (double)local->options.timeout_ms / 1000, watch->obstacle.text,
+                          local->command);
+    step_show_text(local, step, watch->obstacle.text);
+    terminal_pause(LOCAL_POLL_US);
+    return !terminal_is_interrupted();
+}
+
+bool wait_until_settled(struct local *local, const struct step *step)
+{
+    for (struct watch watch = { 0 };;) {
+        /* Other runs of the tool may start and end nodes meanwhile. */
+        if (!store_load(local)) return false;
+        if (local->state.node_count == 0) return local_fail(local, "the cluster has been removed");
+        settled_judge(local, &watch.obstacle);
+        if (is_over(&watch)) return true;
+        if (!may_go_on(local, step, &watch, "the cluster has not settled")) return false;
+    }
+}
+
+/* `start 0; start 1; start 2` must work after all were down, although the first cannot serve. */
+static bool needs_others(const struct local *local, const struct local_node *node,
+                         struct watch *watch)
+{
+    size_t present = 0, count = local->state.node_count;
+    for (size_t i = 0; i < count; i++) present += local_is_present(&local->state.nodes[i]);
+    if (!local_is_present(node)) return true;
+    if (present == count) return false;
+    if (watch->obstacle.kind != OBSTACLE_OTHER) return watch->obstacle.kind == OBSTACLE_SHARD;
+    return 2 * present <= count || watch_note(watch) >= WITHOUT_OTHERS_MS;
+}
+
+static bool wait_until_in_sync(struct local *local, const struct step *step, int index,
+                               bool *is_in_sync)
+{
+    for (struct watch watch = { 0 };;) {
+        if (!store_load(local)) return false;
+        if ((size_t)index >= local->state.node_count)
+            return local_fail(local, "the cluster has been removed");
+        struct local_node *node = &local->state.nodes[index];
+        if (!nodes_check_running(local, (struct node_range){ node, node + 1 })) return false;
+        settled_judge_node(local, node, &watch.obstacle);
+        *is_in_sync = is_over(&watch);
+        if (*is_in_sync || needs_others(local, node, &watch)) return true;
+        if (!may_go_on(local, step, &watch, "a node is not in sync")) return false;
+    }
+}
+
+bool wait_for_changed(struct local *local, const struct step *step)
+{
+    bool are_in_sync = true;
+    for (size_t i = 0; i < local->changed.count; i++) {
+        bool is_in_sync = false;
+        if (!wait_until_in_sync(local, step, (int)local->changed.items[i], &is_in_sync))
+            return false;
+        are_in_sync &= is_in_sync;
+    }
+    json_boolean(&local->result, "in_sync", are_in_sync);
+    step_end(local, step,
+             are_in_sync ? "all answer, and are in sync"
+                         : "all answer, but cannot get in sync while nodes are missing");
+    return true;
+}
+
+bool local_wait(struct local *local)
+{
+    struct step step = step_begin("Waiting for the cluster");
+    if (!wait_for_formation(local) || !local_has_nodes(local)) return false;
+    store_unlock(local);
+    if (!ask_prepare(local) || !wait_until_settled(local, &step)) return false;
+    step_end(local, &step, "it has settled");
+    return true;
+}

@@ -1,0 +1,260 @@
+"""eir-cli --cluster local as a test suite uses it: each verb returns when its effect holds, so
+nothing here waits for the cluster in any other way."""
+import concurrent.futures
+import json
+import os
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+import eirtest
+from environments import may_unshare
+from resp_client import ClusterClient, key_slot
+
+ONE_SHARD = ("--shards", "1", "--replicas", "2")
+KEYS = ["key:%d" % number for number in range(300)]
+
+
+def call(node, *words):
+    with eirtest.Client(node["port"]) as client:
+        return client.call(*words)
+
+
+def owner(nodes, key):
+    ranges = [(node, [int(end) for end in part.split("-")]) for node in nodes
+              if node["is_primary"] and not node["is_isolated"] for part in node["slots"].split()]
+    return next(node for node, ends in ranges if ends[0] <= key_slot(key) <= ends[-1])
+
+
+class Local(unittest.TestCase):
+    def setUp(self):
+        self.place = self.enterContext(tempfile.TemporaryDirectory(prefix="eirtest-local-"))
+
+    def local(self, *words, directory="cluster", fails=False, given=""):
+        command = [os.path.abspath(eirtest.eir_cli()), "--cluster", "local", "--json", "--dir",
+                   directory, *map(str, words)]
+        done = subprocess.run(command, cwd=self.place, input=given, capture_output=True, text=True,
+                              timeout=200, check=False)
+        self.assertEqual(done.returncode, int(fails), done.stdout + done.stderr)
+        said = json.loads(done.stdout)
+        if words[0] != "status":
+            self.assertEqual(said["ok"], not fails)
+        return said["error"] if fails else said
+
+    def up(self, *words, directory="cluster", port=None):
+        self.addCleanup(self.local, "down", directory=directory)
+        # The harness keeps its own ports from the tests that run beside this one.
+        return self.local("up", "--port", eirtest.free_ports(8) if port is None else port, "--server",
+                          os.path.abspath(eirtest.eir_server()), *words,
+                          directory=directory)["nodes"]
+
+    def fill(self, nodes):
+        with ClusterClient([nodes[0]["port"]]) as client:
+            for key in KEYS:
+                client.call("SET", key, key)
+
+    def count_keys(self, nodes, role="is_primary"):
+        return sum(call(node, "DBSIZE") for node in nodes if node[role])
+
+
+class Verbs(Local):
+    def test_fifty_rounds_of_kill_and_start_lose_no_key(self):
+        nodes = self.up()
+        self.fill(nodes)
+        for number in range(50):
+            victim = owner(nodes, "a")
+            self.assertEqual(self.local("kill", victim["port"])["changed"][0]["id"], victim["id"])
+            if number % 2 == 0:
+                self.assertNotEqual(owner(self.local("wait")["nodes"], "a")["id"], victim["id"])
+            started = self.local("start", "all")
+            nodes = started["nodes"]
+            self.assertTrue(started["in_sync"])
+            self.assertEqual([self.count_keys(nodes), self.count_keys(nodes, "is_replica")],
+                             [len(KEYS)] * 2, "round %d" % number)
+
+    def test_start_does_not_wait_for_what_needs_other_nodes(self):
+        self.fill(self.up("--option", "appendonly=yes"))
+        self.local("stop", "all")
+        self.assertIn("every node is down", self.local("wait", "--timeout", "0.1", fails=True))
+        results = [self.local("start", number) for number in range(6)]
+        self.assertEqual([results[0]["in_sync"], results[-1]["in_sync"]], [False, True])
+        self.assertEqual(self.count_keys(self.local("wait")["nodes"]), len(KEYS))
+
+    def test_wait_names_what_is_missing(self):
+        self.up("--replicas", "0")
+        self.local("kill", 1)
+        self.assertIn("no replica has taken over from node 1",
+                      self.local("wait", "--timeout", "0.5", fails=True))
+
+    def test_reset_brings_all_nodes_back_empty(self):
+        nodes = self.up("--option", "appendonly=yes")
+        self.fill(nodes)
+        primary = owner(nodes, "a")
+        call(primary, "FUNCTION", "LOAD",
+             "#!lua name=mine\nredis.register_function('f', function() return 1 end)")
+        script = call(primary, "SCRIPT", "LOAD", "return 1")
+        self.local("kill", owner(nodes, "b")["port"])
+        self.local("pause", "replica:0")
+        self.local("isolate", owner(nodes, "c")["port"])
+        reset = self.local("reset")["nodes"]
+        self.assertEqual([node["id"] for node in reset], [node["id"] for node in nodes])
+        for node in reset:
+            self.assertEqual([call(node, "DBSIZE"), call(node, "FUNCTION", "LIST"),
+                              call(node, "SCRIPT", "EXISTS", script)], [0, [], [0]])
+        self.assertEqual(call(owner(reset, "a"), "SET", "a", 1), "OK")
+
+    def test_every_verb_prints_json(self):
+        nodes = self.up(*ONE_SHARD)
+        primary = owner(nodes, "a")
+        self.assertEqual([node["id"] for node in nodes],
+                         [call(node, "CLUSTER", "MYID").decode() for node in nodes])
+        self.assertEqual([node["primary_id"] for node in nodes if node["is_replica"]],
+                         [primary["id"]] * 2)
+        self.assertEqual(self.local("status")[0]["address"], "127.0.0.1:%d" % nodes[0]["port"])
+        for words, changed in ((("pause", 1), 1), (("start", 1), 1), (("stop", 2), 2),
+                               (("restart", 2), 2), (("add", 1), 3)):
+            self.assertEqual([node["node"] for node in self.local(*words)["changed"]], [changed])
+        self.assertIn("Ready to accept", self.local("logs", 0, "--lines", 0)["logs"][0]["text"])
+        self.assertIn("no node is called", self.local("kill", 9, fails=True))
+        self.assertIn("no option is called", self.local("kill", "--now", fails=True))
+
+    def test_a_node_keeps_what_config_rewrite_has_saved(self):
+        node, = self.up("--shards", "1", "--replicas", "0", "--option", "maxmemory=100mb", "--",
+                        "--rename-command", "KEYS", "OTHER")
+        call(node, "CONFIG", "SET", "maxmemory", "200mb", "cluster-announce-client-port", 40000)
+        call(node, "CONFIG", "REWRITE")
+        self.local("restart", 0)
+        self.assertEqual(call(node, "CONFIG", "GET", "maxmemory")[1], b"209715200")
+        self.assertIn(b":40000@", call(node, "CLUSTER", "NODES"))
+
+
+class Isolation(Local):
+    def test_a_primary_is_replaced_while_clients_reach_it(self):
+        nodes = self.up(*ONE_SHARD)
+        old = owner(nodes, "a")
+        self.assertTrue(self.local("isolate", "primary:0")["changed"][0]["is_isolated"])
+        new = owner(self.local("wait")["nodes"], "a")
+        self.assertEqual(call(new, "SET", "a", 1), "OK")
+        self.assertIn(b"silence=1", call(new, "CLUSTER", "INFO"))
+        self.assertRaisesRegex(eirtest.ReplyError, "CLUSTERDOWN", call, old, "SET", "a", 2)
+        # Neither its own restart nor that of another node ends the isolation.
+        call(old, "CONFIG", "REWRITE")
+        self.assertFalse(self.local("restart", old["port"])["in_sync"])
+        self.local("restart", "replica:0")
+        self.local("add", 1)
+        for node in self.local("wait")["nodes"]:
+            links = [link for link in call(node, "CLUSTER", "LINKS") if b"from" in link]
+            self.assertEqual(any(old["id"].encode() in link for link in links), False)
+            self.assertEqual(bool(links), node["id"] != old["id"])
+        self.assertEqual(call(old, "DBSIZE"), 0)
+        self.assertEqual(self.local("heal")["changed"][0]["primary_id"], new["id"])
+        self.assertEqual(call(old, "DBSIZE"), 1)
+        self.assertTrue(self.local("restart", old["port"])["in_sync"])
+
+    def test_a_paused_node_learns_of_it_when_it_goes_on(self):
+        self.up(*ONE_SHARD)
+        for verb, ports in ((("isolate", 0), 2), (("heal",), 0)):
+            self.local("pause", 1)
+            self.local(*verb)
+            node = self.local("kill", 1, "--signal", "CONT")["changed"][0]
+            listed = call(node, "CONFIG", "GET", "debug-unreachable-ports")[1]
+            self.assertEqual(len(listed.replace(b",", b" ").split()), ports)
+
+    def test_it_needs_debug_commands(self):
+        self.up(*ONE_SHARD, "--option", "enable-debug-command=no")
+        self.assertIn("enable-debug-command", self.local("isolate", 0, fails=True))
+        self.assertFalse(any(node["is_isolated"] for node in self.local("reset")["nodes"]))
+
+
+class Announce(Local):
+    def given(self, node):
+        return {(host.decode(), port) for shard in call(node, "CLUSTER", "SLOTS")
+                for host, port, *_ in shard[2:]}
+
+    def pairs(self, nodes):
+        return ["%d=%d" % (node["port"], 40000 + node["node"]) for node in nodes]
+
+    def test_every_node_gives_the_addresses_also_after_a_restart(self):
+        nodes = self.up(*ONE_SHARD)
+        for host in ("name.example", "192.0.2.1"):
+            expected = {(host, 40000 + number) for number in range(3)}
+            announced = self.local("announce", host, *self.pairs(nodes))["nodes"]
+            self.assertEqual({(node["host"], node["client_port"]) for node in announced}, expected)
+            self.assertEqual([self.given(node) for node in nodes], [expected] * 3)
+            self.local("kill", "primary:0")
+            self.local("start", "all")
+            self.assertEqual([self.given(node) for node in nodes], [expected] * 3)
+        self.assertIn("publish it", self.local("add", 1, fails=True))
+        self.local("announce", "127.0.0.1")
+        self.assertEqual(self.given(nodes[0]), {("127.0.0.1", node["port"]) for node in nodes})
+
+    def test_a_missing_node_is_named_and_gets_them_when_it_starts(self):
+        nodes = self.up(*ONE_SHARD)
+        for verb, state, host in (("kill", "down", "192.0.2.1"), ("pause", "paused", "192.0.2.2")):
+            self.local(verb, 2)
+            self.assertIn("node 2 is " + state,
+                          self.local("announce", host, *self.pairs(nodes), fails=True))
+            self.local("start", 2)
+            self.assertEqual([self.given(node) for node in nodes],
+                             [{(host, 40000 + number) for number in range(3)}] * 3)
+
+    def test_the_output_of_docker_port(self):
+        node, = self.up("--shards", "1", "--replicas", "0")
+        listing = "{0}/tcp -> [::]:40002\r\n{0}/udp -> 0.0.0.0:40003\n{0}/tcp -> 0.0.0.0:40001\n"
+        self.local("announce", "localhost", "-", given=listing.format(node["port"]))
+        self.assertEqual(self.given(node), {("localhost", 40001)})
+
+    def test_mistakes_change_nothing(self):
+        nodes = self.up(*ONE_SHARD)
+        pairs = self.pairs(nodes)
+        for words, said in ((["0.0.0.0", *pairs], "no host"), (pairs, "no host"),
+                            (["a", *pairs[:2]], "node 2 has port"),
+                            (["a", *pairs, "1=40000"], "cannot both"),
+                            (["a", *pairs, "%d=1" % nodes[0]["port"]], "named twice"),
+                            (["a", *pairs, "1=65536"], "no pair"), (["a", "-"], "only with -i"),
+                            (["::1", *pairs], "does not listen on IPv6"),
+                            (["--proxy", "a"], "without --proxy")):
+            self.assertIn(said, self.local("announce", *words, fails=True))
+        self.assertEqual(self.given(nodes[0]), {("127.0.0.1", node["port"]) for node in nodes})
+
+
+@unittest.skipUnless(may_unshare() and shutil.which("ip"), "skipped: needs root and iproute2")
+class Surroundings(Local):
+    def shell(self, script, *words):
+        programs = [os.path.abspath(path) for path in (eirtest.eir_cli(), eirtest.eir_server())]
+        return subprocess.run(["unshare", "-mnpf", "--kill-child", "sh", "-ec",
+                               "ip link set lo up; " + script, *programs, *words],
+                              cwd=self.place, capture_output=True, text=True, timeout=200,
+                              check=False)
+
+    def test_without_its_own_proc_nothing_is_started(self):
+        for script in ("", "mount -t tmpfs none /proc; "):
+            done = self.shell(script + '"$0" --cluster local up --server "$1"')
+            self.assertIn("/proc, which is not mounted", done.stderr)
+            self.assertEqual(os.listdir(self.place), [])
+
+    def test_the_server_is_found_in_the_root_directory(self):
+        done = self.shell("""mount -t tmpfs none "$2"; cd "$2"; cp "$0" "$1" .
+            for d in lib lib64 usr/lib; do [ ! -d /$d ] || mount --rbind --mkdir /$d $d; done
+            mount -t proc --mkdir proc proc
+            exec chroot . /eir-cli --cluster local up --shards 1 --replicas 0""", self.place)
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+
+class FreePorts(Local):
+    def test_ten_suites_at_once_get_their_own(self):
+        def up(number):
+            return self.up("--shards", "2", "--replicas", "0", *["--proxy"] * (number % 2),
+                           directory=str(number), port=0)
+        with concurrent.futures.ThreadPoolExecutor(10) as pool:
+            clusters = list(pool.map(up, range(10)))
+        ports = [node["port"] for nodes in clusters for node in nodes]
+        self.assertEqual(len(set(ports)), 20)
+        self.assertLess(max(ports) + 10000, 32768)
+        for nodes in clusters:
+            self.assertEqual(call(nodes[0], "CLUSTER", "NODES").count(b"\n"), 2)
+
+
+if __name__ == "__main__":
+    eirtest.main()
