@@ -17,25 +17,20 @@ case ${1-} in
     '' | -* | *.conf) set -- valkey-server "$@" ;;
 esac
 
-# The word `cluster` runs a whole cluster for tests. Its nodes listen on the container's address, where
-# published ports arrive, and redirect clients to 127.0.0.1, where the host has those ports.
-is_cluster=no
-if [ "$1" = cluster ]; then
-    shift
-    for word; do
-        case $word in
-            --dir | --dir=*) warn "the cluster is kept in the working directory; use --workdir" && exit 1 ;;
-        esac
-    done
-    is_cluster=yes
-    set -- eir-cli --cluster local up --foreground --option bind=0.0.0.0 --option protected-mode=no \
-        --option cluster-announce-ip=127.0.0.1 --option http-port=0 \
-        --option http-bind=0.0.0.0 "$@" --
-fi
-
 case ${1##*/} in
     valkey-server | redis-server | eir-server) is_server=yes ;;
     *) is_server=no ;;
+esac
+
+# The word `cluster`, or EIR_CLUSTER in place of a server, runs a whole cluster for tests. eir-cli reads
+# the variables, as it does in the slim image.
+is_cluster=no
+case $is_server:${EIR_CLUSTER:-no} in
+    no:*) [ "$1" != cluster ] || is_cluster=yes ;;
+    yes:[Nn][Oo] | yes:[Ff]alse | yes:FALSE | yes:0)
+        [ -z "${EIR_CLUSTER_PASSWORD-}" ] || warn "EIR_CLUSTER_PASSWORD is ignored without EIR_CLUSTER=yes"
+        ;;
+    *) is_cluster=yes is_server=no ;;
 esac
 
 # Without arguments, use the configuration file at the standard path if there is one.
@@ -77,6 +72,9 @@ if [ $may_write = no ] && ! $as_user test -w .; then
     warn "$(pwd) is not writable for ${as_user:+the user $user, }uid $($as_user id -u):" \
         "the server cannot save there"
 fi
+
+# shellcheck disable=SC2086
+[ $is_cluster = no ] || exec $as_user eir-cli --entrypoint "$@"
 
 # The flags are not evaluated: a $ in a password is kept, and the server itself parses ''.
 # shellcheck disable=SC2086

@@ -19,6 +19,13 @@ diff "$files/SHA256SUMS" "$work/second/build-dist/SHA256SUMS"
 
 "$root/tests/packaging/programs.sh" "$files"
 "$root/tests/packaging/package.sh" "$files"
+need_packages crun iproute2 nodejs npm
+tar -xzf "$files/eir-$version-linux-$(uname -m).tar.gz" -C "$work" --strip-components=2 --wildcards '*/bin/eir-cli'
+EIR_FRAMEWORKS=$(find_frameworks)
+for image in "$files"/*.oci.tar; do
+    EIR_IMAGE=$image EIR_FRAMEWORKS=$EIR_FRAMEWORKS EIR_CLI=$work/eir-cli PYTHONPATH=$root/tests/lib \
+        /usr/bin/python3 -B "$root/tests/integration/packaging/test_images.py"
+done
 build=(buildah --root "$work/root" --runroot "$work/run" --storage-driver vfs)
 container=$("${build[@]}" from --quiet "oci-archive:$files/eir-$version-image-$(uname -m).oci.tar")
 [ "$("${build[@]}" run --isolation chroot "$container" -- docker-entrypoint.sh eir-cli --version)" = "eir-cli $version" ]

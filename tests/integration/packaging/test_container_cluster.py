@@ -1,27 +1,22 @@
 """The container's word `cluster` and its health check, without a container runtime.
 
-The entry point is process 1 of its own network and process namespaces. This test is the host, in a
-network namespace too, and forwards 127.0.0.1:7000-7005 to the container as Docker's proxy does."""
-import contextlib
-import ctypes
+The entry point is process 1 of its own network and process namespaces, and this test publishes its
+ports under their own numbers. test_images.py has other numbers, and a real runtime."""
 import json
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
-import threading
 import unittest
 
+import containers
 import eirtest
+from containers import NODE_PORTS as PORTS
 from eirtest import wait_until
 from environments import may_unshare
 from resp_client import ClusterClient
 
-CLONE_NEWNET = 0x40000000
-ADDRESS = "10.0.0.2"
-PORTS = range(7000, 7006)
 USER = "daemon"  # in the image it is valkey
 # Tells its process id on the host, and waits for its network.
 CONTAINER = """read -r pid _ < /proc/self/stat
@@ -32,30 +27,10 @@ exec docker-entrypoint.sh "$@"
 """
 
 
-def copy(source, target):
-    with contextlib.suppress(OSError):
-        while data := source.recv(65536):
-            target.sendall(data)
-    with contextlib.suppress(OSError):
-        target.shutdown(socket.SHUT_RDWR)
-
-
-def forward(client, port):
-    with client, contextlib.suppress(OSError), socket.create_connection((ADDRESS, port)) as node:
-        threading.Thread(target=copy, args=(node, client), daemon=True).start()
-        copy(client, node)
-
-
-def publish(listener, port):
-    with contextlib.suppress(OSError):
-        while True:
-            threading.Thread(target=forward, args=(listener.accept()[0], port), daemon=True).start()
-
-
 @unittest.skipUnless(may_unshare() and shutil.which("ip"), "skipped: needs root and iproute2")
 class Container(unittest.TestCase):
     def setUp(self):
-        self.assertEqual(ctypes.CDLL(None).unshare(CLONE_NEWNET), 0)
+        containers.become_host(self)
         # Not below a directory that other users cannot enter.
         place = tempfile.mkdtemp(prefix="eirtest-")
         self.addCleanup(shutil.rmtree, place)
@@ -81,15 +56,9 @@ class Container(unittest.TestCase):
         self.addCleanup(self.runtime.kill)
         self.pid = int(self.runtime.stdout.readline())
         self.addCleanup(self.remove)
-        subprocess.run(["sh", "-ec", """ip link set lo up
-            ip link add host up type veth peer name eth0 netns $0
-            ip address add 10.0.0.1/24 dev host
-            nsenter -n -t $0 sh -ec "ip link set lo up; ip link set eth0 up
-                ip address add $1/24 dev eth0"
-            """, str(self.pid), ADDRESS], check=True)
+        containers.connect(self.pid)
         for port in PORTS:
-            listener = self.enterContext(socket.create_server(("127.0.0.1", port)))
-            threading.Thread(target=publish, args=(listener, port), daemon=True).start()
+            containers.publish(self, port, under=port)
         print(file=self.runtime.stdin, flush=True)
 
     def remove(self):
@@ -135,6 +104,19 @@ class Container(unittest.TestCase):
         os.kill(self.pid, signal.SIGTERM)
         self.assertEqual(self.runtime.wait(60), 0)
         self.assertIn("6 nodes stopped", self.runtime.stdout.read())
+
+    def test_a_variable_makes_a_cluster_of_the_server_and_its_options(self):
+        self.environment.update(EIR_CLUSTER="yes", EIR_CLUSTER_SHARDS="1")
+        self.start("valkey-server", "--maxmemory", "100mb")
+        self.assertIn(containers.READY + "\n", self.runtime.stdout)
+        self.assertTrue(self.is_healthy())
+        with eirtest.Client(7001) as client:
+            self.assertEqual(client.call("CONFIG", "GET", "maxmemory")[1], b"104857600")
+        if eirtest.has_ip6():
+            self.assertEqual(self.execute("eir-cli", "-h", "::1", "-p", "7000", "PING").stdout,
+                             "PONG\n")
+        self.local("kill", "all")
+        self.assertFalse(self.is_healthy())
 
     def test_another_command_is_healthy(self):
         self.start("sh", "-c", "echo; read -r _", "cluster")

@@ -1,0 +1,148 @@
+"""The test cluster of an image under crun, with published ports that the kernel chooses.
+
+EIR_IMAGE names the OCI archive of a release (tests/packaging/release.sh). Without it, the slim
+image is packed from the programs of this build, and borrows the libraries of this machine."""
+import os
+import shutil
+import socket
+import ssl
+import subprocess
+import tarfile
+import tempfile
+import time
+import unittest
+
+import announced
+import containers
+import eirtest
+from containers import NODE_PORTS, READY
+from environments import may_unshare
+from resp_client import ClusterClient, key_slot
+
+LIBRARIES = ("redis-py", "ioredis", "node-redis", "glide")
+
+
+@unittest.skipUnless(may_unshare() and shutil.which("ip") and shutil.which("crun"),
+                     "skipped: needs root, iproute2 and crun")
+class Image(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.folder = cls.enterClassContext(tempfile.TemporaryDirectory())
+        # Before the test leaves the network.
+        cls.missing = list(filter(None, map(announced.why_missing, LIBRARIES)))
+        cls.archive, cls.borrowed = os.environ.get("EIR_IMAGE"), []
+        if cls.archive:
+            return
+        programs, cls.archive = cls.folder + "/eir-0-linux-x86_64.tar.gz", cls.folder + "/image"
+        with tarfile.open(programs, "w") as file:
+            for program in (eirtest.eir_server(), eirtest.eir_cli()):
+                file.add(os.path.realpath(program), "eir/bin/" + os.path.basename(program))
+        subprocess.run([eirtest.ROOT + "/tools/slim-image", programs, cls.archive], check=True,
+                       stdout=subprocess.DEVNULL)
+        cls.borrowed = list(filter(os.path.isdir, ("/lib", "/lib64", "/usr/lib")))
+
+    def setUp(self):
+        self.container = containers.Container(self, self.archive, self.borrowed)
+
+    def start_clients(self, port):
+        if self.missing:
+            self.skipTest("skipped: " + self.missing[0])
+        clients = [announced.Driver(name, self.folder, port) for name in LIBRARIES]
+        for client in clients:
+            self.addCleanup(client.cleanup)
+        return clients
+
+    def expect_writes_to_every_shard(self, clients):
+        for client, first in [(client, len(client.said["wrote"])) for client in clients]:
+            def shards(client=client, first=first):
+                return {key_slot("%s:%s" % (client.name, number)) * 3 // 16384
+                        for number in client.said["wrote"][first + 1:]}
+            client.wait(lambda: len(shards()) == 3, "writes to every shard")
+
+    def test_cluster_clients_outlive_a_kill_an_isolation_and_a_restart(self):
+        published = {port: containers.publish(self, port) for port in NODE_PORTS}
+        self.assertLessEqual({"%d/tcp" % port for port in published},
+                             set(self.container.image["ExposedPorts"]))
+        listing = "".join("%d/tcp -> 0.0.0.0:%d\n" % pair for pair in published.items())
+        began = time.monotonic()
+        self.container.start("cluster")
+        self.container.local("announce", "127.0.0.1", "-", given=listing)
+        with ClusterClient([published[7000]]) as client:
+            self.assertEqual([client.call("SET", key, 1) for key in "abc"], ["OK"] * 3)
+        print("served after %.2f s" % (time.monotonic() - began))
+        clients = self.start_clients(published[7000])
+        self.expect_writes_to_every_shard(clients)
+        for fault, cure in ((["kill", "primary:0"], ["start", "all"]),
+                            (["isolate", "primary:1"], ["heal"]),
+                            (["restart", "primary:2"], ["wait"])):
+            for words in (fault, ["wait"], cure):
+                nodes = self.container.local(*words)["nodes"]
+                if words is not fault:
+                    self.expect_writes_to_every_shard(clients)
+        self.assertEqual([node["client_port"] for node in nodes], list(published.values()))
+        # Inside, only the inner ports can be reached, and outside only the published ones.
+        self.container.execute("eir-cli", "--cluster", "check", "127.0.0.1:7000")
+        subprocess.run([eirtest.eir_cli(), "--cluster", "check", "127.0.0.1:%d" % published[7000]],
+                       check=True, stdout=subprocess.DEVNULL)
+        with ClusterClient([published[7000]]) as client:
+            self.assertEqual([client.call("GET", key) for key in "abc"], [b"1"] * 3)
+
+        self.assertEqual(self.container.stop(), 0)
+        self.container.start("cluster")
+        nodes = self.container.local("wait")["nodes"]
+        self.assertEqual([node["client_port"] for node in nodes], list(NODE_PORTS))
+
+    def test_one_published_port_of_the_proxy_serves_any_client(self):
+        port = containers.publish(self, 6379)
+        self.container.start(EIR_CLUSTER="true", EIR_CLUSTER_PROXY="6379")
+        self.container.await_log(READY)
+        with eirtest.Client(port) as client:
+            self.assertEqual(client.call("MSET", "a", 1, "b", 2), "OK")
+        nodes = self.container.local("announce", "--proxy", "127.0.0.1", "6379=%d" % port)["nodes"]
+        self.assertEqual(nodes[0]["proxy_port"], port)
+        clients = self.start_clients(port)
+        self.expect_writes_to_every_shard(clients)
+        self.container.local("kill", str(next(n["node"] for n in nodes[1:] if n["is_primary"])))
+        self.expect_writes_to_every_shard(clients)
+
+    def test_variables_choose_shape_password_host_and_tls(self):
+        self.container.start(EIR_CLUSTER="yes", EIR_CLUSTER_SHARDS="2", EIR_CLUSTER_REPLICAS="0",
+                             EIR_CLUSTER_PASSWORD="--two words", EIR_CLUSTER_TLS="yes",
+                             EIR_CLUSTER_FIRST_PORT="6379", EIR_CLUSTER_HOST=containers.ADDRESS,
+                             EIR_CLUSTER_PROXY="", EIR_CLUSTER_PORT="tcp://10.0.0.9:6379")
+        self.container.await_log(READY)
+        tls = ssl.create_default_context(cafile=self.container.root + "/data/eir-cluster/tls/ca.crt")
+        tls.verify_flags |= ssl.VERIFY_X509_STRICT
+        with tls.wrap_socket(socket.create_connection((containers.ADDRESS, 6380)),
+                             server_hostname=containers.ADDRESS) as link, link.makefile("rb") as file:
+            link.sendall(b'PING\r\nAUTH "--two words"\r\nGET a\r\nGET b\r\n')
+            replies = [file.readline() for _ in range(4)]
+        self.assertEqual([reply[:7] for reply in replies[:2]], [b"-NOAUTH", b"+OK\r\n"])
+        self.assertRegex(b"".join(replies), rb"-MOVED \d+ 10\.0\.0\.2:6379\r\n")
+        self.assertIn(b"$-1\r\n", replies)
+
+    def test_it_runs_one_server_by_default(self):
+        port = containers.publish(self, 6379)
+        for words, memory in (((), b"0"), (("--maxmemory", "100mb"), b"104857600")):
+            self.container.start(*words, EIR_CLUSTER_PASSWORD="secret")
+            self.container.await_log("Ready to accept connections")
+            self.assertIn("EIR_CLUSTER_PASSWORD is ignored", self.container.log())
+            with eirtest.Client(port) as client:
+                self.assertEqual(client.call("CONFIG", "GET", "maxmemory")[1], memory)
+                self.assertEqual(client.call("INCR", "starts"), 1 + len(words) // 2)
+            self.assertEqual(self.container.execute("valkey-cli", "PING"), "PONG\n")
+            self.assertEqual(self.container.stop(), 0)
+
+    def test_mistakes_are_named(self):
+        for words, variables, said in (
+                (["cluster", "--requirepass", "x"], {}, "--option requirepass=VALUE"),
+                (["cluster", "--dir=x"], {}, "use --workdir"),
+                ([], {"EIR_CLUSTER": "perhaps"}, "EIR_CLUSTER must be yes or no"),
+                ([], {"EIR_CLUSTER": "1", "EIR_CLUSTER_HOST": "a b"}, "is no host for clients")):
+            self.container.start(*words, **variables)
+            self.assertEqual(self.container.process.wait(60), 1)
+            self.assertIn(said, self.container.log())
+
+
+if __name__ == "__main__":
+    eirtest.main()

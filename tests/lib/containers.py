@@ -1,0 +1,154 @@
+"""Containers in tests: an OCI image under crun, and the network and published ports of any container.
+
+The test is the host. It has a network namespace of its own, and forwards its ports on 127.0.0.1 to
+the container as Docker's proxy does. The container's own ports are closed on 127.0.0.1."""
+import contextlib
+import ctypes
+import json
+import os
+import shutil
+import socket
+import subprocess
+import tarfile
+import tempfile
+import threading
+
+import eirtest
+
+CLONE_NEWNET = 0x40000000
+ADDRESS = "10.0.0.2"
+NODE_PORTS = range(7000, 7006)
+READY = "* Ready to accept connections"
+
+
+def copy(source, target):
+    with contextlib.suppress(OSError):
+        while data := source.recv(65536):
+            target.sendall(data)
+    with contextlib.suppress(OSError):
+        target.shutdown(socket.SHUT_RDWR)
+
+
+def forward(client, port):
+    with client, contextlib.suppress(OSError), socket.create_connection((ADDRESS, port)) as node:
+        threading.Thread(target=copy, args=(node, client), daemon=True).start()
+        copy(client, node)
+
+
+def accept(listener, port):
+    with contextlib.suppress(OSError):
+        while True:
+            threading.Thread(target=forward, args=(listener.accept()[0], port), daemon=True).start()
+
+
+def become_host(case):
+    case.assertEqual(ctypes.CDLL(None).unshare(CLONE_NEWNET), 0)
+
+
+def connect(pid):
+    """Gives the network namespace of this process its address, and a link to the host."""
+    subprocess.run(["sh", "-ec", """ip link set lo up
+        ip link add host up type veth peer name eth0 netns $0
+        ip address add 10.0.0.1/24 dev host
+        nsenter -n -t $0 sh -ec "ip link set lo up; ip link set eth0 up
+            ip address add $1/24 dev eth0"
+        """, str(pid), ADDRESS], check=True)
+
+
+def publish(case, port, under=0):
+    """Returns the port of the host, which by default the kernel chooses."""
+    listener = case.enterContext(socket.create_server(("127.0.0.1", under)))
+    threading.Thread(target=accept, args=(listener, port), daemon=True).start()
+    return listener.getsockname()[1]
+
+
+def unpack(archive, root):
+    """Returns the configuration of an OCI archive whose layers delete nothing."""
+    with tarfile.open(archive) as image:
+        def blob(entry):
+            return image.extractfile("blobs/" + entry["digest"].replace(":", "/"))
+        manifest = json.load(blob(json.load(image.extractfile("index.json"))["manifests"][0]))
+        for layer in manifest["layers"]:
+            subprocess.run(["tar", "-xzp", "--numeric-owner", "-C", root], input=blob(layer).read(),
+                           check=True)
+        return json.load(blob(manifest["config"]))["config"]
+
+
+class Container:
+    """An image under crun, with a read-only root. `borrowed` are directories of the host."""
+
+    # As Docker's, less those that the images do not use.
+    CAPABILITIES = ["CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_KILL", "CAP_SETGID", "CAP_SETUID"]
+
+    def __init__(self, case, archive, borrowed=()):
+        self.case, self.borrowed, self.process = case, borrowed, None
+        self.bundle = tempfile.mkdtemp(prefix="eirtest-")
+        case.addCleanup(shutil.rmtree, self.bundle)
+        os.chmod(self.bundle, 0o755)
+        self.root = os.path.join(self.bundle, "root")
+        os.mkdir(self.root)
+        self.image = unpack(archive, self.root)
+        self.crun = ["crun", "--root", self.bundle + "/state", "--cgroup-manager", "disabled"]
+        become_host(case)
+        # It outlives the container, so that a restart finds the same address.
+        self.network = subprocess.Popen(["unshare", "-n", "sh", "-c", "echo; exec sleep 100000"],
+                                        stdout=subprocess.PIPE, preexec_fn=eirtest._die_with_parent)
+        case.addCleanup(self.network.communicate)
+        case.addCleanup(self.network.kill)
+        self.network.stdout.readline()
+        connect(self.network.pid)
+        case.addCleanup(self.stop, "KILL")
+
+    def describe(self, words, variables):
+        user, _, group = (self.image.get("User") or "0:0").partition(":")
+        capabilities = self.CAPABILITIES if user == "0" else []
+        volume = {"destination": "/data", "source": self.root + "/data", "options": ["bind"]}
+        return {
+            "ociVersion": "1.0.2", "root": {"path": self.root, "readonly": True},
+            "process": {
+                "args": [*self.image["Entrypoint"], *(words or self.image.get("Cmd") or [])],
+                "env": self.image["Env"] + ["%s=%s" % pair for pair in variables.items()],
+                "cwd": self.image["WorkingDir"], "user": {"uid": int(user), "gid": int(group)},
+                "capabilities": dict.fromkeys(("bounding", "effective", "permitted"), capabilities)},
+            "mounts": [{"destination": "/proc", "type": "proc", "source": "proc"},
+                       {"destination": "/dev", "type": "tmpfs", "source": "tmpfs"}, volume,
+                       *({"destination": path, "source": path, "options": ["rbind", "ro"]}
+                         for path in self.borrowed)],
+            "linux": {"namespaces": [
+                {"type": "pid"}, {"type": "mount"}, {"type": "ipc"}, {"type": "uts"},
+                {"type": "network", "path": "/proc/%d/ns/net" % self.network.pid}]}}
+
+    def start(self, *words, **variables):
+        """Returns once a command can be run in it."""
+        with open(self.bundle + "/config.json", "w", encoding="utf-8") as file:
+            json.dump(self.describe(words, variables), file)
+        with open(self.bundle + "/log", "w", encoding="utf-8") as log:
+            self.process = subprocess.Popen([*self.crun, "run", "--bundle", self.bundle, "eir"],
+                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        eirtest.wait_until(lambda: self.process.poll() is not None or b'"running"' in subprocess.run(
+            [*self.crun, "state", "eir"], capture_output=True, check=False).stdout)
+
+    def stop(self, signal="TERM"):
+        """Returns the exit status."""
+        if self.process is None:
+            return None
+        subprocess.run([*self.crun, "kill", "eir", signal], capture_output=True, check=False)
+        return self.process.wait(60)
+
+    def log(self):
+        with open(self.bundle + "/log", encoding="utf-8") as file:
+            return file.read()
+
+    def await_log(self, text):
+        eirtest.wait_until(lambda: text in self.log() or self.process.poll() is not None, 60)
+        self.case.assertIn(text, self.log())
+
+    def execute(self, *words, given=""):
+        done = subprocess.run([*self.crun, "exec", "--cwd", self.image["WorkingDir"], "eir", *words],
+                              input=given, capture_output=True, text=True, timeout=120, check=False)
+        self.case.assertEqual(done.returncode, 0, done.stdout + done.stderr + self.log())
+        return done.stdout
+
+    def local(self, *words, given=""):
+        return json.loads(
+            self.execute("eir-cli", "--cluster", "local", "--json", *words, given=given))
