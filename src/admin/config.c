@@ -221,6 +221,20 @@ static bool directory_is_possible(struct call *call, struct config_set_result *r
     return false;
 }
 
+/* The node would not start again on a rewritten file. One that has kept the value from a time when
+ * it was shared may still change other options. */
+static bool announcing_is_possible(struct call *call, struct config_set_result *result)
+{
+    struct node *node = node_of(call);
+    const char *why = config_why_not_announced(node->config);
+    if (why == NULL || config_why_not_announced(result->before) != NULL) return true;
+    config_swap(node->config, result->before);
+    config_destroy(result->before);
+    reply_error_format(
+        call, "ERR CONFIG SET failed (possibly related to argument 'proxy-announce') - %s", why);
+    return false;
+}
+
 static void run_set(struct call *call)
 {
     struct node *node = node_of(call);
@@ -243,7 +257,8 @@ static void run_set(struct call *call)
     bool is_set = config_set(node->config, call->argv + 2, (call->argc - 2) / 2,
                              session_is_local(call->session), &result, &error);
     if (is_set && directory_is_possible(call, &result) && sharing_is_possible(call, &result) &&
-        clients_are_possible(call, &result) && secret_is_possible(call, &result))
+        announcing_is_possible(call, &result) && clients_are_possible(call, &result) &&
+        secret_is_possible(call, &result))
         carry_out(call, &result);
     if (!is_set) reply_error_format(call, "%.*s", (int)error.size, error.data);
     buffer_fini(&error);

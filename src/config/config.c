@@ -59,7 +59,8 @@ const char *config_row_type(const struct config_row *row)
     const struct config_kind *kind = row->kind;
     if (kind == &config_bool) return "bool";
     if (kind == &config_enum) return "enum";
-    if (kind == &config_text || kind == &config_any_bytes) return "string";
+    if (kind == &config_text || kind == &config_any_bytes || kind == &config_host_and_port)
+        return "string";
     bool is_numeric = kind == &config_int || kind == &config_octal || kind == &config_memory ||
                       kind == &config_memory_signed || kind == &config_memory_or_percent;
     return is_numeric ? "numeric" : "special";
@@ -215,6 +216,7 @@ bool config_is_default(const struct config *config, const struct config_row *row
         struct config_output_limits limits;
         struct config_replicaof primary;
         struct database_set databases;
+        struct config_address address;
         double alignment;
     } field;
     ensure(row->kind->size <= sizeof(field));

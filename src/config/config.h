@@ -226,6 +226,9 @@ const char *config_row_type(const struct config_row *row);
 /* NULL if cluster-share may name the option; else the reason, as a clause. */
 const char *config_why_not_shared(const struct config_row *row);
 
+/* NULL, or why proxy-announce does not go with the other options. */
+const char *config_why_not_announced(const struct config *config);
+
 /* valkey.conf as it is in the tree: all options that are not hidden, each with its default. */
 void config_reference(struct buffer *into);
 

@@ -27,7 +27,7 @@ extern const struct config_kind config_bool, config_int, config_octal, config_en
     config_any_bytes, config_memory, config_memory_signed, config_memory_or_percent;
 extern const struct config_kind config_list, config_save_list, config_output_limit_list,
     config_oom_list, config_percentile_list, config_notify_flags, config_shutdown_flags,
-    config_primary, config_seed_list, config_name_list, config_database_set;
+    config_primary, config_seed_list, config_name_list, config_database_set, config_host_and_port;
 
 /* The most of an option in seconds: as milliseconds, and added to a time, it still fits 63 bits. */
 #define CONFIG_SECONDS_MAX 1000000000000000

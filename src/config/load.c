@@ -424,6 +424,7 @@ static bool whole_check(struct config *config, struct config_error *error)
     if (config->aclfile[0] != '\0' && config->users.count > 0)
         reason = "Configuring Valkey with users defined in valkey.conf and at the same setting an "
                  "ACL file path is invalid. Move the user lines into the ACL file";
+    if (reason == NULL) reason = config_why_not_announced(config);
     if (reason == NULL && config_share_normalize(config, &error->reason)) return true;
     error->kind = CONFIG_ERROR_WHOLE;
     if (reason != NULL) buffer_append_text(&error->reason, reason);

@@ -1,5 +1,6 @@
 config_lib = static_library('eir_config',
   files(
+    'address.c',
     'advice.c',
     'arguments.c',
     'checks.c',

@@ -15,6 +15,17 @@ static const char *check_sentinel_name(struct bytes text)
     return NULL;
 }
 
+/* Every node must take a shared value, also a witness that serves no clients. */
+const char *config_why_not_announced(const struct config *config)
+{
+    const struct config_standalone *options = &config->standalone;
+    if (options->proxy_announce.port == 0 || options->proxy_port != 0) return NULL;
+    struct bytes shared = bytes_text(config->cluster_share);
+    for (struct bytes name; shared.size > 0 && bytes_next_part(&shared, ' ', &name);)
+        if (bytes_is_word(name, "proxy-announce")) return NULL;
+    return "proxy-announce needs proxy-port";
+}
+
 /* clang-format off */
 static const struct config_row rows[] = {
     { .name = "proxy-port", .kind = &config_int, CONFIG_FIELD(standalone.proxy_port),
@@ -22,6 +33,13 @@ static const struct config_row rows[] = {
       .text = "TCP port on which any client can use a sharded cluster; 0 disables it.",
       .more = "The node forwards each request to the primary of its slot. It needs consensus "
               "mode." },
+    { .name = "proxy-announce", .kind = &config_host_and_port,
+      CONFIG_FIELD(standalone.proxy_announce), .preset = "", .flags = CONFIG_OURS,
+      .area = CONFIG_AREA_CLIENTS,
+      .text = "HOST:PORT at which cluster clients reach proxy-port; empty: it serves none.",
+      .more = "The port then describes the cluster as one primary at this address, with all slots. "
+              "An IPv6 address stands in brackets. It needs proxy-port, unless cluster-share "
+              "names it." },
     { .name = "proxy-split-databases", .kind = &config_database_set,
       CONFIG_FIELD(standalone.proxy_split_databases), .preset = "", .flags = CONFIG_OURS,
       .area = CONFIG_AREA_CLIENTS,

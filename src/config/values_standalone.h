@@ -6,10 +6,18 @@
 
 enum config_client_mode { CONFIG_CLIENTS_CLUSTER, CONFIG_CLIENTS_STANDALONE };
 
+/* HOST:PORT. */
+struct config_address {
+    char host[256]; /* an IPv6 address without brackets */
+    uint16_t port;  /* 0: there is no address */
+    bool is_name;   /* the host is no IP address */
+};
+
 struct config_standalone {
     enum config_client_mode cluster_client_mode;
     int64_t primary_port;
     int64_t proxy_port;
+    struct config_address proxy_announce;
     struct database_set proxy_split_databases;
     int64_t proxy_timeout_ms;
     int64_t sentinel_port;
