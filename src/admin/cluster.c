@@ -1,13 +1,13 @@
 /* The CLUSTER command: orders to the cluster core, and what this node tells of it.
  *
  * Arguments are checked here; whether an order makes sense is the core's to say. */
+#include "admin/cluster_announced.h"
 #include "admin/cluster_events.h"
 #include "admin/cluster_health.h"
 #include "admin/cluster_moves.h"
 #include "admin/cluster_orders.h"
 #include "admin/cluster_replies.h"
 #include "admin/cluster_shape.h"
-#include "admin/info.h"
 #include "admin/rows.h"
 #include "base/error_text.h"
 #include "base/log.h"
@@ -363,31 +363,6 @@ static void run_abandon(struct call *call)
 
 /* ---- what this node tells ----------------------------------------------------------------- */
 
-static void run_info(struct call *call)
-{
-    struct buffer text = { 0 };
-    (void)buffer_reserve(&text, 4 * KIB); /* the usual reply, which would grow six times */
-    struct info_sink sink = { .info = &text };
-    info_cluster_info(node_of(call), &sink);
-    reply_verbatim(call, buffer_bytes(&text));
-    buffer_fini(&text);
-}
-
-static void run_nodes(struct call *call)
-{
-    cluster_reply_nodes(call);
-}
-
-static void run_slots(struct call *call)
-{
-    cluster_reply_slots(call);
-}
-
-static void run_shards(struct call *call)
-{
-    cluster_reply_shards(call);
-}
-
 static void run_links(struct call *call)
 {
     cluster_reply_links(call);
@@ -396,11 +371,6 @@ static void run_links(struct call *call)
 static void run_slot_stats(struct call *call)
 {
     cluster_reply_slot_stats(call);
-}
-
-static void run_myid(struct call *call)
-{
-    reply_bytes(call, bytes_of(cluster_peer_id(node_of(call)->cluster, 0)->hex, NODE_ID_SIZE));
 }
 
 static void run_myshardid(struct call *call)
@@ -667,7 +637,7 @@ static const struct command cluster_commands[] = {
     { .name = "help", .run = run_help, .arity = 2, .flags = CMD_LOADING | CMD_STALE,
       .group = GROUP_CLUSTER, .since = "5.0.0", .complexity = "O(1)",
       .summary = "Returns helpful text about the different subcommands." },
-    { .name = "info", .run = run_info, .arity = 2, .flags = CMD_LOADING | CMD_STALE,
+    { .name = "info", .run = cluster_run_info, .arity = 2, .flags = CMD_LOADING | CMD_STALE,
       .group = GROUP_CLUSTER, .since = "3.0.0", .complexity = "O(1)",
       .summary = "Returns information about the state of a node.",
       .tips = "nondeterministic_output" },
@@ -696,13 +666,13 @@ static const struct command cluster_commands[] = {
       .complexity = "O(N) where N is the total number of the slots between all start slot and "
           "end slot arguments.",
       .summary = "Migrate the given slots from this node to the specified nodes." },
-    { .name = "myid", .run = run_myid, .arity = 2, .flags = CMD_LOADING | CMD_STALE,
+    { .name = "myid", .run = cluster_run_myid, .arity = 2, .flags = CMD_LOADING | CMD_STALE,
       .group = GROUP_CLUSTER, .since = "3.0.0", .complexity = "O(1)",
       .summary = "Returns the ID of a node." },
     { .name = "myshardid", .run = run_myshardid, .arity = 2, .flags = CMD_LOADING | CMD_STALE,
       .group = GROUP_CLUSTER, .since = "7.2.0", .complexity = "O(1)",
       .summary = "Returns the shard ID of a node.", .tips = "nondeterministic_output" },
-    { .name = "nodes", .run = run_nodes, .arity = 2, .flags = CMD_LOADING | CMD_STALE,
+    { .name = "nodes", .run = cluster_run_nodes, .arity = 2, .flags = CMD_LOADING | CMD_STALE,
       .group = GROUP_CLUSTER, .since = "3.0.0",
       .complexity = "O(N) where N is the total number of Cluster nodes",
       .summary = "Returns the cluster configuration for a node.",
@@ -737,7 +707,7 @@ static const struct command cluster_commands[] = {
           "MIGRATING=migrating/node-id|NODE=node/node-id|STABLE) "
           "[TIMEOUT=timeout:integer@8.0.0]", .since = "3.0.0", .complexity = "O(1)",
       .summary = "Binds a hash slot to a node.", .history = "8.0.0 Added the `TIMEOUT` option." },
-    { .name = "shards", .run = run_shards, .arity = 2, .flags = CMD_LOADING | CMD_STALE,
+    { .name = "shards", .run = cluster_run_shards, .arity = 2, .flags = CMD_LOADING | CMD_STALE,
       .group = GROUP_CLUSTER, .since = "7.0.0",
       .complexity = "O(N) where N is the total number of cluster nodes",
       .summary = "Returns the mapping of cluster slots to shards.",
@@ -758,7 +728,7 @@ static const struct command cluster_commands[] = {
           "O(N*log(N)) with ORDERBY subcommand.",
       .summary = "Return an array of slot usage statistics for slots assigned to the "
           "current node.", .tips = "nondeterministic_output request_policy:all_shards" },
-    { .name = "slots", .run = run_slots, .arity = 2, .flags = CMD_LOADING | CMD_STALE,
+    { .name = "slots", .run = cluster_run_slots, .arity = 2, .flags = CMD_LOADING | CMD_STALE,
       .group = GROUP_CLUSTER, .since = "3.0.0",
       .complexity = "O(N) where N is the total number of Cluster nodes",
       .summary = "Returns the mapping of cluster slots to nodes.",

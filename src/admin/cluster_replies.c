@@ -83,14 +83,16 @@ void cluster_reply_replicas(struct call *call, ptrdiff_t primary)
 struct endpoint_style {
     bool is_ip6;
     bool is_tls;
+    enum config_endpoint type;
 };
 
-static struct endpoint_style style_of(const struct session *session)
+static struct endpoint_style style_of(const struct call *call)
 {
-    uint8_t kind = session->endpoint_kind;
+    uint8_t kind = call->session->endpoint_kind;
     return (struct endpoint_style){
         .is_ip6 = kind == ENDPOINT_TCP6 || kind == ENDPOINT_TLS6,
         .is_tls = kind == ENDPOINT_TLS4 || kind == ENDPOINT_TLS6,
+        .type = node_of(call)->config->cluster_preferred_endpoint_type,
     };
 }
 
@@ -103,20 +105,19 @@ static const char *client_ip(const struct cluster_peer_view *peer, struct endpoi
 static void reply_endpoint(struct call *call, const struct cluster_peer_view *peer,
                            struct endpoint_style style)
 {
-    const struct node *node = node_of(call);
-    if (node->config->cluster_preferred_endpoint_type == CONFIG_ENDPOINT_UNKNOWN)
+    if (style.type == CONFIG_ENDPOINT_UNKNOWN)
         reply_null(call);
+    else if (style.type == CONFIG_ENDPOINT_IP)
+        reply_text(call, client_ip(peer, style));
     else
-        reply_text(call, permit_endpoint_host(node, peer, style.is_ip6));
+        reply_text(call, permit_endpoint_host(node_of(call), peer, style.is_ip6));
 }
 
-static void reply_slots_node(struct call *call, const struct cluster_peer_view *peer)
+static void reply_slots_node(struct call *call, const struct cluster_peer_view *peer,
+                             struct endpoint_style style)
 {
-    const struct node *node = node_of(call);
-    struct endpoint_style style = style_of(call->session);
-    enum config_endpoint type = node->config->cluster_preferred_endpoint_type;
-    bool has_ip = type != CONFIG_ENDPOINT_IP;
-    bool has_hostname = type != CONFIG_ENDPOINT_HOSTNAME && peer->hostname[0] != 0;
+    bool has_ip = style.type != CONFIG_ENDPOINT_IP;
+    bool has_hostname = style.type != CONFIG_ENDPOINT_HOSTNAME && peer->hostname[0] != 0;
     bool has_zone = peer->zone[0] != 0;
     reply_array(call, 4);
     reply_endpoint(call, peer, style);
@@ -176,10 +177,10 @@ static void reply_slots_range(struct call *call, unsigned first, unsigned last, 
     reply_integer(call, last);
     struct cluster_peer_view peer;
     cluster_peer_view(cluster, (size_t)owner, &peer);
-    reply_slots_node(call, &peer);
+    reply_slots_node(call, &peer, style_of(call));
     for (int i = shown->first[owner]; i >= 0; i = shown->next[i]) {
         cluster_peer_view(cluster, (size_t)i, &peer);
-        reply_slots_node(call, &peer);
+        reply_slots_node(call, &peer, style_of(call));
     }
 }
 
@@ -211,6 +212,18 @@ void cluster_reply_slots(struct call *call)
     memory_free(shown.first);
 }
 
+void cluster_reply_slots_of_one(struct call *call, const struct cluster_peer_view *primary)
+{
+    /* The reply has room for one port, and the primary may have only that for TLS. */
+    struct endpoint_style style = { .is_tls = permit_endpoint_port(primary, false) == 0,
+                                    .type = CONFIG_ENDPOINT_IP };
+    reply_array(call, 1);
+    reply_array(call, 3);
+    reply_integer(call, 0);
+    reply_integer(call, SLOT_COUNT - 1);
+    reply_slots_node(call, primary, style);
+}
+
 /* ---- SHARDS ------------------------------------------------------------------------------- */
 
 static const char *health_of(const struct node *node, const struct cluster_peer_view *peer)
@@ -227,10 +240,10 @@ static void reply_pair(struct call *call, const char *name, const char *value)
     reply_text(call, value);
 }
 
-static void reply_shard_node(struct call *call, const struct cluster_peer_view *peer)
+static void reply_shard_node(struct call *call, const struct cluster_peer_view *peer,
+                             struct endpoint_style style)
 {
     const struct node *node = node_of(call);
-    struct endpoint_style style = style_of(call->session);
     uint16_t port = permit_endpoint_port(peer, false);
     uint16_t tls_port = permit_endpoint_port(peer, true);
     bool has_hostname = peer->hostname[0] != 0;
@@ -291,7 +304,7 @@ static void reply_shard(struct call *call, const struct shard_member *members, s
     for (size_t i = 0; i < count; i++) {
         struct cluster_peer_view peer;
         cluster_peer_view(cluster, members[i].place, &peer);
-        reply_shard_node(call, &peer);
+        reply_shard_node(call, &peer, style_of(call));
     }
     reply_text(call, "id");
     reply_bytes(call, bytes_of(members->shard.hex, NODE_ID_SIZE));
@@ -326,6 +339,21 @@ void cluster_reply_shards(struct call *call)
         reply_shard(call, members + at, size);
     }
     memory_free(members);
+}
+
+void cluster_reply_shards_of_one(struct call *call, const struct cluster_peer_view *primary)
+{
+    reply_array(call, 1);
+    reply_map(call, 3);
+    reply_text(call, "slots");
+    reply_array(call, 2);
+    reply_integer(call, 0);
+    reply_integer(call, SLOT_COUNT - 1);
+    reply_text(call, "nodes");
+    reply_array(call, 1);
+    reply_shard_node(call, primary, (struct endpoint_style){ .type = CONFIG_ENDPOINT_IP });
+    reply_text(call, "id");
+    reply_bytes(call, bytes_of(primary->shard_id.hex, NODE_ID_SIZE));
 }
 
 /* ---- LINKS -------------------------------------------------------------------------------- */

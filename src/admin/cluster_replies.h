@@ -5,12 +5,17 @@
 #include "cluster/codec/types.h"
 
 struct call;
+struct cluster_peer_view;
 
 void cluster_reply_slots(struct call *call);
 void cluster_reply_shards(struct call *call);
 void cluster_reply_links(struct call *call);
 void cluster_reply_nodes(struct call *call);
 void cluster_reply_replicas(struct call *call, ptrdiff_t primary); /* by its index */
+/* SLOTS and SHARDS as if this primary had all slots, and no replica. Its endpoint is its client
+ * address, whatever cluster-preferred-endpoint-type says. */
+void cluster_reply_slots_of_one(struct call *call, const struct cluster_peer_view *primary);
+void cluster_reply_shards_of_one(struct call *call, const struct cluster_peer_view *primary);
 /* cluster_consensus.c */
 void cluster_reply_consensus(struct call *call);
 /* slot_stats.c */

@@ -249,7 +249,7 @@ bool call_may_create_json(struct call *call)
 bool call_sees_cluster(const struct call *call)
 {
     const struct permit *permit = &call->engine->permit;
-    if (call_origin(call) != ORIGIN_DIRECT) return false;
+    if (call_origin(call) != ORIGIN_DIRECT) return call_sees_announced_proxy(call);
     return permit->is_cluster || (permit->hides_cluster && call->session->has_cluster_view);
 }
 

@@ -60,6 +60,7 @@ struct engine_settings {
     bool acl_opens_channels;       /* acl-pubsub-default allchannels */
     size_t acl_log_max;            /* acllog-max-len */
     const char *availability_zone; /* HELLO; empty: not shown */
+    bool is_proxy_announced;       /* proxy-announce is set */
 };
 
 /* Who logs in by this name, which no user can have, may only replicate or import slots. */

@@ -27,3 +27,8 @@ enum session_origin call_origin(const struct call *call)
     const struct session *caller = call->engine->running;
     return (caller != NULL ? caller : call->session)->intercept.origin;
 }
+
+bool call_sees_announced_proxy(const struct call *call)
+{
+    return call->engine->settings.is_proxy_announced && call_origin(call) != ORIGIN_DIRECT;
+}

@@ -37,6 +37,8 @@ uint32_t session_blocked_request(const struct session *session, const struct byt
 
 /* Where the client of a call has connected, also for the call of a script. */
 enum session_origin call_origin(const struct call *call);
+/* Whether to this caller the cluster is one primary, at the address of proxy-announce. */
+bool call_sees_announced_proxy(const struct call *call);
 
 static inline bool session_takes_refusal(struct engine *engine, struct session *session,
                                          const char *error)

@@ -146,6 +146,14 @@ static const char *const requests[] = {
     "UNKNOWN",
 };
 
+/* For the values from 216 on, which would repeat `requests` a fifth time. Only the second node has
+ * proxy-announce, so transactions and scripts cross between a node with it and one without. */
+static const char *const cluster_requests[] = {
+    "CLUSTER SLOTS", "CLUSTER SHARDS",    "CLUSTER NODES",
+    "CLUSTER INFO",  "CLUSTER MYID",      "CLUSTER RESET",
+    "ASKING",        "CLUSTER KEYSLOT a", "EVAL \"return redis.call('cluster', 'shards')\" 1 a",
+};
+
 #define BULK(size, text) "$" #size "\r\n" text "\r\n"
 static const char *const replies[] = {
     "+OK\r\n",
@@ -195,13 +203,15 @@ static void start_world(void)
     open_client(1, 1, CONNECTION_CLIENT);
     buffer_append_text(&world.clients[0]->inbox,
                        "CLUSTER ADDSLOTSRANGE 0 8191\r\nCLUSTER MEET 127.0.0.1 7001\r\n");
-    buffer_append_text(&world.clients[1]->inbox, "CLUSTER ADDSLOTSRANGE 8192 16383\r\n");
+    buffer_append_text(&world.clients[1]->inbox, "CLUSTER ADDSLOTSRANGE 8192 16383\r\n"
+                                                 "CONFIG SET proxy-announce cache:6380\r\n");
     pass(600, 50);
     open_client(0, 0, CONNECTION_PROXIED);
     buffer_append_text(&world.clients[0]->inbox, "SET a 1\r\nSET b 1\r\n");
     pass(40, 10);
     for (int side = 0; side < 2; side++) /* or the scripts would test little */
         ensure(keyspace_count(world.nodes[side]->keyspace, 0) == 1);
+    ensure(world.nodes[1]->config->standalone.proxy_announce.port != 0);
     close_clients();
 }
 
@@ -230,7 +240,10 @@ enum step {
 
 static void send_request(struct end *end, uint8_t value)
 {
-    buffer_printf(&end->inbox, "%s\r\n", requests[value % COUNT_OF(requests)]);
+    const char *request = value < 4 * COUNT_OF(requests)
+                              ? requests[value % COUNT_OF(requests)]
+                              : cluster_requests[value % COUNT_OF(cluster_requests)];
+    buffer_printf(&end->inbox, "%s\r\n", request);
 }
 
 static void send_message(struct end *end, uint8_t bits, uint8_t value)

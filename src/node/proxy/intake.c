@@ -401,6 +401,18 @@ static enum offer change_connection(const struct intake *intake)
     return offer;
 }
 
+/* The map of an announced proxy depends on no state, so a node that loads or runs a script gives it
+ * too. A transaction would take it from a primary, which may lack the option. */
+static enum offer ask_about_cluster(const struct intake *intake)
+{
+    if (!call_sees_announced_proxy(intake->call))
+        return refuse(intake, "ERR This instance has cluster support disabled");
+    if (intake->route->kind == ROUTE_NO_CLUSTER) return refuse(intake, error_proxy_refused);
+    if (intake->call->session->flags & SESSION_MULTI)
+        return refuse(intake, error_proxy_in_transaction);
+    return run_here(intake, OFFER_UNCHECKED);
+}
+
 static enum offer follow_route(const struct intake *intake)
 {
     switch ((enum route_kind)intake->route->kind) {
@@ -410,7 +422,8 @@ static enum offer follow_route(const struct intake *intake)
     case ROUTE_USERS: return change_shared(intake, SHARED_USERS);
     case ROUTE_OPTIONS: return set_options(intake);
     case ROUTE_REFUSED: return refuse(intake, error_proxy_refused);
-    case ROUTE_NO_CLUSTER: return refuse(intake, "ERR This instance has cluster support disabled");
+    case ROUTE_NO_CLUSTER:
+    case ROUTE_SLOT_MAP: return ask_about_cluster(intake);
     case ROUTE_INFO: return info(intake);
     case ROUTE_KEYS: return forward_keys(intake);
     case ROUTE_WATCH: return watch(intake);
@@ -451,7 +464,7 @@ enum offer intake_offer(struct call *call, bool is_valid, struct refusal *refusa
 
     intake.route = route_find(&node->proxy->routes, call->entry);
     enum route_kind kind = intake.route->kind;
-    bool is_refused = kind == ROUTE_REFUSED || kind == ROUTE_NO_CLUSTER;
+    bool is_refused = kind == ROUTE_REFUSED || kind == ROUTE_NO_CLUSTER || kind == ROUTE_SLOT_MAP;
     if (session->flags & SESSION_MULTI && !(call->entry->flags & CMD_NOT_QUEUED) && !is_refused)
         return queue(&intake);
     if (kind >= ROUTE_KEYS && !is_user_known_everywhere(&intake))

@@ -94,6 +94,12 @@ static const struct {
     { "acl|getrole",     { .kind = ROUTE_HERE, QUEUED } },
     { "acl|dryrun",      { .kind = ROUTE_HERE, QUEUED } },
 
+    { "cluster|slots",  { .kind = ROUTE_SLOT_MAP } },
+    { "cluster|shards", { .kind = ROUTE_SLOT_MAP } },
+    { "cluster|nodes",  { .kind = ROUTE_SLOT_MAP } },
+    { "cluster|info",   { .kind = ROUTE_SLOT_MAP } },
+    { "cluster|myid",   { .kind = ROUTE_SLOT_MAP } },
+
     { "client|tracking",      { .kind = ROUTE_REFUSED } },
     { "client|import-source", { .kind = ROUTE_REFUSED } },
     { "script|kill",          { .kind = ROUTE_REFUSED } },

@@ -16,6 +16,7 @@ enum route_kind {
     ROUTE_OPTIONS,   /* only if the options are */
     ROUTE_REFUSED,
     ROUTE_NO_CLUSTER, /* it gets the error of a stand-alone server */
+    ROUTE_SLOT_MAP,   /* likewise, unless proxy-announce is set */
     ROUTE_INFO,       /* its section about the keys comes from all primaries */
     /* Forwarded: */
     ROUTE_KEYS, /* to the owner of their slot; without any, to any primary */
