@@ -1,0 +1,97 @@
+"""The cluster clients of five libraries at the address of proxy-announce, each in its own process.
+
+A driver in announced_clients/ is called with the port, and subscribes to the shard channel
+NAME:{b}. For N from 0 on, it sets the key NAME:N to N and publishes N there. It prints "wrote N"
+and "published N" for what was acknowledged, "heard N" for each message, and "failed" with each
+error. For a line of input it scans the cluster in its library's way, and prints "found KEY" for
+each of its keys, then "scanned N" with its next N. It leaves reconnecting to the library.
+
+redis-py is that of the frameworks, since Debian 12's has no sharded subscriptions."""
+import collections
+import math
+import os
+import subprocess
+import threading
+
+import frameworks
+import sentinel_libraries
+from eirtest import wait_until
+from node_libraries import modules
+
+DRIVERS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "announced_clients")
+WITH_GLIDE = ("@valkey/valkey-glide@2.5.2", "redis@5.12.5")
+NODE_PACKAGES = {"ioredis": frameworks.PACKAGES, "node-redis": frameworks.PACKAGES,
+                 "glide": WITH_GLIDE}
+NAMES = ("redis-py", "go-redis", *NODE_PACKAGES)
+
+
+def why_missing(name):
+    """None if the driver can run."""
+    if name in NODE_PACKAGES:
+        return None if modules(NODE_PACKAGES[name]) else "npm, or its registry, is missing"
+    if name == "go-redis":
+        return None if sentinel_libraries.UNPACKED else "EIR_SENTINEL_CLIENTS is not set"
+    return frameworks.why_missing(name)
+
+
+def command_of(name, folder):
+    """The driver's command, and what it needs in its environment. It may be built in `folder`."""
+    if name in NODE_PACKAGES:
+        return (["node", DRIVERS + "/with_node.js", name],
+                {"NODE_PATH": os.path.join(modules(NODE_PACKAGES[name]), "node_modules")})
+    if name == "go-redis":
+        return sentinel_libraries.go_redis(folder, DRIVERS + "/with_go_redis.go"), {}
+    return [frameworks.PYTHON, DRIVERS + "/with_redis_py.py"], frameworks.environment_of(name)
+
+
+class Driver:
+    def __init__(self, name, folder, port):
+        command, environment = command_of(name, folder)
+        self.name = name
+        self.said = collections.defaultdict(list)  # the rest of each line, by its first word
+        self.others = []  # lines that no driver prints: what a library logs, or a crash
+        self.process = subprocess.Popen([*command, str(port)], env={**os.environ, **environment},
+                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                        stderr=subprocess.STDOUT, text=True)
+        self.reader = threading.Thread(target=self.read, daemon=True)
+        self.reader.start()
+
+    def read(self):
+        for line in self.process.stdout:
+            word, _, rest = line.strip().partition(" ")
+            if word in ("wrote", "published", "heard", "failed", "found", "scanned"):
+                self.said[word].append(rest)
+            else:
+                self.others.append(line.strip())
+
+    def wait(self, condition, what):
+        try:
+            wait_until(lambda: condition() or not self.reader.is_alive(), 30, what)
+            assert condition(), "it has ended"
+        except AssertionError as error:
+            last = "\n".join(self.said["failed"][-5:] + self.others[-20:])
+            raise AssertionError("%s: %s\n%s" % (self.name, error, last)) from None
+
+    def numbers(self, word):
+        return [int(rest) for rest in self.said[word]]
+
+    def begin_scan(self):
+        self.said["found"], self.said["scanned"] = [], []
+        print("scan", file=self.process.stdin, flush=True)
+
+    def end_scan(self):
+        """The keys that it has found, and the first number that is written after it."""
+        self.wait(lambda: self.said["scanned"], "the scan has ended")
+        return set(self.said["found"]), self.numbers("scanned")[0]
+
+    def keys(self, first=0, end=math.inf):
+        """Those of the acknowledged writes with a number in this range."""
+        return {"%s:%d" % (self.name, number) for number in self.numbers("wrote")
+                if first <= number < end}
+
+    def cleanup(self):
+        self.process.kill()
+        self.process.wait()
+        self.reader.join()
+        self.process.stdin.close()
+        self.process.stdout.close()
