@@ -37,6 +37,8 @@ proxy:
   port: 6380
   # Databases in which MGET, MSET, DEL and the like may span shards, for caches: numbers and ranges.
   splitDatabases: ""
+  # HOST:PORT at which clients outside Kubernetes reach this port. With it, the port serves cluster clients too.
+  announce: ""
 # Databases that keep all their keys on one shard, for job queues, such as "1-15". They do not depend on
 # proxy.enabled. A pod does not start if one that has keys is added here or removed.
 pinnedDatabases: ""

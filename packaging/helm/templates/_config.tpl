@@ -66,6 +66,9 @@ cluster-accept-loss yes
 {{- if include "eir.proxyPort" . }}
 proxy-port 6380
 {{- include "eir.databases" (list "proxy-split-databases" .Values.proxy.splitDatabases) }}
+{{- with .Values.proxy.announce }}
+proxy-announce {{ . }}
+{{- end }}
 {{- end }}
 {{- include "eir.databases" (list "cluster-pinned-databases" .Values.pinnedDatabases) }}
 {{ range $name, $value := .Values.config }}

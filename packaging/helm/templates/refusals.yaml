@@ -22,6 +22,10 @@
 {{- fail "proxy.nodePort needs service.type NodePort or LoadBalancer" }}
 {{- end }}
 {{- end }}
+{{- with (.Values.proxy).announce }}
+{{- if not (include "eir.proxyPort" $) }}{{ fail "proxy.announce needs proxy.enabled" }}{{ end }}
+{{- if gt (regexFind "[0-9]+$" . | int) 65535 }}{{ fail "the port of proxy.announce must be at most 65535" }}{{ end }}
+{{- end }}
 {{- if and (not (include "eir.hasAuth" .)) (ne (include "eir.dataPods" .) "1") }}
 {{- fail "auth.enabled=false is for a single pod: set shards to 1 and replicas to 0" }}
 {{- end }}
@@ -54,7 +58,8 @@
   "cluster-announce-hostname" "cluster-secret" "cluster-secret-file" "cluster-secret-required"
   "cluster-announce-port" "cluster-announce-tls-port" "cluster-announce-bus-port" "bind" "http-bind" "include"
   "replicaof" "slaveof" "rename-command" "appendonly" "tls-cluster" "tls-replication" "tls-auth-clients"
-  "tls-cert-file" "tls-key-file" "tls-ca-cert-file" "proxy-port" "proxy-split-databases" "cluster-pinned-databases" }}
+  "tls-cert-file" "tls-key-file" "tls-ca-cert-file" "proxy-port" "proxy-split-databases" "proxy-announce"
+  "cluster-pinned-databases" }}
 {{- if hasKey $.Values.config . }}
 {{- fail (printf "config.%s cannot be set: the chart depends on its own value" .) }}
 {{- end }}

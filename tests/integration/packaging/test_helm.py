@@ -117,6 +117,14 @@ class Templates(unittest.TestCase):
         self.assertIn("\nproxy-port 6380\n", pod["metadata"]["annotations"]["eir/config"])
         self.assertEqual(objects["NetworkPolicy/eir"], self.full["NetworkPolicy/eir"])
 
+    def test_all_nodes_announce_the_address_of_the_proxy(self):
+        for address in "cache.example.com:6380", "192.0.2.1:65535", "[2001:db8::1]:1":
+            pods = pods_of(render(shards=1, proxy={"enabled": True, "announce": address}))
+            for name in (*self.NODES, "Job/eir-check"):
+                self.assertIn("proxy-announce " + address,
+                              pods[name]["metadata"]["annotations"]["eir/config"].splitlines())
+        self.assertNotIn("proxy-announce", json.dumps(render(**PROXY)))
+
     def test_databases_stay_pinned_without_the_proxy(self):
         config = render(pinnedDatabases=0)["ConfigMap/eir"]["data"]["eir.conf"]
         self.assertEqual(re.findall(r".*(?:proxy|pinned).*", config),
@@ -143,6 +151,10 @@ class Templates(unittest.TestCase):
                 ({**PROXY, "shards": 1, "replicas": 0}, "more than one pod"),
                 ({"proxy": {"enabled": True, "port": 6379}}, "must differ"),
                 ({"proxy": {"enabled": True, "nodePort": 30000}}, "proxy.nodePort needs"),
+                ({"proxy": {"announce": "a:1"}}, "proxy.announce needs proxy.enabled"),
+                *(({"proxy": {"enabled": True, "announce": address}}, "announce")
+                  for address in ("a", ":1", "a:0", "a:65536", "redis://a:1", "a:1\nport 1")),
+                ({"config": {"proxy-announce": "a:1"}}, "config.proxy-announce cannot be set"),
                 ({"pinnedDatabases": "1\nport 1"}, "pinnedDatabases"),
                 ({"config": {"proxy-port": 1}}, "config.proxy-port cannot be set"),
                 ({"auth": {"enabled": False}}, "for a single pod"),
