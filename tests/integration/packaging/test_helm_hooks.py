@@ -4,85 +4,15 @@ import pathlib
 import shutil
 import signal
 import subprocess
-import tempfile
 
 import eirtest
 from eirtest import wait_until
-from helm_chart import environment_of, moved, new_pod, pods_of, render, write_files
+from helm_chart import JobsCase, moved, new_pod, render, write_files
 
-# In place of Kubernetes' DNS: the files in PORTS have the pods' names, and hold their ports.
-CLI = r"""#!/bin/bash
-words=()
-for word; do
-    pod=${word%%[.:]*}
-    case $word in
-        nodes) pod=$(ls "$PORTS" | head -n 1) ;;
-        localhost) pod=$POD_NAME ;;
-        *.nodes | *.nodes:6379) ;;
-        *) words+=("$word") && continue ;;
-    esac
-    [ -f "$PORTS/$pod" ] || { echo "$word: Name or service not known" >&2 && exit 1; }
-    port=$(cat "$PORTS/$pod")
-    if [[ $word = *:6379 ]]; then words+=("127.0.0.1:$port"); else words+=(127.0.0.1 -p "$port"); fi
-done
-exec "$REAL_CLI" "${words[@]}"
-"""
 BACKUPS = {"backup": {"claim": "backups", "schedule": "@daily"}, "restore": {"from": "eir"}}
 
 
-class Hooks(eirtest.TestCase):
-    password = "a"
-
-    def setUp(self):
-        super().setUp()
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.mounts = folder.name
-        write_files(self.mounts, {"bin/eir-cli": CLI, "secrets/auth/password": "a",
-                                  "bin/sleep": '#!/bin/sh\necho "sleep $1"; exec /bin/sleep 0.1'})
-        for name in "eir-cli", "sleep":
-            os.chmod(f"{self.mounts}/bin/{name}", 0o755)
-        for name in "ports", "data/node", "backup":
-            os.makedirs(f"{self.mounts}/{name}")
-        self.environment = {
-            "DOMAIN": "nodes", "PORTS": self.mounts + "/ports", "REAL_CLI": eirtest.eir_cli(),
-            "PATH": ":".join([self.mounts + "/bin", os.path.dirname(eirtest.eir_server()),
-                              os.environ["PATH"]])}
-
-    def hook(self, name, objects, status=0, **environment):
-        """Its output."""
-        pod = pods_of(objects)[("CronJob" if name == "backup" else "Job") + "/eir-" + name]
-        config = pod["metadata"]["annotations"].get("eir/config", "")
-        write_files(self.mounts, {"etc/eir-pod/eir.conf": moved(config, self.mounts)})
-        own = {key: moved(value, self.mounts) for key, value in environment_of(pod).items()}
-        done = subprocess.run([moved(word, self.mounts)
-                               for word in pod["spec"]["containers"][0]["command"]],
-                              env={**own, **self.environment, **environment}, text=True,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
-        self.assertEqual(done.returncode, status, done.stdout)
-        return done.stdout
-
-    def start(self, objects):
-        nodes = []
-        for index in range(objects["StatefulSet/eir"]["spec"]["replicas"]):
-            seed = nodes[0].port if nodes else "{port}"
-            nodes.append(new_pod(self, objects, self.password, f"eir-{index}", seed).start())
-            write_files(self.mounts, {f"ports/eir-{index}": str(nodes[-1].port)})
-        wanted = {"cluster_state": "ok", "eir_shape_state": "ok" if len(nodes) > 1 else "none"}
-        for node in nodes:
-            wait_until(lambda: wanted.items() <= self.state(node).items(), what="the cluster forms")
-        return nodes
-
-    def state(self, node):
-        with node.client(password=self.password) as client:
-            return {**client.cluster_info(), **client.info("replication")}
-
-    @staticmethod
-    def stop(*nodes):
-        for node in nodes:
-            node.process.terminate()
-            node.process.wait()
-
+class Hooks(JobsCase):
     def test_hooks_pass_before_any_pod_or_secret_exists(self):
         os.remove(self.mounts + "/secrets/auth/password")
         objects = render(scaling={"timeoutSeconds": 1}, config={
