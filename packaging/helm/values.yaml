@@ -127,11 +127,27 @@ backup:
   claim: ""
   # In cron's format; empty for no CronJob.
   schedule: ""
+  # How many backups stay in the claim. The chart removes none from remote storage.
   keep: 7
+  # Remote storage, such as S3, instead of the claim or beside it. docs/kubernetes.md has an example for rclone.
+  remote:
+    # An image with sh and a client of the storage. It runs with podSecurityContext and jobResources, and can
+    # write only to /tmp, which is its HOME.
+    image: ""
+    # Shell commands that copy the file $FILE to the storage as $NAME, and back. They must fail if the copy does.
+    upload: ""
+    download: ""
+    # For that container alone, as Kubernetes defines them.
+    env: []
+    envFrom: []
+    volumes: []
+    volumeMounts: []
 
 restore:
   # A path in backup.claim that `helm install` restores: a backup, or a directory of them for its newest.
   from: ""
+  # Or the name of a backup in remote storage, for backup.remote.download.
+  fromRemote: ""
 
 networkPolicy:
   enabled: true

@@ -17,6 +17,8 @@ spec: {{- include "eir.job" . | nindent 2 }}
 The spec of a Job that runs files/NAME.sh. Takes root, name, env and retries; hasClaim to mount the backups,
 config for a file /etc/eir-pod/eir.conf, and seconds for an earlier deadline.
 The script is part of the Job, because a hook runs before the release's ConfigMap is updated.
+With `steps`, three scripts run in its place, each only if the one before has succeeded. They share the directory
+/transfer, and the second runs in backup.remote.image.
 */}}
 {{- define "eir.job" -}}
 {{- $root := .root -}}
@@ -41,40 +43,17 @@ template:
     serviceAccountName: {{ quote . }}
     {{- end }}
     {{- end }}
+    {{- with .steps }}
+    initContainers:
+      {{- include "eir.jobContainer" (list $ (first .)) | nindent 6 }}
+      {{- include "eir.remoteContainer" (list $ (index . 1)) | nindent 6 }}
+    {{- end }}
     containers:
-      - name: {{ .name }}
-        {{- include "eir.container" $root | nindent 8 }}
-        command:
-          - sh
-          - -c
-          - |
-            {{- $root.Files.Get "files/cli.sh" | nindent 12 }}
-            {{- $root.Files.Get (printf "files/%s.sh" .name) | nindent 12 }}
-        env:
-          - {name: DOMAIN, value: {{ include "eir.domain" $root | quote }}}
-          - {name: PODS, value: {{ include "eir.pods" $root | quote }}}
-          {{- range $name, $value := .env }}
-          - {name: {{ $name }}, value: {{ quote $value }}}
-          {{- end }}
-        resources: {{- toYaml $root.Values.jobResources | nindent 10 }}
-        volumeMounts:
-          {{- include "eir.secretMounts" $root | nindent 10 }}
-          {{- if .hasClaim }}
-          - {name: backup, mountPath: /backup}
-          {{- end }}
-          {{- if .config }}
-          - {name: revision, mountPath: /etc/eir-pod, readOnly: true}
-          {{- /* Empty in place of a node's directories, where an option may put a file such as the log. */}}
-          {{- $paths := list "/data" "/data/node" "/run/eir" }}
-          {{- range $root.Values.extraVolumeMounts }}{{ $paths = append $paths .mountPath }}{{ end }}
-          {{- range uniq $paths }}
-          - {name: empty, mountPath: {{ quote . }}}
-          {{- end }}
-          {{- end }}
+      {{- include "eir.jobContainer" (list . (last (.steps | default (list .name)))) | nindent 6 }}
     volumes:
       {{- /* A hook may run before the Secrets exist, if the same sync or a later step creates them. */}}
       {{- range include "eir.secretVolumes" (list $root "password") | fromYamlArray }}
-      {{- if not $.hasClaim }}{{ $_ := set .secret "optional" true }}{{ end }}
+      {{- if not (or $.hasClaim $.steps) }}{{ $_ := set .secret "optional" true }}{{ end }}
       - {{ toJson . }}
       {{- end }}
       {{- if .hasClaim }}
@@ -82,8 +61,92 @@ template:
         persistentVolumeClaim:
           claimName: {{ quote $root.Values.backup.claim }}
       {{- end }}
+      {{- if .steps }}
+      - {name: transfer, emptyDir: {}}
+      - {name: tmp, emptyDir: {}}
+      {{- range $root.Values.backup.remote.volumes }}
+      - {{ toJson . }}
+      {{- end }}
+      {{- end }}
       {{- if .config }}
       {{- include "eir.revisionVolume" . | nindent 6 }}
       - {name: empty, emptyDir: {}}
       {{- end }}
+{{- end }}
+
+{{/* A container of Eir's image. Takes what eir.job takes, and the name of a script. */}}
+{{- define "eir.jobContainer" -}}
+{{- $script := last . -}}
+{{- with first . -}}
+{{- $root := .root -}}
+- name: {{ base $script }}
+  {{- include "eir.container" $root | nindent 2 }}
+  command:
+    - sh
+    - -c
+    - |
+      {{- $root.Files.Get "files/cli.sh" | nindent 6 }}
+      {{- $root.Files.Get (printf "files/%s.sh" $script) | nindent 6 }}
+  env:
+    - {name: DOMAIN, value: {{ include "eir.domain" $root | quote }}}
+    - {name: PODS, value: {{ include "eir.pods" $root | quote }}}
+    {{- range $name, $value := .env }}
+    - {name: {{ $name }}, value: {{ quote $value }}}
+    {{- end }}
+  resources: {{- toYaml $root.Values.jobResources | nindent 4 }}
+  volumeMounts:
+    {{- include "eir.secretMounts" $root | nindent 4 }}
+    {{- if .hasClaim }}
+    - {name: backup, mountPath: /backup}
+    {{- end }}
+    {{- if .steps }}
+    - {name: transfer, mountPath: /transfer}
+    {{- end }}
+    {{- if .config }}
+    - {name: revision, mountPath: /etc/eir-pod, readOnly: true}
+    {{- /* Empty in place of a node's directories, where an option may put a file such as the log. */}}
+    {{- $paths := list "/data" "/data/node" "/run/eir" }}
+    {{- range $root.Values.extraVolumeMounts }}{{ $paths = append $paths .mountPath }}{{ end }}
+    {{- range uniq $paths }}
+    - {name: empty, mountPath: {{ quote . }}}
+    {{- end }}
+    {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The container of backup.remote.image, which gets none of the release's Secrets. Takes the same. */}}
+{{- define "eir.remoteContainer" -}}
+{{- $job := first . -}}
+{{- $name := base (last .) -}}
+{{- $remote := $job.root.Values.backup.remote -}}
+{{- $env := dict "COMMAND" (get $remote $name) "HOME" "/tmp" -}}
+{{- with $job.env.NAME }}{{ $_ := set $env "NAME" . }}{{ end -}}
+{{- range $remote.env }}{{ $_ := unset $env .name }}{{ end -}}
+{{- $usual := include "eir.container" $job.root | fromYaml -}}
+- name: {{ $name }}
+  image: {{ quote $remote.image }}
+  {{- omit $usual "image" "imagePullPolicy" | toYaml | nindent 2 }}
+  command:
+    - sh
+    - -c
+    - |
+      {{- $job.root.Files.Get (printf "files/%s.sh" (last .)) | nindent 6 }}
+  env:
+    {{- /* Kubernetes would replace $$ and $(NAME) before the shell sees them. */}}
+    {{- range $key, $value := $env }}
+    - {name: {{ $key }}, value: {{ replace "$" "$$" $value | quote }}}
+    {{- end }}
+    {{- range $remote.env }}
+    - {{ toJson . }}
+    {{- end }}
+  {{- with $remote.envFrom }}
+  envFrom: {{ toJson . }}
+  {{- end }}
+  resources: {{- toYaml $job.root.Values.jobResources | nindent 4 }}
+  volumeMounts:
+    - {name: transfer, mountPath: /transfer, readOnly: {{ eq $name "upload" }}}
+    - {name: tmp, mountPath: /tmp}
+    {{- range $remote.volumeMounts }}
+    - {{ toJson . }}
+    {{- end }}
 {{- end }}

@@ -14,5 +14,17 @@ spec:
       annotations: {{- include "eir.merge" (list (.Values.jobs).annotations) | nindent 8 }}
     spec:
       {{- $env := dict "DIRECTORY" (printf "/backup/%s" $name) "KEEP" (int .Values.backup.keep) }}
-      {{- include "eir.job" (dict "root" . "name" "backup" "env" $env "retries" 2 "hasClaim" true) | nindent 6 }}
+      {{- $job := dict "root" . "name" "backup" "env" $env "retries" 2 "hasClaim" .Values.backup.claim }}
+      {{- if (.Values.backup.remote).upload }}
+      {{- $_ := set $job "steps" (list "remote/backup" "remote/upload" "remote/record") }}
+      {{- $_ = set $job "env" (merge (dict "PREFIX" $name) (ternary dict $env (empty $job.hasClaim))) }}
+      {{- if $job.hasClaim }}
+      # Each retry would push one more of the earlier backups out of the claim.
+      podFailurePolicy:
+        rules:
+          - action: FailJob
+            onExitCodes: {containerName: upload, operator: NotIn, values: [0]}
+      {{- end }}
+      {{- end }}
+      {{- include "eir.job" $job | nindent 6 }}
 {{- end }}

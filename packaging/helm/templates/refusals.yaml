@@ -29,8 +29,50 @@
 {{- if and (not (include "eir.hasAuth" .)) (ne (include "eir.dataPods" .) "1") }}
 {{- fail "auth.enabled=false is for a single pod: set shards to 1 and replicas to 0" }}
 {{- end }}
-{{- if and (or .Values.backup.schedule .Values.restore.from) (not .Values.backup.claim) }}
-{{- fail "backup.schedule and restore.from need backup.claim" }}
+{{- $remote := .Values.backup.remote | default dict }}
+{{- if and .Values.backup.schedule (not (or .Values.backup.claim $remote.upload)) }}
+{{- fail "the backups of backup.schedule need backup.claim or backup.remote.upload" }}
+{{- end }}
+{{- if and .Values.restore.from (not .Values.backup.claim) }}
+{{- fail "restore.from needs backup.claim: for remote storage, set restore.fromRemote" }}
+{{- end }}
+{{- if and .Values.restore.from .Values.restore.fromRemote }}
+{{- fail "set only one of restore.from and restore.fromRemote" }}
+{{- end }}
+{{- if and .Values.restore.fromRemote (not $remote.download) }}
+{{- fail "restore.fromRemote needs backup.remote.download" }}
+{{- end }}
+{{- if ne (empty $remote.image) (empty (or $remote.upload $remote.download)) }}
+{{- fail "set backup.remote.image together with backup.remote.upload or backup.remote.download" }}
+{{- end }}
+{{- /* The container of backup.remote must not get the cluster's credentials, also not by mistake. */}}
+{{- $remoteSecrets := list }}
+{{- $remoteVolumes := list }}
+{{- range $remote.envFrom }}{{ $remoteSecrets = append $remoteSecrets (.secretRef).name }}{{ end }}
+{{- range $remote.env }}
+{{- $remoteSecrets = append $remoteSecrets ((.valueFrom).secretKeyRef).name }}
+{{- if has .name (list "COMMAND" "FILE" "NAME") }}{{ fail (printf "backup.remote.env: the chart sets %s" .name) }}{{ end }}
+{{- end }}
+{{- range $remote.volumes }}
+{{- if has .name (concat $remoteVolumes (list "auth" "tls" "backup" "transfer" "tmp")) }}
+{{- fail (printf "backup.remote.volumes: the name %s is taken" .name) }}
+{{- end }}
+{{- $remoteVolumes = append $remoteVolumes .name }}
+{{- $remoteSecrets = append $remoteSecrets (.secret).secretName }}
+{{- range (.projected).sources }}{{ $remoteSecrets = append $remoteSecrets (.secret).name }}{{ end }}
+{{- end }}
+{{- range compact (list .Values.auth.secret .Values.auth.usersSecret .Values.tls.secret) }}
+{{- if has . $remoteSecrets }}
+{{- fail (printf "backup.remote must not use %s, which has the cluster's credentials: give it a Secret of its own" .) }}
+{{- end }}
+{{- end }}
+{{- range $remote.volumeMounts }}
+{{- if not (has .name $remoteVolumes) }}
+{{- fail (printf "backup.remote.volumeMounts: %s is not among backup.remote.volumes" .name) }}
+{{- end }}
+{{- if has (clean .mountPath) (list "/transfer" "/tmp") }}
+{{- fail (printf "backup.remote.volumeMounts: the path %s is taken" .mountPath) }}
+{{- end }}
 {{- end }}
 {{- if and .Values.tls.authClients (not .Values.tls.secret) }}
 {{- fail "tls.authClients needs tls.secret" }}

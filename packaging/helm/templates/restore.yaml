@@ -2,4 +2,8 @@
 {{- $env := dict "BACKUP" (printf "/backup/%s" .Values.restore.from) "RESTORED" "/backup/.restored" }}
 {{- include "eir.hook" (dict "root" . "name" "restore" "events" "post-install" "weight" 1
   "env" $env "retries" 2 "hasClaim" true) }}
+{{- else if .Values.restore.fromRemote }}
+{{- include "eir.hook" (dict "root" . "name" "restore" "events" "post-install" "weight" 1
+  "env" (dict "NAME" .Values.restore.fromRemote) "retries" 2
+  "steps" (list "remote/wait" "remote/download" "remote/restore")) }}
 {{- end }}
