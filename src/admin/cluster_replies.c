@@ -158,7 +158,8 @@ static struct shown_replicas shown_replicas_create(const struct cluster *cluster
         ptrdiff_t place = cluster_peer_primary(cluster, i);
         struct cluster_peer_view peer;
         cluster_peer_view(cluster, i, &peer);
-        if (peer.flags & NODE_FAIL || peer.lacks_data) continue;
+        /* A node that joins while a member is down learns its role, but not its address. */
+        if (peer.flags & (NODE_FAIL | NODE_NOADDR) || peer.lacks_data) continue;
         shown.next[i] = shown.first[place];
         shown.first[place] = (int16_t)i;
     }
@@ -228,7 +229,7 @@ void cluster_reply_slots_of_one(struct call *call, const struct cluster_peer_vie
 
 static const char *health_of(const struct node *node, const struct cluster_peer_view *peer)
 {
-    if (peer->flags & NODE_FAIL) return "fail";
+    if (peer->flags & (NODE_FAIL | NODE_NOADDR)) return "fail";
     bool is_myself = (peer->flags & NODE_MYSELF) != 0;
     if (is_myself && node_is_loading(node)) return "loading";
     return peer->lacks_data ? "loading" : "online";

@@ -18,6 +18,10 @@ import eirtest
 CLONE_NEWNET = 0x40000000
 ADDRESS = "10.0.0.2"
 NODE_PORTS = range(7000, 7006)
+# crun 1.8 does not start where cgroups of both versions are mounted, although it is told to use none.
+# So it gets a mount namespace without the second. The container stays in the cgroups of the test.
+ONE_CGROUP_VERSION = ["unshare", "-m", "sh", "-ec", """d=/sys/fs/cgroup/unified
+    if mountpoint -q $d; then umount $d; fi; exec "$@" """, "sh"]
 READY = "* Ready to accept connections"
 
 
@@ -81,14 +85,15 @@ class Container:
     CAPABILITIES = ["CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_KILL", "CAP_SETGID", "CAP_SETUID"]
 
     def __init__(self, case, archive, borrowed=()):
-        self.case, self.borrowed, self.process = case, borrowed, None
+        self.case, self.borrowed, self.process, self.config = case, borrowed, None, None
         self.bundle = tempfile.mkdtemp(prefix="eirtest-")
         case.addCleanup(shutil.rmtree, self.bundle)
         os.chmod(self.bundle, 0o755)
         self.root = os.path.join(self.bundle, "root")
         os.mkdir(self.root)
         self.image = unpack(archive, self.root)
-        self.crun = ["crun", "--root", self.bundle + "/state", "--cgroup-manager", "disabled"]
+        self.crun = [*ONE_CGROUP_VERSION, "crun", "--root", self.bundle + "/state",
+                     "--cgroup-manager", "disabled"]
         become_host(case)
         # It outlives the container, so that a restart finds the same address.
         self.network = subprocess.Popen(["unshare", "-n", "sh", "-c", "echo; exec sleep 100000"],
@@ -120,8 +125,9 @@ class Container:
 
     def start(self, *words, **variables):
         """Returns once a command can be run in it."""
+        self.config = self.describe(words, variables)
         with open(self.bundle + "/config.json", "w", encoding="utf-8") as file:
-            json.dump(self.describe(words, variables), file)
+            json.dump(self.config, file)
         with open(self.bundle + "/log", "w", encoding="utf-8") as log:
             self.process = subprocess.Popen([*self.crun, "run", "--bundle", self.bundle, "eir"],
                                             stdin=subprocess.DEVNULL, stdout=log, stderr=log)
@@ -144,8 +150,11 @@ class Container:
         self.case.assertIn(text, self.log())
 
     def execute(self, *words, given=""):
-        done = subprocess.run([*self.crun, "exec", "--cwd", self.image["WorkingDir"], "eir", *words],
-                              input=given, capture_output=True, text=True, timeout=120, check=False)
+        """As `docker exec` does: with the user and the variables of the container."""
+        with open(self.bundle + "/exec.json", "w", encoding="utf-8") as file:
+            json.dump(dict(self.config["process"], args=words), file)
+        done = subprocess.run([*self.crun, "exec", "--process", file.name, "eir"], input=given,
+                              capture_output=True, text=True, timeout=120, check=False)
         self.case.assertEqual(done.returncode, 0, done.stdout + done.stderr + self.log())
         return done.stdout
 

@@ -144,6 +144,7 @@ class Isolation(Local):
         self.local("restart", "replica:0")
         self.local("add", 1)
         for node in self.local("wait")["nodes"]:
+            self.assertNotIn(0, [port for _, port, *_ in call(node, "CLUSTER", "SLOTS")[0][2:]])
             links = [link for link in call(node, "CLUSTER", "LINKS") if b"from" in link]
             self.assertEqual(any(old["id"].encode() in link for link in links), False)
             self.assertEqual(bool(links), node["id"] != old["id"])
