@@ -101,6 +101,7 @@ enum err cluster_create(const struct cluster_options *options, struct bytes conf
         return err;
     }
     ensure(made->me == made->peers[0]);
+    announce_on_start(made);
     extensions_of_options(made);
     show_nofailover(made);
     made->had_slots_at_start = peer_shard_primary(made->me)->slot_count > 0;
@@ -146,12 +147,16 @@ void cluster_configure(struct cluster *cluster, const struct cluster_options *op
 {
     ensure(cluster->magic == CLUSTER_MAGIC);
     ensure(cluster->effects == NULL);
+    bool has_new_timeout = options->node_timeout_ms != cluster->options.node_timeout_ms ||
+                           options->silence_timeout_ms != cluster->options.silence_timeout_ms;
+    bool has_new_address = announce_on_configure(cluster, options);
     options_adopt(cluster, options);
     extensions_of_options(cluster);
     show_nofailover(cluster);
     formation_on_configure(cluster);
     group_on_configure(cluster);
-    cluster->heartbeats.round_ms = 0; /* it may be far off, by the old timeout */
+    /* The next round may be far off, by the old timeout. A new address alone must not cost one. */
+    if (has_new_timeout || !has_new_address) cluster->heartbeats.round_ms = 0;
     PEERS_EACH(cluster, peer) heartbeat_schedule(cluster, peer);
     cluster->state_is_due = true;
     cluster_deadline_set(cluster, DEADLINE_STATE, cluster->now_ms);

@@ -179,6 +179,7 @@ static void (*const deadline_handlers[DEADLINE_COUNT])(struct cluster *) = {
     [DEADLINE_LINEAGE] = lineage_on_deadline,
     [DEADLINE_GROUP] = group_on_deadline,
     [DEADLINE_ORDER] = order_queue_on_deadline,
+    [DEADLINE_ANNOUNCE] = announce_on_deadline,
 };
 
 static bool serve_one_deadline(struct cluster *cluster)
@@ -220,10 +221,12 @@ static void settle(struct cluster *cluster)
 
 static void save_if_wanted(struct cluster *cluster, bool is_order)
 {
+    bool is_urgent = is_order || cluster->save_is_urgent;
+    cluster->save_is_urgent = false;
     if (!cluster->save_is_wanted) return;
     time_ms last_ms = MAX(cluster->saved_ms, cluster->save_failed_ms);
     bool is_soon = last_ms != 0 && cluster->now_ms < last_ms + SAVE_APART_MS;
-    if (is_soon && !is_order) {
+    if (is_soon && !is_urgent) {
         cluster_deadline_set(cluster, DEADLINE_SAVE, last_ms + SAVE_APART_MS);
         return;
     }

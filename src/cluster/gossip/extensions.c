@@ -111,6 +111,18 @@ bool extensions_are_read(const struct cluster *cluster, const struct peer *recei
     return !receiver->is_eir || (receiver->eir_capabilities & EIR_CAN_REMEMBER);
 }
 
+/* nodes.conf does not say which server a peer runs. But members of the group run Eir, and only Eir
+ * and Valkey announce addresses for clients. */
+bool extensions_fit_greeting(const struct cluster *cluster, const struct peer *receiver)
+{
+    const struct cluster_options *options = &cluster->options;
+    if (!cluster->announcement.concerns_clients || receiver == NULL) return false;
+    if (!is_read_by_all(options->zone) || !is_read_by_all(options->nodename)) return false;
+    if (!receiver->is_restored || receiver->data_received_ms != 0) return false;
+    return receiver->is_member ||
+           (receiver->texts != NULL && peer_texts_have_client_address(receiver->texts));
+}
+
 struct extensions *extensions_for_any(const struct cluster *cluster)
 {
     struct extensions *extensions = build(cluster);
@@ -161,6 +173,13 @@ static bool has_texts(const struct extensions *extensions)
            !database_set_is_empty(&extensions->pinned);
 }
 
+static bool clients_see_change(const struct peer_texts *a, const struct peer_texts *b)
+{
+    return a->client_port != b->client_port || a->client_tls_port != b->client_tls_port ||
+           strcmp(a->client_ipv4, b->client_ipv4) != 0 ||
+           strcmp(a->client_ipv6, b->client_ipv6) != 0 || strcmp(a->hostname, b->hostname) != 0;
+}
+
 static void take_texts(struct cluster *cluster, struct peer *peer,
                        const struct extensions *extensions)
 {
@@ -180,6 +199,10 @@ static void take_texts(struct cluster *cluster, struct peer *peer,
     struct peer_texts *known = peer_texts_for_write(peer);
     ensure(known != NULL);
     if (memcmp(known, &texts, sizeof(texts)) == 0) return;
+    /* After a crash this node would send clients to the old address. In a large cluster all nodes
+     * may change theirs together, which must not mean as many saves. */
+    if (peer != cluster->me && cluster->peer_count <= CROWD && clients_see_change(known, &texts))
+        cluster->save_is_urgent = true;
     *known = texts;
     cluster_save_later(cluster);
     cluster_changed(cluster);
@@ -217,6 +240,10 @@ void extensions_on_message(struct cluster *cluster, struct peer *sender,
     ensure(!sender->is_removed);
     if (!(message->message_flags & MESSAGE_HAS_EXTENSIONS)) return;
     sender->sends_extensions = true;
+    if (sender->was_pinged_without_extensions && (sender->flags & NODE_EXTENSIONS)) {
+        sender->was_pinged_without_extensions = false;
+        peer_ping_soon(cluster, sender);
+    }
     const struct extensions *extensions = message->extensions;
     /* Not written toward a node that is not known to read them: says nothing then. */
     if (extensions == NULL) return;

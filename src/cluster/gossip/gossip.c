@@ -143,7 +143,11 @@ static struct cluster_message *packet(struct cluster *cluster, enum message_type
     ensure(type == MESSAGE_PING || type == MESSAGE_PONG || type == MESSAGE_MEET);
     message->message_flags |= MESSAGE_HAS_EXTENSIONS;
     add_gossip(cluster, receiver, gossip_max, message);
-    if (!reads_extensions(receiver, link)) return message;
+    if (!reads_extensions(receiver, link)) {
+        if (extensions_fit_greeting(cluster, receiver))
+            message->extensions = extensions_for_packet(cluster);
+        return message;
+    }
     if (extensions_harm_redis(cluster) && may_be_redis(receiver, link))
         message->extensions = extensions_for_redis(cluster);
     else if (extensions_are_read(cluster, receiver))
@@ -185,6 +189,8 @@ void gossip_send_ping(struct cluster *cluster, struct peer *peer)
     bool is_again = type == MESSAGE_MEET && !(peer->flags & NODE_HANDSHAKE);
     if (message->eir.is_present && is_again) message->eir.flags |= EIR_AGAIN;
     ensure(message->eir.echo == 0);
+    peer->was_pinged_without_extensions =
+        message->extensions == NULL && cluster->announcement.concerns_clients;
     send_to_peer(cluster, peer, message);
     tombstones_send(cluster, peer);
     cluster->mode->after_ping(cluster, peer);

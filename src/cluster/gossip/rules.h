@@ -55,6 +55,8 @@ void slots_correct_sender(struct cluster *cluster, struct peer *sender,
 struct extensions *extensions_for_packet(struct cluster *cluster); /* shared: adds a reference */
 /* False if this receiver may drop a packet that carries Eir's own extensions. */
 bool extensions_are_read(const struct cluster *cluster, const struct peer *receiver);
+/* After a restart: may the first packet to this peer carry the addresses for clients? */
+bool extensions_fit_greeting(const struct cluster *cluster, const struct peer *receiver);
 /* without Eir's own extensions */
 struct extensions *extensions_for_any(const struct cluster *cluster);
 /* Whether this node announces anything by an extension that only Valkey defines. */

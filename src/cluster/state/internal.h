@@ -29,6 +29,7 @@
 #include "cluster/election/manual.h"
 #include "cluster/election/primary_check.h"
 #include "cluster/election/vote.h"
+#include "cluster/gossip/announce.h"
 #include "cluster/gossip/duplicate_id.h"
 #include "cluster/gossip/losses.h"
 #include "cluster/gossip/tombstones.h"
@@ -116,6 +117,7 @@ struct cluster {
     uint32_t banned_capacity;
     struct tombstones tombstones;
     struct losses losses;
+    struct announcement announcement;
 
     uint64_t current_epoch;   /* the highest epoch seen; never falls */
     uint64_t last_vote_epoch; /* the last epoch in which this node voted; never falls */
@@ -147,6 +149,7 @@ struct cluster {
     bool is_id_saved;     /* this node's id stands in nodes.conf */
     bool is_role_told;    /* the data side knows whom to follow after the start */
     bool save_is_wanted;  /* a SAVE that reveals nothing: at the end of the step */
+    bool save_is_urgent;  /* that SAVE does not wait for more changes */
     bool reveals;         /* a SAVE that counts was issued in this step: mark what follows */
     bool save_failed;     /* the last SAVE that counted failed: nothing leaves unsaved */
     bool was_silent;      /* packets were dropped for that: gossip_after_save */

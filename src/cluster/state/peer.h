@@ -31,6 +31,7 @@ enum deadline_kind {
     DEADLINE_LINEAGE,
     DEADLINE_GROUP,
     DEADLINE_ORDER,
+    DEADLINE_ANNOUNCE,
     DEADLINE_COUNT
 };
 
@@ -132,6 +133,7 @@ struct peer {
     bool is_eir; /* its Eir header was seen in this run */
     bool cluster_is_down_there;
     bool sends_extensions;
+    bool was_pinged_without_extensions; /* so it may lack this node's address for clients */
     bool has_unclaimed; /* its last claim was not the same as what is bound to it */
     bool failed_hard;   /* FAIL came from hard evidence */
     bool was_set_aside; /* its last word on role and slots did not count (identity_is_apart) */

@@ -180,6 +180,12 @@ void peer_ping_soon(struct cluster *cluster, struct peer *peer)
     heap_set(&cluster->deadlines, &peer->deadline.node, cluster->now_ms);
 }
 
+bool peer_texts_have_client_address(const struct peer_texts *texts)
+{
+    return texts->client_ipv4[0] != 0 || texts->client_ipv6[0] != 0 || texts->client_port != 0 ||
+           texts->client_tls_port != 0;
+}
+
 struct peer_texts *peer_texts_for_write(struct peer *peer)
 {
     ensure(!peer->is_removed);

@@ -64,6 +64,7 @@ void peers_fini(struct cluster *cluster);
 void peer_ping_soon(struct cluster *cluster, struct peer *peer);
 /* 0, NODE_PFAIL or NODE_FAIL: FAIL takes the place of PFAIL. */
 void peer_set_health(struct cluster *cluster, struct peer *peer, uint16_t health);
+bool peer_texts_have_client_address(const struct peer_texts *texts);
 struct peer_texts *peer_texts_for_write(struct peer *peer);
 /* The replica's primary, or the node itself. */
 struct peer *peer_shard_primary(struct peer *peer);

@@ -1,0 +1,22 @@
+/* Telling all peers at once when this node's announced addresses or names have changed. */
+#ifndef EIR_CLUSTER_GOSSIP_ANNOUNCE_H
+#define EIR_CLUSTER_GOSSIP_ANNOUNCE_H
+
+#include "cluster/state/inputs.h"
+
+struct cluster;
+struct peer;
+
+struct announcement {
+    time_ms next_ms; /* no peer is told of a change before then */
+    /* This process has, or has taken back, a host name or an address for clients. */
+    bool concerns_clients;
+};
+
+/* Call both before the options replace what the node has announced so far. */
+void announce_on_start(struct cluster *cluster);
+/* Returns whether they announce something else. */
+bool announce_on_configure(struct cluster *cluster, const struct cluster_options *options);
+void announce_on_deadline(struct cluster *cluster);
+
+#endif
