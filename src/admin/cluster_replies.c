@@ -211,6 +211,42 @@ void cluster_reply_slots(struct call *call)
     memory_free(shown.first);
 }
 
+/* ---- ADDRESSES ---------------------------------------------------------------------------- */
+
+/* A node learns its own address from its peers; without any, what it remembers may be old. If it
+ * announces another address to clients, the caller's is of no use to a peer either, and the best
+ * guess is where this connection has arrived. */
+static struct bytes own_inner_ip(const struct call *call, const struct cluster_peer_view *me)
+{
+    const struct node *node = node_of(call);
+    bool is_known = node->config->cluster_announce_ip[0] != 0 ||
+                    (cluster_peer_count(node->cluster) > 1 && me->address.ip[0] != 0);
+    if (is_known) return bytes_text(me->address.ip);
+    bool is_mapped = me->client_ipv4[0] != 0 || me->client_ipv6[0] != 0 || me->client_port != 0 ||
+                     me->client_tls_port != 0;
+    const char *local = call->session->local_address, *colon = strrchr(local, ':');
+    if (!is_mapped || colon == NULL || strchr(local, '/') != NULL) return BYTES("");
+    size_t bracket = local[0] == '[';
+    return bytes_of(local + bracket, (size_t)(colon - local) - 2 * bracket);
+}
+
+void cluster_reply_addresses(struct call *call)
+{
+    const struct cluster *cluster = node_of(call)->cluster;
+    reply_array(call, cluster_peer_count(cluster));
+    for (size_t i = 0; i < cluster_peer_count(cluster); i++) {
+        struct cluster_peer_view peer;
+        cluster_peer_view(cluster, i, &peer);
+        reply_map(call, 3);
+        reply_text(call, "id");
+        reply_bytes(call, bytes_of(peer.id.hex, NODE_ID_SIZE));
+        reply_text(call, "ip");
+        reply_bytes(call, i == 0 ? own_inner_ip(call, &peer) : bytes_text(peer.address.ip));
+        reply_text(call, "port");
+        reply_integer(call, address_port(&peer.address, style_of(call->session).is_tls));
+    }
+}
+
 /* ---- SHARDS ------------------------------------------------------------------------------- */
 
 static const char *health_of(const struct node *node, const struct cluster_peer_view *peer)

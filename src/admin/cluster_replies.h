@@ -7,6 +7,7 @@
 struct call;
 
 void cluster_reply_slots(struct call *call);
+void cluster_reply_addresses(struct call *call);
 void cluster_reply_shards(struct call *call);
 void cluster_reply_links(struct call *call);
 void cluster_reply_nodes(struct call *call);
