@@ -60,7 +60,8 @@ backup_read_dep = declare_dependency(link_with: backup_read_lib, include_directo
 
 # The parsers of the tools' input, for unit tests and a fuzzer.
 tool_input_lib = static_library('eir_tool_input',
-  files('cli/requests.c', 'client/context.c', 'common/advice.c', 'common/since.c', 'common/uri.c'),
+  files('cli/requests.c', 'client/context.c', 'common/advice.c', 'common/route.c',
+    'common/since.c', 'common/uri.c'),
   include_directories: src_inc, dependencies: [resp_dep, base_dep])
 tool_input_dep = declare_dependency(link_with: tool_input_lib, include_directories: src_inc,
   dependencies: [resp_dep, base_dep])
@@ -123,6 +124,7 @@ if edit_dep.found()
       'cluster/membership.c',
       'cluster/move.c',
       'cluster/progress.c',
+      'cluster/reach.c',
       'cluster/rebalance.c',
       'cluster/recover.c',
       'cluster/recover_report.c',

@@ -4,24 +4,40 @@
 #include "base/memory.h"
 #include <stdio.h>
 
+/* With a host name as the endpoint, the IP address is among the further fields; and the reverse. */
+static bool read_hosts(struct cluster_node *node, const struct resp_value *said, const char *asked)
+{
+    struct bytes endpoint = said->items[0].text;
+    bool is_named =
+        said->items[0].type == RESP_BULK && endpoint.size > 0 && endpoint.data[0] != '?';
+    const struct resp_value *more = said->count > 3 ? &said->items[3] : NULL;
+    const struct resp_value *ip = more != NULL ? resp_value_find(more, "ip") : NULL;
+    const struct resp_value *name = more != NULL ? resp_value_find(more, "hostname") : NULL;
+    struct bytes host = is_named ? endpoint : bytes_text(asked);
+    struct bytes hostname = name != NULL ? name->text : BYTES("");
+    if (ip != NULL && ip->text.size > 0) {
+        hostname = host;
+        host = ip->text;
+    }
+    return bytes_to_text(host, node->host, sizeof(node->host)) &&
+           bytes_to_text(hostname, node->hostname, sizeof(node->hostname));
+}
+
 static struct cluster_node *node_of(struct cluster_map *map, const struct resp_value *said,
                                     const struct socket_address *asked, bool is_replica)
 {
-    struct socket_address address = { .port = (uint16_t)said->items[1].integer };
-    struct bytes ip = said->items[0].text;
-    bool is_named = said->items[0].type == RESP_BULK && ip.size > 0 && ip.data[0] != '?';
-    if (!is_named) ip = bytes_text(asked->ip);
-    if (!bytes_to_text(ip, address.ip, sizeof(address.ip))) return NULL;
+    struct cluster_node read = { .port = (uint16_t)said->items[1].integer,
+                                 .is_replica = is_replica };
+    if (!read_hosts(&read, said, asked->ip)) return NULL;
+    if (said->count > 2) bytes_to_text(said->items[2].text, read.id, sizeof(read.id));
     for (size_t i = 0; i < map->count; i++)
-        if (map->nodes[i].address.port == address.port &&
-            strcmp(map->nodes[i].address.ip, address.ip) == 0)
+        if (map->nodes[i].port == read.port && strcmp(map->nodes[i].host, read.host) == 0 &&
+            strcmp(map->nodes[i].id, read.id) == 0)
             return &map->nodes[i];
     if (map->count == CLUSTER_NODES_MAX) return NULL;
     map->nodes = memory_realloc(map->nodes, (map->count + 1) * sizeof(*map->nodes));
-    struct cluster_node *node = &map->nodes[map->count++];
-    *node = (struct cluster_node){ .address = address, .is_replica = is_replica };
-    if (said->count > 2) bytes_to_text(said->items[2].text, node->id, sizeof(node->id));
-    return node;
+    map->nodes[map->count] = read;
+    return &map->nodes[map->count++];
 }
 
 static bool read_range(struct cluster_map *map, const struct resp_value *range,
@@ -75,13 +91,10 @@ void cluster_map_fini(struct cluster_map *map)
     *map = (struct cluster_map){ 0 };
 }
 
-const struct cluster_node *cluster_map_find(const struct cluster_map *map,
-                                            const struct socket_address *address)
+const struct cluster_node *cluster_map_find(const struct cluster_map *map, const char *id)
 {
-    for (size_t i = 0; i < map->count; i++)
-        if (map->nodes[i].address.port == address->port &&
-            strcmp(map->nodes[i].address.ip, address->ip) == 0)
-            return &map->nodes[i];
+    for (size_t i = 0; id[0] != 0 && i < map->count; i++)
+        if (strcmp(map->nodes[i].id, id) == 0) return &map->nodes[i];
     return NULL;
 }
 

@@ -11,20 +11,29 @@
 #define READ_SIZE  (16 * KIB)
 #define CONNECT_MS 10000
 
-enum err benchmark_link_open(struct benchmark_link *link, const struct socket_address *address,
-                             const struct channel_tls *tls)
+enum err benchmark_link_open_within(struct benchmark_link *link,
+                                    const struct socket_address *address,
+                                    const struct channel_tls *tls, time_ms limit_ms)
 {
-    *link = (struct benchmark_link){ 0 };
+    *link = (struct benchmark_link){ .channel.patience_ms = limit_ms };
     enum err err = address->is_unix ? connect_unix(address->ip, &link->channel.fd)
                                     : connect_tcp(address->ip, address->port, CONNECT_ANY,
-                                                  CONNECT_MS, &link->channel.fd);
+                                                  limit_ms, &link->channel.fd);
     if (err) {
         link->channel.fd = -1;
         return err;
     }
     link->reader = resp_reader_create(&RESP_LIMITS_DEFAULT);
-    err = channel_secure(&link->channel, tls, CONNECT_MS);
+    err = channel_secure(&link->channel, tls, limit_ms);
     if (err) benchmark_link_close(link);
+    return err;
+}
+
+enum err benchmark_link_open(struct benchmark_link *link, const struct socket_address *address,
+                             const struct channel_tls *tls)
+{
+    enum err err = benchmark_link_open_within(link, address, tls, CONNECT_MS);
+    link->channel.patience_ms = 0;
     return err;
 }
 

@@ -14,6 +14,10 @@ struct benchmark_link {
 NODISCARD enum err benchmark_link_open(struct benchmark_link *link,
                                        const struct socket_address *address,
                                        const struct channel_tls *tls);
+/* The same, but connecting and each reply may take only so long. */
+NODISCARD enum err benchmark_link_open_within(struct benchmark_link *link,
+                                              const struct socket_address *address,
+                                              const struct channel_tls *tls, time_ms limit_ms);
 void benchmark_link_close(struct benchmark_link *link);
 /* Requests that are written out already, and the last of their replies; the first error among
  * them comes instead. NULL: the connection is gone. The caller owns the value. */

@@ -114,13 +114,110 @@ static bool is_wanted(const struct targets *targets, const struct cluster_node *
     return strcmp(mode, "all") == 0 || node->is_replica == (strcmp(mode, "yes") == 0);
 }
 
+/* False if it says that it is another node. One that may not say is trusted if `is_probable`. */
+static bool is_node(struct benchmark_link *link, const char *id, bool is_probable)
+{
+    struct resp_value *value = benchmark_link_ask(link, "CLUSTER", "MYID", NULL);
+    bool is_it = value != NULL && (value->type == RESP_BULK && id[0] != 0
+                                       ? bytes_equal(value->text, bytes_text(id))
+                                       : is_probable && !resp_value_is_error(value, "NOAUTH"));
+    resp_value_destroy(value);
+    return is_it;
+}
+
+static bool resolve(struct node_address from, struct socket_address *address)
+{
+    *address = (struct socket_address){ .port = from.port };
+    if (connect_resolve(from.host, address->ip, sizeof(address->ip)) == ERR_NONE) return true;
+    bytes_to_text(bytes_text(from.host), address->ip, sizeof(address->ip));
+    return false;
+}
+
+/* Briefly, and without a word about failures. */
+static bool answers_at(const struct targets *targets, struct cluster_node *node,
+                       const struct route_step *step)
+{
+    struct benchmark_link link;
+    if (!resolve(step->address, &node->address) ||
+        benchmark_link_open_within(&link, &node->address, &targets->options->tls, ROUTE_TRY_MS))
+        return false;
+    if (targets->greeting_count > 0)
+        resp_value_destroy(
+            benchmark_link_send(&link, buffer_bytes(&targets->greeting), targets->greeting_count));
+    resp_value_destroy(benchmark_link_ask(&link, "CLIENT", "CAPA", "cluster-view", NULL));
+    bool is_it = is_node(&link, node->id, !step->is_doubtful);
+    benchmark_link_close(&link);
+    return is_it;
+}
+
+static struct node_addresses addresses_of(const struct cluster_node *node,
+                                          const struct resp_value *inner)
+{
+    return (struct node_addresses){ {
+        [ADDRESS_LISTED] = { node->host, node->port },
+        [ADDRESS_HOSTNAME] = { node->hostname, node->port },
+        [ADDRESS_INNER] = route_find_inner(inner, node->id, 0),
+    } };
+}
+
+/* Sets the node's address. If none works at once, the most probable one gives the error. */
+static bool reach_node(const struct targets *targets, struct route *route,
+                       struct cluster_node *node, const struct resp_value *inner)
+{
+    struct node_addresses addresses = addresses_of(node, inner);
+    struct route_step steps[ADDRESS_KIND_COUNT];
+    size_t count = route_steps(route, &addresses, steps);
+    if (!is_wanted(targets, node)) { /* only printed */
+        (void)resolve(steps->address, &node->address);
+        return true;
+    }
+    for (size_t i = 0; count > 1 && i < count; i++) {
+        if (!answers_at(targets, node, &steps[i])) continue;
+        route->first = steps[i].kind;
+        return true;
+    }
+    if (!resolve(steps->address, &node->address))
+        return say_unreachable(&node->address, ERR_NOT_FOUND);
+    struct benchmark_link link;
+    if (!open_link(targets, &link, &node->address)) return false;
+    bool is_it = is_node(&link, node->id, true);
+    benchmark_link_close(&link);
+    if (!is_it)
+        fprintf(stderr, "The server at %s:%u does not answer as node %s\n", node->address.ip,
+                node->address.port, node->id);
+    return is_it;
+}
+
+/* `link` is that to the seed, which gave the map. */
+static bool reach_nodes(const struct targets *targets, struct cluster_map *map,
+                        struct benchmark_link *link, const struct socket_address *seed)
+{
+    struct resp_value *id = benchmark_link_ask(link, "CLUSTER", "MYID", NULL);
+    struct resp_value *inner = benchmark_link_ask(link, "CLUSTER", "ADDRESSES", NULL);
+    struct cluster_node unlisted = { 0 };
+    if (id != NULL) bytes_to_text(id->text, unlisted.id, sizeof(unlisted.id));
+    const struct cluster_node *entry = cluster_map_find(map, unlisted.id);
+    struct node_addresses addresses = addresses_of(entry != NULL ? entry : &unlisted, inner);
+    struct node_address used = { targets->options->host, seed->port };
+    struct route route = route_from_entry(&addresses, used, seed->is_unix ? "localhost" : seed->ip,
+                                          targets->options->password != NULL);
+    bool is_good = true;
+    for (size_t i = 0; is_good && i < map->count; i++)
+        is_good = reach_node(targets, &route, &map->nodes[i], inner);
+    resp_value_destroy(inner);
+    resp_value_destroy(id);
+    return is_good;
+}
+
 static void take_nodes(struct targets *targets, const struct cluster_map *map)
 {
     targets->list = memory_alloc_zero((map->count + 1) * sizeof(*targets->list));
+    targets->ids = memory_alloc_zero((map->count + 1) * sizeof(*targets->ids));
     for (size_t i = 0; i < map->count; i++) {
         const struct cluster_node *node = &map->nodes[i];
         if (!node->is_replica) targets->primary_count++;
         if (!is_wanted(targets, node)) continue;
+        memcpy(targets->ids[targets->count], node->id, sizeof(node->id));
         targets->list[targets->count++] =
             (struct load_target){ .address = node->address,
                                   .tls = &targets->options->tls,
@@ -140,20 +237,23 @@ static void print_nodes(const struct cluster_map *map)
 }
 
 static bool read_map(const struct targets *targets, const struct socket_address *address,
-                     struct cluster_map *map)
+                     bool reaches_nodes, struct cluster_map *map)
 {
     struct benchmark_link link;
     char failure[200];
     if (!open_link(targets, &link, address)) return false;
-    bool is_good = cluster_map_read(map, &link, address, failure, sizeof(failure));
+    bool is_good = cluster_map_read(map, &link, address, failure, sizeof(failure)) ||
+                   say_refused(address, failure);
+    if (is_good && reaches_nodes) is_good = reach_nodes(targets, map, &link, address);
+    if (!is_good) cluster_map_fini(map);
     benchmark_link_close(&link);
-    return is_good || say_refused(address, failure);
+    return is_good;
 }
 
 static bool find_nodes(struct targets *targets, const struct socket_address *seed)
 {
     struct cluster_map map;
-    if (!read_map(targets, seed, &map)) return false;
+    if (!read_map(targets, seed, true, &map)) return false;
     targets->all_tags = cluster_tags_create();
     take_nodes(targets, &map);
     if (!targets->options->is_json && !targets->options->is_csv) print_nodes(&map);
@@ -166,10 +266,10 @@ static bool find_nodes(struct targets *targets, const struct socket_address *see
 void targets_refresh(struct targets *targets)
 {
     struct cluster_map map;
-    if (!read_map(targets, &targets->list[0].address, &map)) return;
+    if (!read_map(targets, &targets->list[0].address, false, &map)) return;
     for (size_t i = 0; i < targets->count; i++) {
         struct load_target *target = &targets->list[i];
-        const struct cluster_node *node = cluster_map_find(&map, &target->address);
+        const struct cluster_node *node = cluster_map_find(&map, targets->ids[i]);
         if (node == NULL) continue;
         struct request_tags *fresh = cluster_node_tags(node, targets->all_tags);
         if (fresh->count == 0) { /* it has nothing left: better a redirection than silence */
@@ -221,6 +321,7 @@ void targets_fini(struct targets *targets)
     memory_free(targets->worn);
     memory_free(targets->nodes);
     memory_free(targets->list);
+    memory_free(targets->ids);
     memory_free(targets->all_tags);
     buffer_fini(&targets->greeting);
 }

@@ -11,6 +11,7 @@ struct targets {
     const struct benchmark_options *options;
     struct load_target *list;  /* owned */
     struct report_node *nodes; /* owned, their texts too: what CONFIG GET says */
+    char (*ids)[CLUSTER_ID_MAX]; /* owned: of the nodes in `list`; NULL: no cluster */
     size_t count;
     size_t primary_count; /* 0: no cluster */
     struct buffer greeting;

@@ -39,11 +39,30 @@ static bool read_slot(struct bytes text, size_t *slot)
     return true;
 }
 
+static bool read_host(struct bytes text, char host[MEMBER_HOST_MAX])
+{
+    for (size_t i = 0; i < text.size; ++i)
+        if (!isalnum((unsigned char)text.data[i]) && strchr(".:-_%", text.data[i]) == NULL)
+            return false;
+    return bytes_to_text(text, host, MEMBER_HOST_MAX);
+}
+
+/* The node has other addresses, so a name that cannot be used is no error. */
+static void read_hostname(struct bytes text, struct member *member)
+{
+    ptrdiff_t comma = bytes_index_of(text, ',');
+    if (comma >= 0) text.size = (size_t)comma;
+    if (!read_host(text, member->hostname)) member->hostname[0] = '\0';
+}
+
 /* The port follows the last colon, because an IPv6 address contains colons. */
 static bool read_address(struct bytes text, struct member *member)
 {
     ptrdiff_t comma = bytes_index_of(text, ',');
-    if (comma >= 0) text.size = (size_t)comma;
+    if (comma >= 0) {
+        read_hostname(bytes_from(text, (size_t)comma + 1), member);
+        text.size = (size_t)comma;
+    }
     uint64_t bus_port;
     ptrdiff_t at = bytes_index_of(text, '@');
     if (at >= 0) {
@@ -59,10 +78,7 @@ static bool read_address(struct bytes text, struct member *member)
     if (colon == 0 || !number_parse_unsigned(bytes_from(text, colon), &port) || port > UINT16_MAX)
         return false;
     member->port = (uint16_t)port;
-    for (size_t i = 0; i + 1 < colon; ++i)
-        if (!isalnum((unsigned char)text.data[i]) && strchr(".:-_%", text.data[i]) == NULL)
-            return false;
-    return bytes_to_text(bytes_of(text.data, colon - 1), member->host, sizeof(member->host));
+    return read_host(bytes_of(text.data, colon - 1), member->host);
 }
 
 static void read_flags(struct bytes text, struct member *member)
@@ -167,6 +183,15 @@ void members_fini(struct members *members)
     for (size_t i = 0; i < members->count; ++i) member_fini(&members->items[i]);
     memory_free(members->items);
     *members = (struct members){ 0 };
+}
+
+struct node_addresses member_addresses(const struct member *member)
+{
+    return (struct node_addresses){ {
+        [ADDRESS_LISTED] = { member->host, member->port },
+        [ADDRESS_HOSTNAME] = { member->hostname, member->port },
+        [ADDRESS_INNER] = { member->inner_host, member->inner_port },
+    } };
 }
 
 struct member *members_find_myself(const struct members *members)

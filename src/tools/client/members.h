@@ -3,9 +3,10 @@
 #define EIR_TOOLS_CLIENT_MEMBERS_H
 
 #include "tools/client/slots.h"
+#include "tools/common/route.h"
 
 #define MEMBER_ID_SIZE  40
-#define MEMBER_HOST_MAX 256
+#define MEMBER_HOST_MAX ROUTE_HOST_MAX
 #define MEMBERS_MAX     16384 /* one primary per slot; more lines are rejected */
 
 /* A slot that is being migrated to, or imported from, the node `other_id`. */
@@ -19,7 +20,10 @@ struct member {
     char id[MEMBER_ID_SIZE + 1];
     char host[MEMBER_HOST_MAX]; /* empty: it does not know its own address yet */
     uint16_t port;
-    uint16_t bus_port; /* 0: not reported */
+    uint16_t bus_port;                /* 0: not reported */
+    char hostname[MEMBER_HOST_MAX];   /* empty: it announces none */
+    char inner_host[MEMBER_HOST_MAX]; /* from CLUSTER ADDRESSES; empty: not known */
+    uint16_t inner_port;
     bool is_myself;
     bool is_replica;
     bool is_reachable; /* it has an address and is not in handshake */
@@ -42,6 +46,8 @@ struct members {
 bool members_read(struct members *members, struct bytes text);
 void members_fini(struct members *members);
 void member_fini(struct member *member);
+/* The hosts are borrowed from the member. */
+struct node_addresses member_addresses(const struct member *member);
 /* Returns the entry of the answering node, or NULL. */
 struct member *members_find_myself(const struct members *members);
 /* Digests slot ownership: equal for two lists in which every slot has the same owner. */

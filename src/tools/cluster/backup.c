@@ -178,7 +178,9 @@ static void reload_view(struct backup *backup)
     for (size_t i = 0; i < view->count && !terminal_is_interrupted(); i++) {
         struct view fresh;
         view_init(&fresh, &view->options, view->console);
-        if (view_load(&fresh, view->servers[i]->link.host, view->servers[i]->link.port)) {
+        const struct server *known = view->servers[i];
+        if (view_load(&fresh, known->link.host, known->link.port) &&
+            strcmp(fresh.servers[0]->self.id, known->self.id) == 0) {
             view_fini(view);
             *view = fresh;
             backup->is_healthy = cluster_is_healthy(view, false, &backup->findings);
@@ -309,9 +311,8 @@ static void tell_nodes(struct backup *backup)
         if (server_command(server, "CLUSTER", "BACKUP-DONE", NULL) || server->link.channel.fd >= 0)
             continue;
         /* The server may have closed a connection that was idle during the backup. */
-        server = server_create(&view->options, view->console, server->link.host, server->link.port);
-        if (server != NULL) server_command(server, "CLUSTER", "BACKUP-DONE", NULL);
-        server_destroy(server);
+        if (server_reconnect(server, &view->options))
+            server_command(server, "CLUSTER", "BACKUP-DONE", NULL);
     }
     view->console->is_muted = false;
 }

@@ -62,15 +62,14 @@ int subcommand_call(struct cluster_run *run)
     console_print(view->console, CONSOLE_TITLE, "\n");
     bool is_first = true;
     bool has_failed = false;
-    for (size_t i = 0; i < view->absent.count; ++i)
-        has_failed |= is_asked(run->options, &view->absent.items[i]);
+    bool has_missed = false;
     for (size_t i = 0; i < view->count; ++i) {
         struct server *server = view->servers[i];
         if (!is_asked(run->options, &server->self)) continue;
         struct resp_value *value = server_try_long(server, argc, argv, run->options->timeout_ms);
-        has_failed |=
-            value != NULL ? value->type == RESP_ERROR : !bytes_is_word(argv[0], "shutdown");
+        has_missed |= value == NULL && !bytes_is_word(argv[0], "shutdown");
         if (value == NULL) continue;
+        has_failed |= value->type == RESP_ERROR;
         print_reply(view, server, value, is_first);
         is_first = false;
         resp_value_destroy(value);
@@ -78,7 +77,13 @@ int subcommand_call(struct cluster_run *run)
     if (view->console->is_json) printf("%s}\n", is_first ? "{" : "");
     view->console->has_document = true;
     memory_free(argv);
-    return has_failed && view->options.fails_on_error ? 1 : 0;
+    for (size_t i = 0; i < view->absent.count; ++i) {
+        const struct member *absent = &view->absent.items[i];
+        if (!is_asked(run->options, absent)) continue;
+        has_failed = true;
+        has_missed |= view_reports_missed(view, absent, NEEDS_NOT_FAILED);
+    }
+    return has_missed || (has_failed && view->options.fails_on_error) ? 1 : 0;
 }
 
 /* Sets the timeout and rewrites the configuration. A node without a configuration file does not set
@@ -122,6 +127,7 @@ int subcommand_set_timeout(struct cluster_run *run)
     bool has_failed = view->absent.count > 0;
     for (size_t i = 0; i < view->count; ++i)
         good_count += set_timeout(view->servers[i], timeout, &has_failed);
+    (void)view_reports_any_missed(view, NEEDS_NOT_FAILED);
     console_print(view->console, CONSOLE_TITLE, ">>> New node timeout set. %zu OK, %zu ERR.\n",
                   good_count, view->count - good_count + view->absent.count);
     return has_failed ? 1 : 0;

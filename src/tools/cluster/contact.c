@@ -11,8 +11,11 @@ static void adopt_members(struct contact *contact, struct members *members)
 {
     struct member *myself = members_find_myself(members);
     const struct cli_link *link = &contact->server->link;
-    if (bytes_to_text(bytes_text(link->host), myself->host, sizeof(myself->host)))
+    if (!reach_is_address_of(myself, bytes_text(contact->server->address))) {
+        (void)bytes_to_text(bytes_text(link->host), myself->host, sizeof(myself->host));
         myself->port = link->port;
+        myself->hostname[0] = myself->inner_host[0] = '\0';
+    }
     myself->is_reachable = true;
     members_fini(&contact->members);
     contact->members = *members;
@@ -28,6 +31,7 @@ bool contact_init(struct contact *contact, const struct view *view, const char *
         return false;
     }
     contact->server->console = &contact->muted;
+    contact->route = reach_route(contact->server, &members, &view->options);
     adopt_members(contact, &members);
     return true;
 }
@@ -57,8 +61,9 @@ static void connect_next(struct contact *contact)
     struct cli_options options = contact->view->options;
     if (options.timeout_ms == 0) options.timeout_ms = TRY_MS;
     const struct member *member = &contact->members.items[contact->next++ % contact->members.count];
+    struct reach reach = { &contact->route, &options, &contact->muted };
     if (member->is_reachable && member->host[0] != '\0')
-        contact->server = server_create(&options, &contact->muted, member->host, member->port);
+        contact->server = reach_member(reach, member, NULL, NULL);
 }
 
 struct resp_value *contact_try(struct contact *contact, size_t argc, const struct bytes *argv)

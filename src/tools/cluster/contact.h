@@ -9,7 +9,8 @@ struct contact {
     struct console muted;    /* for the connections: losing one is no error */
     struct server *server;   /* owned; NULL: not connected */
     struct members members;  /* owned: as the last node that answered lists them */
-    size_t next;             /* the member to try next */
+    struct route route;
+    size_t next; /* the member to try next */
 };
 
 /* Connects to the entry node. On failure, prints an error, and nothing needs to be freed. */

@@ -25,11 +25,12 @@
 
 struct event_source {
     char id[MEMBER_ID_SIZE + 1];
-    char host[MEMBER_HOST_MAX];
-    uint16_t port;
+    struct member member; /* for its addresses; port 0: it has none */
     char address[ADDRESS_TEXT_MAX];
     bool is_listed;           /* by the last node that was asked for the members */
     bool is_failed;           /* in that list */
+    bool is_heard;            /* by that node */
+    bool is_reached;          /* by the last attempt */
     struct server *server;    /* owned; NULL: not connected */
     struct resp_value *reply; /* owned; of this round */
     int64_t last_id;
@@ -47,6 +48,7 @@ struct entry {
 struct history {
     struct view *view;
     struct console muted; /* for the connections: losing one is no error */
+    struct route route;
     struct event_source *sources;
     size_t count;
     size_t round;
@@ -56,11 +58,13 @@ struct history {
 
 /* ---- asking -------------------------------------------------------------------------------- */
 
-static void set_address(struct event_source *source, const char *host, uint16_t port)
+static void set_address(const struct history *history, struct event_source *source,
+                        const struct member *member)
 {
-    (void)snprintf(source->host, sizeof(source->host), "%s", host);
-    (void)snprintf(source->address, sizeof(source->address), "%s:%u", host, port);
-    source->port = port;
+    source->member = *member;
+    source->member.open = NULL; /* not owned, and not needed */
+    source->member.open_count = 0;
+    reach_print_address(&history->route, member, source->address);
 }
 
 static struct event_source *find_or_add(struct history *history, const char *id)
@@ -87,8 +91,9 @@ static void adopt_members(struct history *history, struct members *members)
         source->is_listed = true;
         if (source->is_failed && !member->is_failed) source->retry_ms = 0;
         source->is_failed = member->is_failed;
+        source->is_heard = member->is_heard;
         if (source->server == NULL && member->is_reachable && !member->is_myself)
-            set_address(source, member->host, member->port);
+            set_address(history, source, member);
     }
     members_fini(members);
 }
@@ -117,12 +122,16 @@ static bool connect_source(struct history *history, struct event_source *source)
 {
     struct cli_options options = history->view->options;
     if (options.timeout_ms == 0) options.timeout_ms = TRY_MS;
-    if (source->port != 0)
-        source->server = server_create(&options, &history->muted, source->host, source->port);
-    if (source->server == NULL || !server_refresh(source->server, NULL))
-        give_up(source, "it cannot be reached, or refuses the login");
-    else if (strcmp(source->server->self.id, source->id) != 0)
+    struct reach reach = { &history->route, &options, &history->muted };
+    enum reach_failure failure = REACH_NO_ANSWER;
+    if (source->member.port != 0)
+        source->server = reach_member(reach, &source->member, NULL, &failure);
+    if (source->server != NULL)
+        memcpy(source->address, source->server->address, sizeof(source->address));
+    else if (failure == REACH_OTHER_NODE)
         give_up(source, "another node answers at its address");
+    else
+        give_up(source, "it cannot be reached, or refuses the login");
     return source->server != NULL;
 }
 
@@ -136,6 +145,7 @@ static void fetch(struct event_source *source)
         resp_value_destroy(reply);
         reply = server_try(source->server, 2, argv);
     }
+    source->is_reached = reply != NULL;
     if (reply != NULL && reply->type == RESP_ARRAY) {
         source->reply = reply;
         source->problem[0] = '\0';
@@ -369,7 +379,11 @@ int subcommand_events(struct cluster_run *run)
         server_destroy(entry);
         return 1;
     }
-    set_address(find_or_add(&history, entry->self.id), run->host, run->port);
+    history.route = reach_route(entry, &members, &view->options);
+    struct member named = { .port = run->port };
+    memcpy(named.id, entry->self.id, sizeof(named.id));
+    memcpy(named.host, run->host, sizeof(named.host));
+    set_address(&history, find_or_add(&history, named.id), &named);
     server_destroy(entry);
     adopt_members(&history, &members);
 
@@ -381,7 +395,12 @@ int subcommand_events(struct cluster_run *run)
         refresh_members(&history);
         show_round(&history, false);
     }
-    for (size_t i = 0; i < history.count; ++i) server_destroy(history.sources[i].server);
+    /* A node that is down is often the reason to ask for events, so that is no failure. */
+    bool has_missed = false;
+    for (size_t i = 0; i < history.count; ++i) {
+        has_missed |= history.sources[i].is_heard && !history.sources[i].is_reached;
+        server_destroy(history.sources[i].server);
+    }
     memory_free(history.sources);
-    return has_answer && !ferror(stdout) ? 0 : 1;
+    return has_answer && !has_missed && !ferror(stdout) ? 0 : 1;
 }

@@ -66,6 +66,25 @@ static void find_owners(struct import *import)
                 import->owners[slot] = view->servers[i];
 }
 
+/* The source is a client of the cluster, and is taken to be on this tool's side of it. But a
+ * loopback address means another machine to a source that is not on this one. */
+static struct node_address address_for_source(const struct import *import, struct server *owner)
+{
+    const struct view *view = &import->run->view;
+    bool is_local = route_is_loopback(import->source->link.host);
+    struct node_address used = { owner->link.host, owner->link.port };
+    /* The user's address of the entry node may be that of a load balancer, or of a tunnel. */
+    if (owner != view->servers[0] && (is_local || !route_is_loopback(used.host))) return used;
+    (void)server_ask_inner_address(owner);
+    struct node_addresses addresses = member_addresses(&owner->self);
+    struct route_step steps[ADDRESS_KIND_COUNT];
+    size_t count = route_steps(&view->route, &addresses, steps);
+    for (size_t i = 0; !is_local && i < count; i++)
+        if (!steps[i].is_doubtful && !route_is_loopback(steps[i].address.host))
+            return steps[i].address;
+    return steps->address.host[0] != '\0' && steps->address.port > 0 ? steps->address : used;
+}
+
 static bool import_key(struct import *import, struct bytes key)
 {
     const struct cluster_options *options = import->run->options;
@@ -74,7 +93,7 @@ static bool import_key(struct import *import, struct bytes key)
     struct console *console = import->run->view.console;
     char port[NUMBER_TEXT_MAX];
     char timeout[NUMBER_TEXT_MAX];
-    struct endpoint to = server_public_address(owner);
+    struct node_address to = address_for_source(import, owner);
     snprintf(port, sizeof(port), "%u", to.port);
     snprintf(timeout, sizeof(timeout), "%lld", (long long)options->timeout_ms);
     struct bytes argv[WORDS_MAX] = { BYTES("MIGRATE"), bytes_text(to.host), bytes_text(port), key,

@@ -37,13 +37,16 @@ bool join_meet(struct server *member, struct server *newcomer)
                       "*** Node %s has no password. A node of Eir that has one admits it only by a "
                       "cluster-secret or a certificate.\n",
                       member->has_no_password ? member->address : newcomer->address);
-    enum err err = connect_resolve(newcomer->link.host, ip, sizeof(ip));
+    struct node_address address = server_ask_inner_address(newcomer);
+    if (address.host[0] == '\0')
+        address = (struct node_address){ newcomer->link.host, newcomer->link.port };
+    enum err err = connect_resolve(address.host, ip, sizeof(ip));
     if (err) {
-        console_print(member->console, CONSOLE_BAD, "[ERR] Cannot resolve %s: %s\n",
-                      newcomer->link.host, err_text(err));
+        console_print(member->console, CONSOLE_BAD, "[ERR] Cannot resolve %s: %s\n", address.host,
+                      err_text(err));
         return false;
     }
-    snprintf(port, sizeof(port), "%u", newcomer->link.port);
+    snprintf(port, sizeof(port), "%u", address.port);
     snprintf(bus_port, sizeof(bus_port), "%u", newcomer->self.bus_port);
     return server_command(member, "CLUSTER", "MEET", ip, port,
                           newcomer->self.bus_port > 0 ? bus_port : NULL, NULL);

@@ -160,6 +160,18 @@ static const struct member *find_absent(const struct view *view, const char *id)
     return NULL;
 }
 
+/* Nodes that are down must not keep each other from being removed. */
+static bool has_missed_running_node(const struct view *view, const struct member *gone)
+{
+    bool has_missed = false;
+    for (size_t i = 0; i < view->absent.count; ++i) {
+        const struct member *absent = &view->absent.items[i];
+        if (absent != gone && absent->is_heard)
+            has_missed |= view_reports_missed(view, absent, NEEDS_HEARD);
+    }
+    return has_missed;
+}
+
 int subcommand_del_node(struct cluster_run *run)
 {
     struct view *view = &run->view;
@@ -174,14 +186,14 @@ int subcommand_del_node(struct cluster_run *run)
         return 1;
     }
     char address[ADDRESS_TEXT_MAX];
-    snprintf(address, sizeof(address), "%s:%u", gone->host, gone->port);
+    reach_print_address(&view->route, gone, address);
     if (server != NULL) memcpy(address, server->address, sizeof(address));
     if (gone->slots.count > 0) {
         console_print(view->console, CONSOLE_BAD,
                       "[ERR] Node %s is not empty! Reshard data away and try again.\n", address);
         return 1;
     }
-    if (!move_replicas(view, gone)) return 1;
+    if (has_missed_running_node(view, gone) || !move_replicas(view, gone)) return 1;
     bool is_good = forget(view, server, id);
     if (server == NULL) {
         console_print(view->console, CONSOLE_TITLE,

@@ -96,7 +96,7 @@ static struct resp_value *migrate_once(struct mover *mover, const struct batch *
 {
     char port[NUMBER_TEXT_MAX];
     char timeout[NUMBER_TEXT_MAX];
-    struct endpoint to = server_public_address(batch->to);
+    struct node_address to = server_inner_address(batch->to);
     snprintf(port, sizeof(port), "%u", to.port);
     snprintf(timeout, sizeof(timeout), "%lld", (long long)mover->options->timeout_ms);
     struct bytes *argv = memory_alloc((WORDS_BEFORE_KEYS + batch->count) * sizeof(*argv));

@@ -126,12 +126,13 @@ struct recover_node *recover_survey_find(const struct recover_survey *survey, co
     return NULL;
 }
 
-static void set_member(struct recover_node *node, const struct member *member)
+static void set_member(const struct recover_survey *survey, struct recover_node *node,
+                       const struct member *member)
 {
     node->member = *member;
     node->member.open = NULL; /* not owned, and not needed */
     node->member.open_count = 0;
-    (void)snprintf(node->address, sizeof(node->address), "%s:%u", member->host, member->port);
+    reach_print_address(&survey->route, member, node->address);
 }
 
 static void add_listing(struct recover_survey *survey, const struct member *member)
@@ -146,24 +147,10 @@ static void add_listing(struct recover_survey *survey, const struct member *memb
     bool is_newer = member->epoch != node->member.epoch
                         ? member->epoch > node->member.epoch
                         : member->slots.count > node->member.slots.count;
-    if (!node->answers && is_newer) set_member(node, member);
+    if (!node->answers && is_newer) set_member(survey, node, member);
     if (member->is_myself) return;
     node->is_heard |= member->is_heard;
     node->is_missed |= !member->is_heard;
-}
-
-/* A wrong password must not make a running node look absent. */
-static bool refuses_tool(struct recover_survey *survey, struct cli_options options,
-                         const struct member *member)
-{
-    options.password = NULL;
-    struct server *server = server_create(&options, &survey->muted, member->host, member->port);
-    struct resp_value *reply =
-        server != NULL ? server_try_long(server, 1, (struct bytes[]){ BYTES("PING") }, 0) : NULL;
-    bool replies = reply != NULL;
-    resp_value_destroy(reply);
-    server_destroy(server);
-    return replies;
 }
 
 /* Takes the server and the list, which is that of the node with this index. */
@@ -172,7 +159,7 @@ static void add_answer(struct recover_survey *survey, size_t index, struct serve
 {
     struct recover_node *node = &survey->nodes[index];
     node->server = server;
-    set_member(node, &server->self);
+    set_member(survey, node, &server->self);
     (void)snprintf(node->address, sizeof(node->address), "%s", server->address);
     node->answers = read_info(node) && read_cluster_info(survey, node);
     node->is_heard |= !node->answers;
@@ -187,30 +174,26 @@ static void add_answer(struct recover_survey *survey, size_t index, struct serve
 static void ask_node(struct recover_survey *survey, const struct cli_options *options, size_t index)
 {
     struct recover_node *node = &survey->nodes[index];
-    const struct member *member = &node->member;
-    if (!member->is_reachable) return;
-    struct server *server = server_create(options, &survey->muted, member->host, member->port);
-    struct resp_value *pong =
-        server != NULL ? server_try_long(server, 1, (struct bytes[]){ BYTES("PING") }, 0) : NULL;
+    if (!node->member.is_reachable) return;
+    struct reach reach = { &survey->route, options, &survey->muted };
     struct members listed;
-    if (pong == NULL || !server_refresh(server, &listed)) {
-        node->is_heard |=
-            pong != NULL || (options->password != NULL && refuses_tool(survey, *options, member));
-        server_destroy(server);
-    } else if (strcmp(server->self.id, member->id) == 0) {
+    enum reach_failure failure;
+    struct server *server = reach_member(reach, &node->member, &listed, &failure);
+    if (server != NULL)
         add_answer(survey, index, server, &listed);
-    } else {
-        members_fini(&listed);
-        server_destroy(server);
-    }
-    resp_value_destroy(pong);
+    else /* A wrong password must not make a running node look absent. */
+        node->is_heard |= failure == REACH_REFUSED;
 }
 
-static bool is_listed(const char *list, const char *name)
+static bool is_listed(const char *list, const struct recover_node *node)
 {
     for (const char *at = list; at != NULL && *at != 0;) {
         size_t size = strcspn(at, ",");
-        if (bytes_equal(bytes_of(at, size), bytes_text(name))) return true;
+        struct bytes name = bytes_of(at, size);
+        if (bytes_equal(name, bytes_text(node->member.id)) ||
+            bytes_equal(name, bytes_text(node->address)) ||
+            reach_is_address_of(&node->member, name))
+            return true;
         at += size + (at[size] == ',');
     }
     return false;
@@ -227,12 +210,12 @@ bool recover_survey_init(struct recover_survey *survey, const struct cluster_run
         server_destroy(entry);
         return false;
     }
+    survey->route = reach_route(entry, &listed, &options);
     add_listing(survey, &entry->self);
     add_answer(survey, 0, entry, &listed);
     for (size_t i = 1; i < survey->count; i++) ask_node(survey, &options, i);
     for (struct recover_node *node = survey->nodes; node < survey->nodes + survey->count; node++)
-        node->is_stopped = is_listed(run->options->stopped, node->member.id) ||
-                           is_listed(run->options->stopped, node->address);
+        node->is_stopped = is_listed(run->options->stopped, node);
     recover_plan_init(&survey->plan, survey->nodes, survey->count);
     return true;
 }

@@ -12,7 +12,8 @@ struct recover_survey {
     char summary[512];       /* of the health verdict; empty if no node gives one */
     char refusal[512];       /* why a node refuses writes; or empty */
     char classic_reason[80]; /* why consensus mode is off */
-    struct console muted;    /* for the connections: an absent node is no error */
+    struct route route;
+    struct console muted; /* for the connections: an absent node is no error */
 };
 
 /* Also asks the nodes that only others list. False, with an error printed, if the entry node does

@@ -252,7 +252,7 @@ int subcommand_drain(struct cluster_run *run)
         return finish(&watch, false);
     }
     char address[ADDRESS_TEXT_MAX];
-    snprintf(address, sizeof(address), "%s:%u", member->host, member->port);
+    reach_print_address(&watch.contact.route, member, address);
     memcpy(watch.node, member->id, sizeof(watch.node));
     console_print(console, CONSOLE_TITLE, ">>> Draining node %s (%s)\n", watch.node, address);
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("DRAIN"), bytes_text(watch.node) };

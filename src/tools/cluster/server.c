@@ -86,8 +86,16 @@ void server_extend_timeout(struct server *server, time_ms work_ms)
     server->link.channel.patience_ms = timeout_of(server) + work_ms;
 }
 
-bool server_reconnect(struct server *server, const struct cli_options *options)
+void server_set_timeout(struct server *server, time_ms timeout_ms)
 {
+    server->options.timeout_ms = timeout_ms;
+    server->link.timeout_ms = server->link.patience_ms = timeout_of(server);
+    server_extend_timeout(server, 0);
+}
+
+bool server_connect(struct server *server, const struct cli_options *options)
+{
+    server->is_identified = false;
     server->link.is_quiet = server->console->is_muted;
     enum err err = cli_link_open(&server->link);
     /* The link has printed that. */
@@ -103,8 +111,8 @@ bool server_reconnect(struct server *server, const struct cli_options *options)
     return true;
 }
 
-struct server *server_create(const struct cli_options *options, struct console *console,
-                             const char *host, uint16_t port)
+struct server *server_create_closed(const struct cli_options *options, struct console *console,
+                                    const char *host, uint16_t port)
 {
     struct server *server = memory_alloc_zero(sizeof(*server));
     server->console = console;
@@ -114,7 +122,14 @@ struct server *server_create(const struct cli_options *options, struct console *
     server->link.timeout_ms = server->link.patience_ms = timeout_of(server);
     cli_link_move(&server->link, host, port);
     snprintf(server->address, sizeof(server->address), "%s:%u", host, port);
-    if (server_reconnect(server, options)) return server;
+    return server;
+}
+
+struct server *server_create(const struct cli_options *options, struct console *console,
+                             const char *host, uint16_t port)
+{
+    struct server *server = server_create_closed(options, console, host, port);
+    if (server_connect(server, options)) return server;
     server_destroy(server);
     return NULL;
 }
@@ -288,7 +303,21 @@ int64_t field_integer(const struct resp_value *map, const char *field)
     return value != NULL && value->type == RESP_INTEGER ? value->integer : 0;
 }
 
-bool server_refresh(struct server *server, struct members *others)
+/* Later on the same connection the id may change, by CLUSTER RESET HARD. */
+static bool identify(struct server *server, const char *id)
+{
+    bool is_expected = server->self.id[0] == '\0' || strcmp(server->self.id, id) == 0;
+    server->is_identified |= is_expected;
+    server->is_other_node = !server->is_identified;
+    if (server->is_identified) return true;
+    console_print(server->console, CONSOLE_BAD, "[ERR] The node at %s is not %s, but %s.\n",
+                  server->address, server->self.id, id);
+    cli_link_close(&server->link);
+    return false;
+}
+
+/* On success the list has the node itself, and the caller calls members_fini. */
+static bool read_members(struct server *server, struct members *members)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") };
     struct resp_value *value = server_try_long(server, 2, argv, 0);
@@ -304,16 +333,53 @@ bool server_refresh(struct server *server, struct members *others)
         resp_value_destroy(value);
         return false;
     }
-    struct members members;
-    bool is_read = members_read(&members, value->text);
+    bool is_read = members_read(members, value->text);
     resp_value_destroy(value);
-    struct member *myself = is_read ? members_find_myself(&members) : NULL;
-    if (myself == NULL) {
-        if (is_read) members_fini(&members);
+    const struct member *myself = is_read ? members_find_myself(members) : NULL;
+    if (myself == NULL)
         console_print(server->console, CONSOLE_BAD,
                       "[ERR] Node %s sent an invalid CLUSTER NODES reply.\n", server->address);
-        return false;
+    if (myself != NULL && identify(server, myself->id)) return true;
+    if (is_read) members_fini(members);
+    return false;
+}
+
+bool server_reconnect(struct server *server, const struct cli_options *options)
+{
+    if (!server_connect(server, options)) return false;
+    if (server->self.id[0] == '\0') return true; /* no cluster node */
+    struct members members;
+    bool is_same = read_members(server, &members);
+    if (is_same)
+        members_fini(&members);
+    else
+        cli_link_close(&server->link);
+    return is_same;
+}
+
+/* Valkey and earlier releases answer with an error, and so does a node to a user without the
+ * permission. They are not asked again. */
+static void add_inner_addresses(struct server *server, struct member *members, size_t count)
+{
+    if (server->hides_inner) return;
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("ADDRESSES") };
+    struct resp_value *reply = server_try_long(server, COUNT_OF(argv), argv, 0);
+    server->hides_inner = reply != NULL && reply->type == RESP_ERROR;
+    for (struct member *member = members; member < members + count; member++) {
+        struct node_address inner = route_find_inner(reply, member->id, (size_t)(member - members));
+        (void)snprintf(member->inner_host, sizeof(member->inner_host), "%s", inner.host);
+        member->inner_port = inner.port;
     }
+    resp_value_destroy(reply);
+}
+
+bool server_refresh(struct server *server, struct members *others)
+{
+    struct members members;
+    if (!read_members(server, &members)) return false;
+    server->has_asked_inner = others != NULL && members.count > 1;
+    if (server->has_asked_inner) add_inner_addresses(server, members.items, members.count);
+    struct member *myself = members_find_myself(&members);
     member_fini(&server->self);
     server->self = *myself;
     myself->open = NULL; /* ownership moved */
@@ -327,12 +393,21 @@ bool server_refresh(struct server *server, struct members *others)
     return true;
 }
 
-struct endpoint server_public_address(const struct server *server)
+struct node_address server_ask_inner_address(struct server *server)
 {
+    if (!server->has_asked_inner) add_inner_addresses(server, &server->self, 1);
+    server->has_asked_inner = true;
+    return (struct node_address){ server->self.inner_host, server->self.inner_port };
+}
+
+struct node_address server_inner_address(struct server *server)
+{
+    struct node_address inner = server_ask_inner_address(server);
+    if (inner.host[0] != '\0') return inner;
     if (server->self.host[0] != '\0' && server->self.port > 0)
-        return (struct endpoint){ server->self.host, server->self.port };
+        return (struct node_address){ server->self.host, server->self.port };
     /* It does not know its own address. */
-    return (struct endpoint){ server->link.host, server->link.port };
+    return (struct node_address){ server->link.host, server->link.port };
 }
 
 bool server_set_slot(struct server *server, size_t slot, const char *state, const char *id)

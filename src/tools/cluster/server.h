@@ -13,8 +13,11 @@ struct server {
     struct console *console;    /* borrowed */
     struct cli_options options; /* for the link; its strings are borrowed */
     struct cli_link link;
-    bool has_no_password; /* according to its reply to AUTH */
-    bool is_quiet;        /* error replies are not printed */
+    bool has_no_password;              /* according to its reply to AUTH */
+    bool is_quiet;                     /* error replies are not printed */
+    bool is_identified;                /* it has told its id on this connection */
+    bool is_other_node;                /* it has answered with another id than that in `self` */
+    bool has_asked_inner, hides_inner; /* CLUSTER ADDRESSES */
     bool is_witness, has_told_witness;
     int64_t database_count;     /* 0: not asked yet */
     struct database_set pinned; /* see server_pinned */
@@ -33,11 +36,19 @@ bool address_read(struct bytes text, char host[MEMBER_HOST_MAX], uint16_t *port)
  * `options` must outlive the server. */
 struct server *server_create(const struct cli_options *options, struct console *console,
                              const char *host, uint16_t port);
-/* Connects and authenticates anew, with the options that it was created with. */
+/* The two halves of server_create. */
+struct server *server_create_closed(const struct cli_options *options, struct console *console,
+                                    const char *host, uint16_t port);
+bool server_connect(struct server *server, const struct cli_options *options);
+/* Connects and authenticates anew, with the options that it was created with. Fails if another
+ * node has taken the address. */
 bool server_reconnect(struct server *server, const struct cli_options *options);
+/* In place of -t; 0: the default. */
+void server_set_timeout(struct server *server, time_ms timeout_ms);
 void server_destroy(struct server *server); /* NULL is allowed */
 /* Updates the server from its CLUSTER NODES. On failure, prints an error and returns false. If
- * `others` is not NULL, it receives all entries, and the caller calls members_fini. */
+ * `others` is not NULL, it receives all entries with their inner addresses, and the caller calls
+ * members_fini. The first refresh on a connection fails if `self` has another node's id. */
 bool server_refresh(struct server *server, struct members *others);
 
 /* These send one request, given as a NULL-terminated list of strings. On an error reply or a lost
@@ -63,12 +74,10 @@ const char *field_text(const struct resp_value *map, const char *field);
 int64_t field_integer(const struct resp_value *map, const char *field);
 
 /* The address at which other nodes reach it. This tool's address for it may be "localhost", which
- * means a different machine to them. */
-struct endpoint {
-    const char *host; /* borrowed */
-    uint16_t port;
-};
-struct endpoint server_public_address(const struct server *server);
+ * means a different machine to them, or one that only clients can use. */
+struct node_address server_inner_address(struct server *server);
+/* The same, but with an empty host unless the node itself tells it. */
+struct node_address server_ask_inner_address(struct server *server);
 
 /* CLUSTER SETSLOT slot state [id] */
 bool server_set_slot(struct server *server, size_t slot, const char *state, const char *id);

@@ -25,6 +25,12 @@ void view_fini(struct view *view)
     members_fini(&view->absent);
 }
 
+static void adopt(struct view *view, struct server *server)
+{
+    view->servers = memory_realloc(view->servers, (view->count + 1) * sizeof(struct server *));
+    view->servers[view->count++] = server;
+}
+
 struct server *view_add(struct view *view, const char *host, uint16_t port, struct members *others)
 {
     struct server *server = server_create(&view->options, view->console, host, port);
@@ -33,8 +39,7 @@ struct server *view_add(struct view *view, const char *host, uint16_t port, stru
         server_destroy(server);
         return NULL;
     }
-    view->servers = memory_realloc(view->servers, (view->count + 1) * sizeof(struct server *));
-    view->servers[view->count++] = server;
+    adopt(view, server);
     return server;
 }
 
@@ -61,22 +66,26 @@ static void add_absent(struct view *view, struct member *member)
 /* A node marked FAIL gets a short timeout, because a whole zone of them may be unreachable. */
 static bool add_member(struct view *view, const struct member *member)
 {
-    time_ms timeout_ms = view->options.timeout_ms;
-    if (member->is_failed && timeout_ms == 0) view->options.timeout_ms = FAILED_MS;
+    struct cli_options options = view->options;
+    if (member->is_failed && options.timeout_ms == 0) options.timeout_ms = FAILED_MS;
     size_t refused_count = view->console->refused_login_count;
-    struct server *server = view_add(view, member->host, member->port, NULL);
+    struct reach reach = { &view->route, &options, view->console };
+    struct server *server = reach_member(reach, member, NULL, NULL);
     if (view->console->refused_login_count > refused_count)
         for (size_t slot = 0; slot < SLOT_COUNT; ++slot)
             if (slot_set_has(&member->slots, slot)) slot_set_add(&view->unchecked, slot);
-    view->options.timeout_ms = timeout_ms;
-    if (server != NULL) server->options.timeout_ms = timeout_ms;
-    return server != NULL;
+    if (server == NULL) return false;
+    server->options.timeout_ms = view->options.timeout_ms;
+    adopt(view, server);
+    return true;
 }
 
 bool view_load(struct view *view, const char *host, uint16_t port)
 {
     struct members members;
-    if (view_add(view, host, port, &members) == NULL) return false;
+    const struct server *entry = view_add(view, host, port, &members);
+    if (entry == NULL) return false;
+    view->route = reach_route(entry, &members, &view->options);
     for (size_t i = 0; i < members.count; ++i) {
         struct member *member = &members.items[i];
         if (member->is_myself) continue;
@@ -85,6 +94,27 @@ bool view_load(struct view *view, const char *host, uint16_t port)
     members_fini(&members);
     count_replicas(view);
     return true;
+}
+
+bool view_reports_missed(const struct view *view, const struct member *absent, enum view_need need)
+{
+    /* A node in a handshake is no member yet; one without an address has lost it to another. */
+    bool may_run =
+        absent->is_reachable && (need == NEEDS_HEARD ? absent->is_heard : !absent->is_failed);
+    if (!may_run && absent->slots.count == 0) return false;
+    char address[ADDRESS_TEXT_MAX] = "address unknown";
+    if (absent->is_reachable) reach_print_address(&view->route, absent, address);
+    console_print(view->console, CONSOLE_BAD, "[ERR] Node %s (%s) was not reached.\n", absent->id,
+                  address);
+    return true;
+}
+
+bool view_reports_any_missed(const struct view *view, enum view_need need)
+{
+    bool has_missed = false;
+    for (size_t i = 0; i < view->absent.count; ++i)
+        has_missed |= view_reports_missed(view, &view->absent.items[i], need);
+    return has_missed;
 }
 
 bool view_refresh(struct view *view)

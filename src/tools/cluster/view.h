@@ -2,12 +2,13 @@
 #ifndef EIR_TOOLS_CLUSTER_VIEW_H
 #define EIR_TOOLS_CLUSTER_VIEW_H
 
-#include "tools/cluster/server.h"
+#include "tools/cluster/reach.h"
 
 struct view {
     struct console *console;    /* borrowed */
     int database;               /* of -n; connections begin in database 0 */
     struct cli_options options; /* for the connections; its strings are borrowed */
+    struct route route;         /* set by view_load */
     struct server **servers;    /* owned; the entry node is first */
     size_t count;
     struct members absent;        /* owned: unreachable nodes, as the entry node lists them */
@@ -24,6 +25,15 @@ struct server *view_add(struct view *view, const char *host, uint16_t port, stru
 /* Adds the entry node and all nodes that it knows. Unreachable nodes are reported and skipped.
  * Returns false if the entry node fails. */
 bool view_load(struct view *view, const char *host, uint16_t port);
+/* Which absent nodes a subcommand should have reached. An owner of slots always counts. */
+enum view_need {
+    NEEDS_HEARD,      /* those that the entry node hears: the others are known to be in trouble */
+    NEEDS_NOT_FAILED, /* also those that it does not hear, until the cluster has given them up */
+};
+/* Prints an error and returns true if the subcommand should have reached this absent node. */
+bool view_reports_missed(const struct view *view, const struct member *absent, enum view_need need);
+/* The same for all absent nodes. */
+bool view_reports_any_missed(const struct view *view, enum view_need need);
 /* Queries every node again. Returns false if one does not answer. */
 bool view_refresh(struct view *view);
 

@@ -349,7 +349,7 @@ class DeadNodes(TestCase):
         nodes[2].vanish()
         gone = "Could not connect to Valkey at " + place(nodes[2])
         self.assertIn(gone, eir("check", self.first, status=1))
-        self.assertIn(gone, eir("call", self.first, "PING"))
+        self.assertIn(gone, eir("call", self.first, "PING", status=1))
         found = self.document("check", self.first, status=1)
         self.assertEqual((found["unreachable_primaries"], found["uncovered_slots"]),
                          (1, [[10923, 16383]]))

@@ -1,0 +1,34 @@
+/* Connecting to the members of a cluster: at an address that works here, and to the right node. */
+#ifndef EIR_TOOLS_CLUSTER_REACH_H
+#define EIR_TOOLS_CLUSTER_REACH_H
+
+#include "tools/cluster/server.h"
+
+/* What a tool needs to connect to members. Everything is borrowed. */
+struct reach {
+    struct route *route; /* learns which kind of address works */
+    const struct cli_options *options;
+    struct console *console;
+};
+
+enum reach_failure {
+    REACH_NO_ANSWER,
+    REACH_REFUSED,    /* a server answers, but does not say who it is: a wrong password, say */
+    REACH_OTHER_NODE, /* at the address that the member most probably has */
+};
+
+/* `members` is the list of the entry node, which the user has named. */
+struct route reach_route(const struct server *entry, const struct members *members,
+                         const struct cli_options *options);
+/* Connects to the member and refreshes it; `others` is as in server_refresh. Whoever has another id
+ * gets no further request. On failure, prints an error and returns NULL. `failure` may be NULL. */
+struct server *reach_member(struct reach reach, const struct member *member, struct members *others,
+                            enum reach_failure *failure);
+
+/* How to name a member that this tool is not connected to. */
+void reach_print_address(const struct route *route, const struct member *member,
+                         char address[ADDRESS_TEXT_MAX]);
+/* Is the text one of the member's addresses, as "host:port"? */
+bool reach_is_address_of(const struct member *member, struct bytes text);
+
+#endif

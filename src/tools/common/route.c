@@ -1,0 +1,102 @@
+/* Choosing among the addresses of a cluster node.
+ *
+ * Nodes in a container may announce other addresses to clients than they use among themselves, and
+ * each kind works on one side only. On the other side it may lead to another cluster. The caller
+ * finds that out by the node's id, but a node tells its id only after the login. So the password
+ * must be kept from such addresses beforehand, and the only evidence is the address that the user
+ * has given. */
+#include "tools/common/route.h"
+
+#include <ctype.h>
+
+bool route_is_loopback(const char *host)
+{
+    return strncmp(host, "127.", 4) == 0 || strcmp(host, "::1") == 0 ||
+           strcmp(host, "localhost") == 0;
+}
+
+static bool is_same(struct node_address a, struct node_address b)
+{
+    return a.port == b.port && strcmp(a.host, b.host) == 0;
+}
+
+struct route route_from_entry(const struct node_addresses *addresses, struct node_address used,
+                              const char *ip, bool has_password)
+{
+    struct node_address listed = addresses->of[ADDRESS_LISTED];
+    struct node_address inner = addresses->of[ADDRESS_INNER];
+    struct node_address resolved = { ip, used.port };
+    struct route route = { .is_local = route_is_loopback(ip), .has_password = has_password };
+    bool is_by_name = is_same(used, addresses->of[ADDRESS_HOSTNAME]);
+    if (is_by_name) route.first = ADDRESS_HOSTNAME;
+    if (inner.host[0] == 0) return route;
+    if (used.port != inner.port) {
+        route.side = SIDE_OUTSIDE;
+    } else if (!is_same(listed, inner)) {
+        bool is_announced = is_same(used, listed) || is_same(resolved, listed) ||
+                            (is_by_name && !is_same(resolved, inner));
+        route.side = is_announced ? SIDE_OUTSIDE : SIDE_INSIDE;
+        if (!is_announced && !is_by_name) route.first = ADDRESS_INNER;
+    }
+    return route;
+}
+
+static bool is_doubtful(const struct route *route, const struct node_addresses *addresses,
+                        enum address_kind kind)
+{
+    struct node_address address = addresses->of[kind], inner = addresses->of[ADDRESS_INNER];
+    bool is_inner_only = kind == ADDRESS_INNER && !is_same(address, addresses->of[ADDRESS_LISTED]);
+    if (is_inner_only && route->side == SIDE_OUTSIDE) return true;
+    if (!route_is_loopback(address.host)) return false;
+    if (!route->is_local) return true;
+    /* A port that is published on the loopback of the host is not on that of the container. */
+    return route->side == SIDE_INSIDE && inner.host[0] != 0 && address.port != inner.port;
+}
+
+static size_t add_steps(const struct route *route, const struct node_addresses *addresses,
+                        bool takes_doubtful, struct route_step *steps, size_t count)
+{
+    const enum address_kind kinds[] = { route->first, ADDRESS_LISTED, ADDRESS_HOSTNAME,
+                                        ADDRESS_INNER };
+    for (size_t i = 0; i < COUNT_OF(kinds); i++) {
+        struct route_step step = { addresses->of[kinds[i]], kinds[i],
+                                   is_doubtful(route, addresses, kinds[i]) };
+        bool is_new = step.address.host[0] != 0 && step.is_doubtful == takes_doubtful;
+        for (size_t j = 0; j < count; j++) is_new &= !is_same(steps[j].address, step.address);
+        if (is_new) steps[count++] = step;
+    }
+    return count;
+}
+
+size_t route_steps(const struct route *route, const struct node_addresses *addresses,
+                   struct route_step steps[ADDRESS_KIND_COUNT])
+{
+    size_t count = add_steps(route, addresses, false, steps, 0);
+    /* Every client of the cluster sends its password to the listed address. */
+    if (count == 0) steps[count++] = (struct route_step){ addresses->of[ADDRESS_LISTED] };
+    return route->has_password ? count : add_steps(route, addresses, true, steps, count);
+}
+
+static bool is_host(struct bytes text)
+{
+    for (size_t i = 0; i < text.size; i++)
+        if (!isalnum((unsigned char)text.data[i]) &&
+            (text.data[i] == 0 || strchr(".:-_%", text.data[i]) == NULL))
+            return false;
+    return text.size > 0 && text.size < ROUTE_HOST_MAX;
+}
+
+struct node_address route_find_inner(const struct resp_value *reply, const char *id, size_t place)
+{
+    for (size_t i = 0; reply != NULL && i < reply->count; i++) {
+        const struct resp_value *node = &reply->items[(place + i) % reply->count];
+        const struct resp_value *name = resp_value_find(node, "id");
+        if (name == NULL || !bytes_equal(name->text, bytes_text(id))) continue;
+        const struct resp_value *ip = resp_value_find(node, "ip");
+        const struct resp_value *port = resp_value_find(node, "port");
+        if (ip == NULL || !is_host(ip->text) || port == NULL || port->type != RESP_INTEGER) break;
+        if (port->integer < 1 || port->integer > UINT16_MAX) break;
+        return (struct node_address){ ip->text.data, (uint16_t)port->integer };
+    }
+    return (struct node_address){ "", 0 };
+}

@@ -1,0 +1,54 @@
+/* Which of a cluster node's addresses a tool tries, and in which order. Pure functions. */
+#ifndef EIR_TOOLS_COMMON_ROUTE_H
+#define EIR_TOOLS_COMMON_ROUTE_H
+
+#include "resp/read.h"
+
+#define ROUTE_HOST_MAX 256
+#define ROUTE_TRY_MS   2000 /* for an address while others are left: enough for one lost SYN */
+
+enum address_kind {
+    ADDRESS_LISTED,   /* the IP address and port that clients are told */
+    ADDRESS_HOSTNAME, /* cluster-announce-hostname, with that port */
+    ADDRESS_INNER,    /* where the other nodes reach it */
+    ADDRESS_KIND_COUNT,
+};
+
+struct node_address {
+    const char *host; /* borrowed; empty: the node has no address of this kind */
+    uint16_t port;
+};
+
+struct node_addresses {
+    struct node_address of[ADDRESS_KIND_COUNT];
+};
+
+/* Where the tool runs, as far as the address of its first node shows that. */
+struct route {
+    enum { SIDE_UNKNOWN, SIDE_INSIDE, SIDE_OUTSIDE } side; /* of the nodes' own network */
+    bool is_local;           /* the first node was reached by a loopback address */
+    bool has_password;       /* the tool sends one to every address that it tries */
+    enum address_kind first; /* the caller sets it to the kind that has worked last */
+};
+
+struct route_step {
+    struct node_address address;
+    enum address_kind kind;
+    bool is_doubtful; /* from here it probably leads to something else than the node */
+};
+
+bool route_is_loopback(const char *host);
+
+/* The tool has reached a node with these `addresses` at `used`, whose host resolves to `ip`. */
+struct route route_from_entry(const struct node_addresses *addresses, struct node_address used,
+                              const char *ip, bool has_password);
+/* Fills `steps` with the different addresses to try, and returns their number, at least 1. */
+size_t route_steps(const struct route *route, const struct node_addresses *addresses,
+                   struct route_step steps[ADDRESS_KIND_COUNT]);
+
+/* A node's inner address in a reply to CLUSTER ADDRESSES, which may be NULL or an error. The host
+ * is borrowed from the reply, and empty if that does not name one. The search begins at `place`:
+ * the reply has the order of CLUSTER NODES. */
+struct node_address route_find_inner(const struct resp_value *reply, const char *id, size_t place);
+
+#endif
