@@ -8,6 +8,7 @@ struct call;
 struct cluster_peer_view;
 
 void cluster_reply_slots(struct call *call);
+void cluster_reply_addresses(struct call *call);
 void cluster_reply_shards(struct call *call);
 void cluster_reply_links(struct call *call);
 void cluster_reply_nodes(struct call *call);
