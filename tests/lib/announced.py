@@ -20,7 +20,8 @@ from node_libraries import modules
 
 DRIVERS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "announced_clients")
 WITH_GLIDE = ("@valkey/valkey-glide@2.5.2", "redis@5.12.5")
-NODE_PACKAGES = {"ioredis": frameworks.PACKAGES, "node-redis": frameworks.PACKAGES,
+# node-redis 5 follows no failover until the old primary is back, whichever server it talks to.
+NODE_PACKAGES = {"ioredis": frameworks.PACKAGES, "node-redis": ("redis@6.4.0",),
                  "glide": WITH_GLIDE}
 NAMES = ("redis-py", "go-redis", *NODE_PACKAGES)
 

@@ -1,4 +1,4 @@
-"""Containers in tests: an OCI image under crun, and the network and published ports of any container.
+"""Containers in tests: an OCI image under crun, and any container's network and published ports.
 
 The test is the host. It has a network namespace of its own, and forwards its ports on 127.0.0.1 to
 the container as Docker's proxy does. The container's own ports are closed on 127.0.0.1."""
@@ -18,8 +18,8 @@ import eirtest
 CLONE_NEWNET = 0x40000000
 ADDRESS = "10.0.0.2"
 NODE_PORTS = range(7000, 7006)
-# crun 1.8 does not start where cgroups of both versions are mounted, although it is told to use none.
-# So it gets a mount namespace without the second. The container stays in the cgroups of the test.
+# crun 1.8 does not start where cgroups of both versions are mounted, even if it is to use none. So
+# it gets a mount namespace without the second. The container stays in the cgroups of the test.
 ONE_CGROUP_VERSION = ["unshare", "-m", "sh", "-ec", """d=/sys/fs/cgroup/unified
     if mountpoint -q $d; then umount $d; fi; exec "$@" """, "sh"]
 READY = "* Ready to accept connections"
@@ -106,7 +106,7 @@ class Container:
 
     def describe(self, words, variables):
         user, _, group = (self.image.get("User") or "0:0").partition(":")
-        capabilities = self.CAPABILITIES if user == "0" else []
+        allowed = self.CAPABILITIES if user == "0" else []
         volume = {"destination": "/data", "source": self.root + "/data", "options": ["bind"]}
         return {
             "ociVersion": "1.0.2", "root": {"path": self.root, "readonly": True},
@@ -114,7 +114,7 @@ class Container:
                 "args": [*self.image["Entrypoint"], *(words or self.image.get("Cmd") or [])],
                 "env": self.image["Env"] + ["%s=%s" % pair for pair in variables.items()],
                 "cwd": self.image["WorkingDir"], "user": {"uid": int(user), "gid": int(group)},
-                "capabilities": dict.fromkeys(("bounding", "effective", "permitted"), capabilities)},
+                "capabilities": dict.fromkeys(("bounding", "effective", "permitted"), allowed)},
             "mounts": [{"destination": "/proc", "type": "proc", "source": "proc"},
                        {"destination": "/dev", "type": "tmpfs", "source": "tmpfs"}, volume,
                        *({"destination": path, "source": path, "options": ["rbind", "ro"]}
@@ -131,8 +131,11 @@ class Container:
         with open(self.bundle + "/log", "w", encoding="utf-8") as log:
             self.process = subprocess.Popen([*self.crun, "run", "--bundle", self.bundle, "eir"],
                                             stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        eirtest.wait_until(lambda: self.process.poll() is not None or b'"running"' in subprocess.run(
-            [*self.crun, "state", "eir"], capture_output=True, check=False).stdout)
+        eirtest.wait_until(lambda: self.process.poll() is not None or self.is_running())
+
+    def is_running(self):
+        state = subprocess.run([*self.crun, "state", "eir"], capture_output=True, check=False)
+        return b'"running"' in state.stdout
 
     def stop(self, signal="TERM"):
         """Returns the exit status."""

@@ -28,7 +28,13 @@ fi
 for pod in $PODS; do
     until info "$pod.$DOMAIN" | grep -q '^cluster_state:ok'; do sleep 1; done
 done
-until info "$host" | grep -q -x -e eir_shape_state:ok -e cluster_known_nodes:1; do sleep 1; done
+# After an interrupted restore the shape counts as changing, until a repetition has opened the primaries.
+was_interrupted() (
+    # shellcheck disable=SC2034 # cli.sh reads it
+    limit=5
+    for pod in $PODS; do cli -t 3 -h "$pod.$DOMAIN" INFO; done 2>&1 | grep -q '^eir_restore_mark:load'
+)
+until info "$host" | grep -q -x -e eir_shape_state:ok -e cluster_known_nodes:1 || was_interrupted; do sleep 1; done
 
 echo "Restoring $BACKUP"
 cli --cluster restore "$host:6379" "$BACKUP"

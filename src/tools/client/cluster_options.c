@@ -40,6 +40,7 @@ static const struct option_row rows[] = {
     { "--cluster-keep", OPTION_INTEGER, FIELD(keep), 1, INT32_MAX },
     { "--cluster-retries", OPTION_INTEGER, FIELD(retries), 0, 12 },
     { "--cluster-with-users", OPTION_FLAG, FIELD(with_users), 0, 0 },
+    { "--cluster-no-record", OPTION_FLAG, FIELD(is_unrecorded), 0, 0 },
     { "--cluster-threshold", OPTION_NUMBER, FIELD(threshold), 0, 0 },
     { "--cluster-weight", OPTION_WEIGHTS, 0, 0, 0 },
     { "--cluster-replace", OPTION_FLAG, FIELD(replaces), 0, 0 },

@@ -455,7 +455,7 @@ int subcommand_backup(struct cluster_run *run)
     uint64_t key_count = 0;
     bool is_complete = save_with_retries(&backup, &key_count), is_good = is_complete;
     if (is_complete) {
-        tell_nodes(&backup);
+        if (!run->options->is_unrecorded) tell_nodes(&backup);
         print_summary(&backup);
     }
     if (is_complete && run->options->keep > 0)

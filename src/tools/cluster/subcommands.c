@@ -80,7 +80,8 @@ static const struct subcommand_row rows[] = {
     { "backup", subcommand_backup, 2, 2, false, "host:port[,...] directory (- for a tar stream)",
       "--cluster-keep <number of dated backups>\n"
       "--cluster-retries <number; after 1, 2, 4, ... seconds>\n"
-      "--cluster-with-users\n" },
+      "--cluster-with-users\n"
+      "--cluster-no-record\n" },
     { "verify", subcommand_verify, 1, ANY, false, "<directory, tar file, RDB files, or ->", "" },
     { "restore", subcommand_restore, 1, ANY, false,
       "host:port <directory, tar file, RDB files, or ->",

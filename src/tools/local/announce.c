@@ -59,19 +59,10 @@ static bool check_proxy(struct local *local)
                       (int)state->plain_port);
 }
 
-static bool names_host(const struct mapping *mapping, const struct member *member,
-                       const struct resp_value *nodes)
+static bool names_host(const struct mapping *mapping, const struct member *member)
 {
-    if (mapping_host_kind(mapping->host) != HOST_NAME)
-        return strcmp(member->host, mapping->host) == 0;
-    /* The line is "id ip:port@bus-port,hostname[,name=value]... flags ...". */
-    const char *line = strstr(nodes->text.data, member->id);
-    while (line != NULL && line != nodes->text.data && line[-1] != '\n')
-        line = strstr(line + 1, member->id);
-    const char *name = line != NULL ? line + MEMBER_ID_SIZE + 1 : "";
-    name += strcspn(name, ", \n");
-    return *name == ',' &&
-           bytes_equal(bytes_of(name + 1, strcspn(name + 1, ", \n")), bytes_text(mapping->host));
+    bool is_name = mapping_host_kind(mapping->host) == HOST_NAME;
+    return strcmp(is_name ? member->hostname : member->host, mapping->host) == 0;
 }
 
 /* Does this node give the announced address of each node that could tell it? */
@@ -93,7 +84,7 @@ static bool gives_addresses(struct local *local, const struct local_node *node)
         const struct member *member = ask_find_member(&members, id);
         int port = mapping_port(&state->mapping, state->nodes[i].port);
         if (member != NULL && port != 0 && local_is_present(&state->nodes[i]))
-            gives = member->port == port && names_host(&state->mapping, member, nodes);
+            gives = member->port == port && names_host(&state->mapping, member);
     }
     members_fini(&members);
     resp_value_destroy(nodes);

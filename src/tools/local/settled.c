@@ -23,8 +23,11 @@ struct survey {
     struct obstacle *obstacle;
 };
 
-static bool __attribute__((format(printf, 3, 4)))
-found(struct survey *survey, enum obstacle_kind kind, const char *format, ...)
+/* Returns false. */
+static bool note_obstacle(struct survey *survey, enum obstacle_kind kind, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+static bool note_obstacle(struct survey *survey, enum obstacle_kind kind, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
@@ -99,6 +102,12 @@ static bool is_outside(const struct survey *survey, int index)
     return has_cluster;
 }
 
+static bool has_same_address(const struct member *one, const struct member *other)
+{
+    return one->port == other->port && strcmp(one->host, other->host) == 0 &&
+           strcmp(one->hostname, other->hostname) == 0;
+}
+
 static bool is_seen_by_all(struct survey *survey, int index)
 {
     const struct member *self = survey->views[index].self;
@@ -108,12 +117,16 @@ static bool is_seen_by_all(struct survey *survey, int index)
         const struct member *seen = ask_find_member(&view->members, self->id);
         const struct member *back = ask_find_member(&survey->views[index].members, view->id);
         if (seen == NULL || !seen->is_heard || back == NULL || !back->is_heard)
-            return found(survey, OBSTACLE_OTHER, "the nodes %d and %d do not hear each other yet",
-                         index, i);
+            return note_obstacle(survey, OBSTACLE_OTHER,
+                                 "the nodes %d and %d do not hear each other yet", index, i);
         if (strcmp(seen->primary_id, self->primary_id) != 0 ||
             memcmp(&seen->slots, &self->slots, sizeof(self->slots)) != 0)
-            return found(survey, OBSTACLE_OTHER,
-                         "node %d does not know the role and the slots of node %d", i, index);
+            return note_obstacle(survey, OBSTACLE_OTHER,
+                                 "node %d does not know the role and the slots of node %d", i,
+                                 index);
+        if (survey->local->state.mapping.host != NULL && !has_same_address(seen, self))
+            return note_obstacle(survey, OBSTACLE_OTHER,
+                                 "node %d does not know the address of node %d", i, index);
     }
     return true;
 }
@@ -123,15 +136,15 @@ static bool follows_primary(struct survey *survey, int index)
     struct local *local = survey->local;
     int primary = index_of(survey, survey->views[index].self->primary_id);
     if (primary >= 0 && survey->views[primary].self == NULL)
-        return found(survey, OBSTACLE_OTHER, "node %d is a replica of node %d, which is missing",
-                     index, primary);
+        return note_obstacle(survey, OBSTACLE_OTHER,
+                             "node %d is a replica of node %d, which is missing", index, primary);
     /* The primary is asked first: under a load of writes the two offsets are never equal. */
     int64_t wanted = primary >= 0 ? ask_role(local, &local->state.nodes[primary]).offset : 0;
     struct role_reply role = ask_role(local, &local->state.nodes[index]);
     if (strcmp(role.link, "connected") == 0 && role.offset >= wanted) return true;
     bool is_copying = strcmp(role.link, "sync") == 0 || strcmp(role.link, "connected") == 0;
-    return found(survey, is_copying ? OBSTACLE_DATA : OBSTACLE_OTHER,
-                 "node %d is not in sync with its primary", index);
+    return note_obstacle(survey, is_copying ? OBSTACLE_DATA : OBSTACLE_OTHER,
+                         "node %d is not in sync with its primary", index);
 }
 
 /* Of a shard whose replicas have its data: could each of them take over? */
@@ -148,7 +161,8 @@ static bool has_successors(struct survey *survey, int primary)
         number_in(view, "eir_sync_copies") > 0 && number_in(view, "eir_in_sync_copies") <= count;
     if (!has_slots(view->self) || ((successors < 0 || successors >= count) && !is_set_short))
         return true;
-    return found(survey, OBSTACLE_SUCCESSOR, "a replica of node %d cannot take over", primary);
+    return note_obstacle(survey, OBSTACLE_SUCCESSOR, "a replica of node %d cannot take over",
+                         primary);
 }
 
 /* Is there a shard of which no node is present? No failover can help then. */
@@ -171,12 +185,14 @@ static bool serves(struct survey *survey, int index)
 {
     struct local *local = survey->local;
     const struct view *view = &survey->views[index];
-    if (view->self == NULL) return found(survey, OBSTACLE_DATA, "node %d does not answer", index);
+    if (view->self == NULL)
+        return note_obstacle(survey, OBSTACLE_DATA, "node %d does not answer", index);
     if (!ask_answers(local, &local->state.nodes[index]))
-        return found(survey, OBSTACLE_DATA, "node %d is loading its data, or busy", index);
+        return note_obstacle(survey, OBSTACLE_DATA, "node %d is loading its data, or busy", index);
     if (view->self->is_replica && !follows_primary(survey, index)) return false;
     if (!ask_info_is_ok(local, view->info) || number_in(view, "eir_serves") == 0)
-        return found(survey, OBSTACLE_OTHER, "node %d does not see all slots served", index);
+        return note_obstacle(survey, OBSTACLE_OTHER, "node %d does not see all slots served",
+                             index);
     return is_seen_by_all(survey, index);
 }
 
@@ -202,17 +218,18 @@ static bool is_given_up(struct survey *survey, const struct local_node *node)
     struct local *local = survey->local;
     if (!local_is_running(node) && !node->stays_down &&
         program_state(local->state.supervisor) != PROGRAM_ENDED)
-        return found(survey, OBSTACLE_OTHER, "node %d is about to be restarted", node->index);
+        return note_obstacle(survey, OBSTACLE_OTHER, "node %d is about to be restarted",
+                             node->index);
     for (size_t i = 0; i < local->state.node_count; i++) {
         const struct member *seen =
             ask_find_member(&survey->views[i].members, survey->views[node->index].id);
         if (seen != NULL && has_slots(seen))
-            return found(survey, OBSTACLE_OTHER, "no replica has taken over from node %d",
-                         node->index);
+            return note_obstacle(survey, OBSTACLE_OTHER, "no replica has taken over from node %d",
+                                 node->index);
         /* A node that has joined since knows no address of it, and names it to no client. */
         if (seen != NULL && seen->is_reachable && !seen->is_failed)
-            return found(survey, OBSTACLE_OTHER, "node %zu has not marked node %d as failed", i,
-                         node->index);
+            return note_obstacle(survey, OBSTACLE_OTHER,
+                                 "node %zu has not marked node %d as failed", i, node->index);
     }
     return true;
 }
@@ -222,8 +239,8 @@ static bool moves_nothing(struct survey *survey, int index)
     const struct view *view = &survey->views[index];
     bool is_moving = view->self->open_count > 0 || number_in(view, "eir_slots_to_move") > 0 ||
                      strstr(view->info->text.data, "eir_shape_state:changing") != NULL;
-    return !is_moving ||
-           found(survey, OBSTACLE_OTHER, "node %d sees slots or replicas being moved", index);
+    return !is_moving || note_obstacle(survey, OBSTACLE_OTHER,
+                                       "node %d sees slots or replicas being moved", index);
 }
 
 static bool has_settled(struct survey *survey)
@@ -236,7 +253,7 @@ static bool has_settled(struct survey *survey)
             return false;
     }
     if (present == 0)
-        return found(survey, OBSTACLE_OTHER, "every node is down, paused or isolated");
+        return note_obstacle(survey, OBSTACLE_OTHER, "every node is down, paused or isolated");
     for (int i = 0; i < (int)state->node_count; i++) {
         if (!local_is_present(&state->nodes[i]) || is_outside(survey, i)) continue;
         if (!serves(survey, i) || !moves_nothing(survey, i)) return false;

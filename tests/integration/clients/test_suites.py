@@ -23,8 +23,8 @@ class Suites(unittest.TestCase):
         (self.folder / name).write_text(text, "utf-8")
         path = [os.path.dirname(os.path.abspath(program))
                 for program in (eirtest.eir_cli(), eirtest.eir_server())]
-        done = subprocess.run([*command, name], cwd=self.folder, text=True, timeout=200, check=False,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+        done = subprocess.run([*command, name], cwd=self.folder, text=True, timeout=200,
+                              check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                               env=dict(os.environ, PATH=":".join([*path, os.environ["PATH"]])))
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assertEqual(list(self.folder.rglob("cluster.json")), [])

@@ -132,6 +132,19 @@ class Hooks(JobsCase):
         self.assertIn("restored before", self.hook("restore", objects))
         self.assertIsNone(client.call("GET", "key"))
 
+    def test_an_interrupted_restore_is_finished(self):
+        objects = render(shards=3, replicas=0, **BACKUPS)
+        nodes = self.start(objects)
+        self.hook("backup", objects)
+        client = nodes[0].client(password="a")
+        slots = sum((1 << last + 1) - (1 << first) for first, last, primary
+                    in client.call("CLUSTER", "SLOTS") if primary[1] == nodes[0].port)
+        eirtest.wait_until(
+            lambda: client.call("LOADBACKUP", "CLOSE", 1, slots.to_bytes(2048, "little")) == 0)
+        eirtest.wait_until(lambda: b"eir_shape_state:changing" in client.call("CLUSTER", "INFO"))
+        self.hook("restore", objects)
+        self.assertRegex(client.info()["eir_restore_mark"], "^open:")
+
     def test_a_cluster_that_a_released_chart_restored_is_not_restored_again(self):
         """The sample has the nodes.conf of the only pod, and what the hook left in the claim."""
         sample = os.path.join(eirtest.ROOT, "tests", "data", "released", "chart")

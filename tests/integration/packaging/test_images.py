@@ -72,13 +72,16 @@ class Image(unittest.TestCase):
         print("served after %.2f s" % (time.monotonic() - began))
         clients = self.start_clients(published[7000])
         self.expect_writes_to_every_shard(clients)
-        for fault, cure in ((["kill", "primary:0"], ["start", "all"]),
-                            (["isolate", "primary:1"], ["heal"]),
-                            (["restart", "primary:2"], ["wait"])):
-            for words in (fault, ["wait"], cure):
-                nodes = self.container.local(*words)["nodes"]
-                if words is not fault:
-                    self.expect_writes_to_every_shard(clients)
+        # An isolated primary cannot name its successor. Only ioredis then asks other nodes at once.
+        asking = [client for client in clients if client.name == "ioredis"]
+        for fault, cure, meanwhile in ((["kill", "primary:0"], ["start", "all"], clients),
+                                       (["isolate", "primary:1"], ["heal"], asking),
+                                       (["restart", "primary:2"], ["wait"], clients)):
+            self.container.local(*fault)
+            self.container.local("wait")
+            self.expect_writes_to_every_shard(meanwhile)
+            nodes = self.container.local(*cure)["nodes"]
+            self.expect_writes_to_every_shard(clients)
         self.assertEqual([node["client_port"] for node in nodes], list(published.values()))
         # Inside, only the inner ports can be reached, and outside only the published ones.
         self.container.execute("eir-cli", "--cluster", "check", "127.0.0.1:7000")
@@ -111,10 +114,12 @@ class Image(unittest.TestCase):
                              EIR_CLUSTER_FIRST_PORT="6379", EIR_CLUSTER_HOST=containers.ADDRESS,
                              EIR_CLUSTER_PROXY="", EIR_CLUSTER_PORT="tcp://10.0.0.9:6379")
         self.container.await_log(READY)
-        tls = ssl.create_default_context(cafile=self.container.root + "/data/eir-cluster/tls/ca.crt")
+        authority = self.container.root + "/data/eir-cluster/tls/ca.crt"
+        tls = ssl.create_default_context(cafile=authority)
         tls.verify_flags |= ssl.VERIFY_X509_STRICT
-        with tls.wrap_socket(socket.create_connection((containers.ADDRESS, 6380)),
-                             server_hostname=containers.ADDRESS) as link, link.makefile("rb") as file:
+        link = tls.wrap_socket(socket.create_connection((containers.ADDRESS, 6380)),
+                               server_hostname=containers.ADDRESS)
+        with link, link.makefile("rb") as file:
             link.sendall(b'PING\r\nAUTH "--two words"\r\nGET a\r\nGET b\r\n')
             replies = [file.readline() for _ in range(4)]
         self.assertEqual([reply[:7] for reply in replies[:2]], [b"-NOAUTH", b"+OK\r\n"])

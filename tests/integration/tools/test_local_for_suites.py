@@ -45,9 +45,9 @@ class Local(unittest.TestCase):
     def up(self, *words, directory="cluster", port=None):
         self.addCleanup(self.local, "down", directory=directory)
         # The harness keeps its own ports from the tests that run beside this one.
-        return self.local("up", "--port", eirtest.free_ports(8) if port is None else port, "--server",
-                          os.path.abspath(eirtest.eir_server()), *words,
-                          directory=directory)["nodes"]
+        port = eirtest.free_ports(8) if port is None else port
+        return self.local("up", "--port", port, "--server", os.path.abspath(eirtest.eir_server()),
+                          *words, directory=directory)["nodes"]
 
     def fill(self, nodes):
         with ClusterClient([nodes[0]["port"]]) as client:
