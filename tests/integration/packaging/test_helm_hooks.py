@@ -136,12 +136,18 @@ class Hooks(JobsCase):
         objects = render(shards=3, replicas=0, **BACKUPS)
         nodes = self.start(objects)
         self.hook("backup", objects)
-        client = nodes[0].client(password="a")
-        slots = sum((1 << last + 1) - (1 << first) for first, last, primary
-                    in client.call("CLUSTER", "SLOTS") if primary[1] == nodes[0].port)
-        eirtest.wait_until(
-            lambda: client.call("LOADBACKUP", "CLOSE", 1, slots.to_bytes(2048, "little")) == 0)
-        eirtest.wait_until(lambda: b"eir_shape_state:changing" in client.call("CLUSTER", "INFO"))
+        for node in nodes:
+            client = node.client(password="a")
+            slots = sum((1 << last + 1) - (1 << first) for first, last, primary
+                        in client.call("CLUSTER", "SLOTS") if primary[1] == node.port)
+            eirtest.wait_until(
+                lambda: client.call("LOADBACKUP", "CLOSE", 1, slots.to_bytes(2048, "little")) == 0)
+        # Only the leader says so. The Job asks the first pod, so the leader gets that name.
+        leader = eirtest.wait_until(lambda: next((
+            node for node in nodes
+            if b"shape_state:changing" in node.client(password="a").call("CLUSTER", "INFO")), None))
+        write_files(self.mounts, {"ports/eir-%d" % number: str(node.port) for number, node
+                                  in enumerate(sorted(nodes, key=lambda node: node is not leader))})
         self.hook("restore", objects)
         self.assertRegex(client.info()["eir_restore_mark"], "^open:")
 
