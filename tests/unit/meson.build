@@ -18,7 +18,7 @@ unit_directories = {
   'resp': [resp_dep],
   'script': [interpreter_dep],
   'server': [server_dep],
-  'tools': [backup_read_dep, benchmark_dep, cluster_plan_dep, tool_input_dep],
+  'tools': [backup_read_dep, benchmark_dep, cluster_plan_dep, local_input_dep, tool_input_dep],
   'types': [types_dep],
 }
 

@@ -5,6 +5,7 @@
 #include "base/number.h"
 #include "os/clock.h"
 #include "os/directory.h"
+#include "os/disk.h"
 #include "os/process.h"
 #include "os/terminal.h"
 
@@ -99,6 +100,21 @@ bool nodes_check_options(struct local *local, const struct local_state *plan)
     return !err;
 }
 
+/* A server takes its file only as the first argument, and a wrapper may put others there. */
+static bool is_script(const char *program)
+{
+    struct file *file = NULL;
+    struct disk *disk = os_disk_create();
+    char start[2];
+    size_t got = 0;
+    if (!disk_open(disk, program, DISK_READ, &file)) {
+        if (file_read(file, 0, start, sizeof(start), &got)) got = 0;
+        file_close(file);
+    }
+    os_disk_destroy(disk);
+    return bytes_equal(bytes_of(start, got), BYTES("#!"));
+}
+
 static bool launch(struct local *local, struct local_node *node, const char *directory)
 {
     if (!directory_is_real(directory))
@@ -108,12 +124,15 @@ static bool launch(struct local *local, struct local_node *node, const char *dir
     if (taken != 0) return local_fail(local, "port %d is in use", taken);
     /* The file is there for CONFIG REWRITE. */
     char *config_file = word_format("%s/eir.conf", directory);
-    struct node_place place = { .directory = directory, .config_file = config_file };
-    bool has_file = store_prepare_config(local, config_file, &place.is_rewritten);
+    struct node_place place = { .directory = directory,
+                                .config_file =
+                                    is_script(local->state.server) ? NULL : config_file };
+    bool is_prepared =
+        place.config_file == NULL || store_prepare_config(local, config_file, &place.is_rewritten);
     struct words argv =
-        has_file ? arguments_list(local, &local->state, node, &place) : (struct words){ 0 };
+        is_prepared ? arguments_list(local, &local->state, node, &place) : (struct words){ 0 };
     memory_free(config_file);
-    if (!has_file) return false;
+    if (!is_prepared) return false;
     enum err err =
         program_start(argv.items, directory, "log", local->options.is_foreground, &node->process);
     words_fini(&argv);

@@ -128,6 +128,14 @@ class Verbs(Local):
         self.assertEqual(call(node, "CONFIG", "GET", "maxmemory")[1], b"209715200")
         self.assertIn(b":40000@", call(node, "CLUSTER", "NODES"))
 
+    def test_a_wrapper_of_the_server_may_put_its_own_options_first(self):
+        with open(self.place + "/wrapper", "w", encoding="utf-8") as file:
+            print('#!/bin/sh\nexec %s --hz 20 "$@"' % os.path.abspath(eirtest.eir_server()),
+                  file=file)
+        os.chmod(file.name, 0o755)
+        node, = self.up("--shards", "1", "--replicas", "0", "--server", file.name, "--form=seeds")
+        self.assertEqual(call(node, "CONFIG", "GET", "hz")[1], b"20")
+
 
 class Isolation(Local):
     def test_a_primary_is_replaced_while_clients_reach_it(self):
