@@ -99,7 +99,10 @@ struct resp_value *ask_words(struct local *local, const struct local_node *node,
     for (size_t i = 0; i < request->count; i++) argv[i] = bytes_text(request->items[i]);
     struct cli_link link;
     ask_link_init(local, node, &link);
-    struct resp_value *reply = ask(local, &link, request->count, argv);
+    /* Before the login, a server takes a long request for an attack, and does not say NOAUTH. */
+    resp_value_destroy(ask_link(local, &link, "PING"));
+    struct resp_value *reply =
+        link.channel.fd >= 0 ? ask(local, &link, request->count, argv) : NULL;
     cli_link_fini(&link);
     return reply;
 }

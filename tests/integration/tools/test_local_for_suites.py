@@ -208,6 +208,12 @@ class Announce(Local):
             self.assertEqual([self.given(node) for node in nodes],
                              [{(host, 40000 + number) for number in range(3)}] * 3)
 
+    def test_with_a_password(self):
+        nodes = self.up(*ONE_SHARD, "--option", "requirepass=two words")
+        self.local("announce", "name.example", *self.pairs(nodes))
+        self.local("isolate", 2)
+        self.assertEqual(self.local("reset")["nodes"][2]["address"], "name.example:40002")
+
     def test_the_output_of_docker_port(self):
         node, = self.up("--shards", "1", "--replicas", "0")
         listing = "{0}/tcp -> [::]:40002\r\n{0}/udp -> 0.0.0.0:40003\n{0}/tcp -> 0.0.0.0:40001\n"
