@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "base/number.h"
+#include "os/socket.h"
 #include "os/terminal.h"
 #include <stdio.h>
 
@@ -17,6 +18,7 @@ struct import {
     struct server **owners;          /* owned: indexed by slot */
     struct cli_options from_options; /* its strings are borrowed */
     char *asked_password;            /* owned */
+    bool is_source_here;             /* on the host of this tool */
     size_t moved_count;
     struct unsupported_keys unsupported; /* they stay at the source */
 };
@@ -66,12 +68,20 @@ static void find_owners(struct import *import)
                 import->owners[slot] = view->servers[i];
 }
 
+/* A connection to one of this machine's own addresses also comes from that address. */
+static bool is_source_here(const struct import *import)
+{
+    struct socket_address remote, local;
+    socket_names(import->source->link.channel.fd, &remote, &local);
+    return route_is_loopback(remote.ip) || strcmp(remote.ip, local.ip) == 0;
+}
+
 /* The source is a client of the cluster, and is taken to be on this tool's side of it. But a
  * loopback address means another machine to a source that is not on this one. */
 static struct node_address address_for_source(const struct import *import, struct server *owner)
 {
     const struct view *view = &import->run->view;
-    bool is_local = route_is_loopback(import->source->link.host);
+    bool is_local = import->is_source_here;
     struct node_address used = { owner->link.host, owner->link.port };
     /* The user's address of the entry node may be that of a load balancer, or of a tunnel. */
     if (owner != view->servers[0] && (is_local || !route_is_loopback(used.host))) return used;
@@ -94,6 +104,14 @@ static bool import_key(struct import *import, struct bytes key)
     char port[NUMBER_TEXT_MAX];
     char timeout[NUMBER_TEXT_MAX];
     struct node_address to = address_for_source(import, owner);
+    /* Whatever listens at that port there would get the key, and the source would delete it. */
+    if (!import->is_source_here && route_is_loopback(to.host)) {
+        console_print(console, CONSOLE_BAD,
+                      "[ERR] Node %s has only a loopback address, and the source is on another "
+                      "host. Run this command on the source's host.\n",
+                      owner->address);
+        return false;
+    }
     snprintf(port, sizeof(port), "%u", to.port);
     snprintf(timeout, sizeof(timeout), "%lld", (long long)options->timeout_ms);
     struct bytes argv[WORDS_MAX] = { BYTES("MIGRATE"), bytes_text(to.host), bytes_text(port), key,
@@ -273,6 +291,7 @@ static bool import_from(struct import *import, const char *host, uint16_t port)
                       import->source->address);
         return false;
     }
+    import->is_source_here = is_source_here(import);
     find_owners(import);
     return types_are_accepted(import) && import_all(import);
 }

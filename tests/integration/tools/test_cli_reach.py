@@ -173,6 +173,18 @@ class HostName(Containers):
         self.create(outside, nodes)
         self.use_every_subcommand(outside, nodes, spare)
 
+    def test_a_source_on_another_host_is_not_sent_to_its_own_loopback(self):
+        host, (machine,) = machines.connect_machines(self, 1)
+        nodes = [self.start_in(machine) for _ in range(3)]
+        inside = Side(machine, place)
+        self.create(inside, nodes)
+        source = self.start_in(host, cluster_enabled="no")
+        source.ask("SET", "a", 1)
+        said = inside.tool("import", nodes[0], "--cluster-from",
+                           "%s:%d" % (host.address, source.port), status=1)
+        self.assertIn("only a loopback address", said)
+        self.assertNotIn("migrate", source.ask("INFO", "commandstats"))
+
 
 class Encrypted(EncryptedCase):
     def test_the_inner_tls_port_is_used(self):
