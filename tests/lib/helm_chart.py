@@ -1,5 +1,6 @@
 """Renders the chart in packaging/helm, and runs its pods as processes."""
 import base64
+import http.server
 import json
 import os
 import pathlib
@@ -8,6 +9,8 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import threading
+from unittest import mock
 
 import eirtest
 from eirtest import wait_until
@@ -71,6 +74,45 @@ def objects_of(done):
 
 def render(**values):
     return objects_of(helm(["template", "eir", "--namespace", "shop"], values))
+
+
+def empty_kubernetes(objects):
+    """The replies, by path, of an API server that knows the kinds of these objects and has none."""
+    replies = {"/version": {"major": "1", "minor": "33", "gitVersion": "v1.33.0"},
+               "/api": {"versions": ["v1"]}, "/apis": {"groups": []}}
+    for version, kind in {(item["apiVersion"], item["kind"]) for item in objects}:
+        group, _, number = version.rpartition("/")
+        path, plural = ("/apis/" if group else "/api/") + version, kind.lower() + "s"
+        if group and path not in replies:
+            replies["/apis"]["groups"].append(
+                {"name": group, "versions": [{"groupVersion": version, "version": number}]})
+        replies.setdefault(path, {"groupVersion": version, "resources": []})["resources"].append(
+            {"name": plural, "namespaced": True, "kind": kind})
+        replies[path + "/namespaces/shop/" + plural] = {"apiVersion": version, "items": [],
+                                                        "kind": kind + "List"}
+    return replies
+
+
+def render_in_cluster(**values):
+    """As `helm install` renders: with answers to `lookup`."""
+    replies = empty_kubernetes(render(**values).values())
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            reply = replies.get(self.path.partition("?")[0])
+            self.send_response_only(200 if reply else 404)
+            self.send_header("Content-Type", "application/json" if reply else "text/plain")
+            self.end_headers()
+            self.wfile.write(json.dumps(reply).encode() if reply else b"")
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server, \
+            tempfile.TemporaryDirectory() as cache, mock.patch.dict(os.environ, KUBECACHEDIR=cache):
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        done = helm(["template", "eir", "--namespace", "shop", "--dry-run=server",
+                     "--kubeconfig", os.devnull, "--disable-openapi-validation",
+                     "--kube-apiserver", "http://127.0.0.1:%d" % server.server_port], values)
+        server.shutdown()
+    return objects_of(done)
 
 
 def pods_of(objects):

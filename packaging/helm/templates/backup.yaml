@@ -24,6 +24,8 @@ spec:
         rules:
           - action: FailJob
             onExitCodes: {containerName: upload, operator: NotIn, values: [0]}
+          - action: FailJob
+            onExitCodes: {containerName: record, operator: NotIn, values: [0]}
       {{- end }}
       {{- end }}
       {{- include "eir.job" $job | nindent 6 }}

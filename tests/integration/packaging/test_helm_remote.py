@@ -13,7 +13,8 @@ import unittest
 
 import eirtest
 from eirtest import wait_until
-from helm_chart import EVERYTHING, JobsCase, helm, moved, pods_of, render, write_files, yaml
+from helm_chart import (EVERYTHING, JobsCase, helm, moved, pods_of, render, render_in_cluster,
+                        write_files, yaml)
 
 MANUAL = pathlib.Path(eirtest.ROOT, "docs/kubernetes.md").read_text()
 EXAMPLE = yaml.safe_load(re.search(r"(?ms)^```yaml\n(backup:.*?)^```", MANUAL)[1])["backup"]
@@ -71,7 +72,8 @@ class Templates(unittest.TestCase):
     def test_a_failed_upload_is_not_retried_at_the_cost_of_the_backups_in_the_claim(self):
         job = render(backup=example("backups"))[JOBS["backup"]]["spec"]["jobTemplate"]["spec"]
         self.assertEqual(job["podFailurePolicy"]["rules"], [{"action": "FailJob", "onExitCodes": {
-            "containerName": "upload", "operator": "NotIn", "values": [0]}}])
+            "containerName": name, "operator": "NotIn", "values": [0]}}
+            for name in ("upload", "record")])
 
     def test_values_that_cannot_work_are_refused(self):
         auth = {"name": "auth"}
@@ -270,6 +272,17 @@ class Jobs(JobsCase):
         self.restore(name, shape=shape)
         self.assertEqual(sum(self.call(node, "DBSIZE") for node in nodes), len(numbers))
 
+    def test_helm_itself_restores_also_on_volumes_that_were_restored_before(self):
+        objects = render(**SINGLE, backup=EXAMPLE)
+        node = self.start_with_a_value(objects)
+        name = self.back_up(objects)
+        objects = render_in_cluster(**SINGLE, backup=EXAMPLE, restore={"fromRemote": name})
+        for _ in range(2):
+            self.call(node, "FLUSHALL")
+            self.job("restore", objects)
+            self.assertEqual(self.call(node, "GET", "key"), self.value)
+        self.assertIn("has keys", self.job("restore", objects, "restore"))
+
     def test_with_a_claim_a_backup_goes_to_both(self):
         objects = render(**SINGLE, backup=example("backups"))
         node = self.start_with_a_value(objects)
@@ -280,8 +293,8 @@ class Jobs(JobsCase):
         self.assertEqual(len(list(pathlib.Path(self.mounts).glob("backup/eir/*/*.manifest"))), 2)
         self.assertIn("has keys", self.restore(name, "restore"))
         self.call(node, "FLUSHALL")
-        self.assertIn("fallen by half", self.job("backup", objects, "backup"))
-        self.assertEqual(os.listdir(self.stored), [name])
+        self.assertIn("fallen by half", self.job("backup", objects, "record"))
+        self.assertEqual(len(os.listdir(self.stored)), 2)
         self.restore(name)
         self.assertEqual([self.call(node, "GET", key) for key in ("key", "newer")],
                          [self.value, b"1"])

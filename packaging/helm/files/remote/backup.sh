@@ -23,7 +23,11 @@ file=/transfer/$PREFIX-$(date -u +%Y-%m-%dT%H%M%SZ)-$id.tar
 if [ -z "${DIRECTORY:-}" ]; then
     back_up - > "$file"
 else
-    result=$(back_up "$DIRECTORY" --cluster-keep "$KEEP" --json) || fail "$result"
+    if ! result=$(back_up "$DIRECTORY" --cluster-keep "$KEEP" --json); then
+        # A backup that has lost half the keys is complete too. It is uploaded, and then record.sh fails the Job.
+        printf '%s\n' "$result" | grep -q '"complete": *true' || fail "$result"
+        printf '%s\n' "$result" > /transfer/failure
+    fi
     tar -c -f "$file" -C "$(printf '%s\n' "$result" | sed -n 's/.*"path": *"\([^"]*\)".*/\1/p')" .
 fi
 eir-cli --cluster verify "$file"

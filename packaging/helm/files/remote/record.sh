@@ -8,3 +8,4 @@ for pod in $PODS; do
     cli -e -t 3 -h "$pod.$DOMAIN" CLUSTER BACKUP-DONE > /dev/null || echo "$pod has not noted the time" >&2
 done
 for file in /transfer/*.tar; do echo "Uploaded ${file##*/}"; done
+[ ! -e /transfer/failure ] || fail "$(cat /transfer/failure)"

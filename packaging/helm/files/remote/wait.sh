@@ -1,7 +1,8 @@
 #!/bin/sh
 # The first step of a restore from remote storage: waits for the cluster, and writes /transfer/restored if the
 # other steps have nothing to do. Argo CD runs the hook after every sync, and there may be no claim to note a restore
-# in, so this reads the restore mark, which each shard keeps with its data.
+# in, so with REPEATS=yes this reads the restore mark, which each shard keeps with its data. Under Helm an open mark
+# is that of an earlier installation on the same volumes, and must not pass for this restore.
 
 echo "Waiting for the cluster to form"
 until find_member > /dev/null; do sleep 1; done
@@ -24,5 +25,5 @@ done
 case $stages in
     # A restore was interrupted, perhaps after it had opened some shards. Repeating it finishes it.
     *'master load'*) touch /transfer/interrupted ;;
-    *open*) touch /transfer/restored ;;
+    *open*) [ "$REPEATS" = no ] || touch /transfer/restored ;;
 esac
