@@ -236,6 +236,10 @@ void lineage_on_facts(struct cluster *cluster, const struct cluster_facts *befor
     /* It may have passed the snapshot as a replica, by a change that left the offset as it was. */
     has_passed_snapshot |= cluster->lineage.is_record_of_replica && cluster->facts.unsaved_since &&
                            cluster->facts.offset > cluster->lineage.record.offset;
+    /* A record without keys says that there is nothing to lose. A shard that is emptied and filled
+     * again and again comes here once in WRONG_MS, since only the loss of its keys waits. */
+    has_passed_snapshot |=
+        cluster->facts.unsaved_since && cluster->facts.has_keys && !cluster->lineage.record.has_keys;
     bool is_kept = cluster->shown.is_data_checked && !cluster->shown.is_data_lost;
     if (has_passed_snapshot && is_kept && peer_is_owner(cluster->me)) {
         record(cluster);

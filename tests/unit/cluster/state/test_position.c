@@ -164,6 +164,31 @@ TEST(a_restart_from_a_snapshot_that_writes_have_passed_waits_for_the_replica)
     toy_destroy(toy);
 }
 
+TEST(keys_that_follow_a_flush_are_recorded_at_once)
+{
+    struct toy *toy = toy_settled(6, 3, 1);
+    struct cluster_facts *facts = &toy->nodes[0].facts;
+    memset(facts->replication_id, 'a', 40);
+    toy_facts(toy, 0);
+    toy_run(toy, 2000);
+    facts->unsaved_since = 1; /* the first write is a FLUSHALL */
+    facts->has_keys = false;
+    toy_set_offset(toy, 0, 1100);
+    toy_run(toy, 100);
+    facts->has_keys = true;
+    toy_set_offset(toy, 0, 1200);
+    toy_set_offset(toy, FIRST, 1200);
+    toy_run(toy, 100);
+    toy_crash(toy, FIRST);
+    toy_crash(toy, 0);
+    *facts = (struct cluster_facts){ 0 };
+    toy_restart(toy, 0);
+    ck_assert_int_eq(toy_await(toy, 0, 0, 10000), -1);
+    toy_restart(toy, FIRST);
+    ck_assert_int_ge(toy_await(toy, FIRST, 0, 3000), 0);
+    toy_destroy(toy);
+}
+
 TEST_LOOP(a_diverged_replica_ranks_last_and_waits_for_the_node_timeout, 0, 4)
 {
     struct toy *toy = toy_settled(9, 3, (uint64_t)_i);
