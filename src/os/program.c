@@ -11,6 +11,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -142,39 +143,51 @@ static int wait_for(pid_t child)
     return status;
 }
 
-static enum err spawn(char *const *argv, const char *directory, int output, bool ends_with_caller,
-                      pid_t *child)
+static bool passes(int gate)
 {
-    int report[2], reason = 0; /* a successful exec closes the pipe */
-    if (pipe2(report, O_CLOEXEC) < 0) return err_from_errno(errno);
-    pid_t parent = ends_with_caller ? getpid() : 0;
+    char word;
+    ssize_t got;
+    while ((got = read(gate, &word, 1)) < 0 && errno == EINTR) continue;
+    errno = ECANCELED;
+    return got == 1;
+}
+
+static enum err spawn(const struct program_start *start, int output, pid_t *child)
+{
+    /* The child waits for a byte from the parent. A successful exec closes its end. */
+    int ends[2], reason = 0;
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0) return err_from_errno(errno);
+    pid_t parent = start->ends_with_caller ? getpid() : 0;
     *child = fork();
     if (*child == 0) {
-        become(argv, directory, output, parent);
+        close(ends[0]);
+        if (passes(ends[1])) become(start->argv, start->directory, output, parent);
         reason = errno;
-        _exit(write(report[1], &reason, sizeof(reason)) < 0 ? 126 : 127);
+        _exit(send(ends[1], &reason, sizeof(reason), MSG_NOSIGNAL) < 0 ? 126 : 127);
     }
     if (*child < 0) reason = errno;
-    close(report[1]);
-    while (read(report[0], &reason, sizeof(reason)) < 0 && errno == EINTR) continue;
-    close(report[0]);
+    close(ends[1]);
+    if (*child > 0 && (start->record == NULL || start->record(identify(*child), start->context)))
+        (void)send(ends[0], "", 1, MSG_NOSIGNAL);
+    (void)shutdown(ends[0], SHUT_WR);
+    while (read(ends[0], &reason, sizeof(reason)) < 0 && errno == EINTR) continue;
+    close(ends[0]);
     if (reason != 0 && *child > 0) (void)wait_for(*child);
     return reason == 0 && *child > 0 ? ERR_NONE : err_from_errno(reason);
 }
 
-enum err program_start(char *const *argv, const char *directory, const char *log,
-                       bool ends_with_caller, struct program *program)
+enum err program_start(const struct program_start *start)
 {
-    int place = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    int place = open(start->directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (place < 0) return err_from_errno(errno);
-    int output = openat(place, log, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0666);
+    int output =
+        openat(place, start->log, O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_CLOEXEC, 0666);
     enum err err = output < 0 ? err_from_errno(errno) : ERR_NONE;
     close(place);
     if (output < 0) return err;
     pid_t child = 0;
-    err = spawn(argv, directory, output, ends_with_caller, &child);
+    err = spawn(start, output, &child);
     close(output);
-    if (!err) *program = identify(child);
     return err;
 }
 
@@ -196,7 +209,8 @@ enum err program_run(char *const *argv, const char *directory, time_ms timeout_m
     int ends[2];
     pid_t child = 0;
     if (pipe2(ends, O_CLOEXEC) < 0) return err_from_errno(errno);
-    enum err err = spawn(argv, directory, ends[1], true, &child);
+    struct program_start start = { .argv = argv, .directory = directory, .ends_with_caller = true };
+    enum err err = spawn(&start, ends[1], &child);
     close(ends[1]);
     bool has_ended = !err && read_to_end(ends[0], clock_now_ms() + timeout_ms, output);
     close(ends[0]);

@@ -23,10 +23,19 @@ NODISCARD enum err program_signal(struct program program, int signal);
 /* For a name in upper case and without "SIG"; 0 if there is no such signal. */
 int program_signal_number(const char *name);
 
+struct program_start {
+    char *const *argv;
+    const char *directory, *log;
+    bool ends_with_caller;
+    /* Called when the process exists. It runs the program only if this returns true, so a caller
+     * that is killed at any moment leaves no program that it has not recorded. */
+    bool (*record)(struct program program, void *context);
+    void *context;
+};
+
 /* Starts argv[0] in a session of its own, in `directory`, and appends its output to the file `log`
  * there. It inherits no other descriptor. With `ends_with_caller` it cannot outlive the caller. */
-NODISCARD enum err program_start(char *const *argv, const char *directory, const char *log,
-                                 bool ends_with_caller, struct program *program);
+NODISCARD enum err program_start(const struct program_start *start);
 /* Runs argv[0] to its end, and collects the beginning of its output. ERR_INVALID: its exit status
  * is not 0. ERR_UNREACHABLE: it was killed, at the timeout or because of Ctrl-C. */
 NODISCARD enum err program_run(char *const *argv, const char *directory, time_ms timeout_ms,

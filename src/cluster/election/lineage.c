@@ -238,8 +238,8 @@ void lineage_on_facts(struct cluster *cluster, const struct cluster_facts *befor
                            cluster->facts.offset > cluster->lineage.record.offset;
     /* A record without keys says that there is nothing to lose. A shard that is emptied and filled
      * again and again comes here once in WRONG_MS, since only the loss of its keys waits. */
-    has_passed_snapshot |=
-        cluster->facts.unsaved_since && cluster->facts.has_keys && !cluster->lineage.record.has_keys;
+    has_passed_snapshot |= cluster->facts.unsaved_since && cluster->facts.has_keys &&
+                           !cluster->lineage.record.has_keys;
     bool is_kept = cluster->shown.is_data_checked && !cluster->shown.is_data_lost;
     if (has_passed_snapshot && is_kept && peer_is_owner(cluster->me)) {
         record(cluster);

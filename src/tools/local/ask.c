@@ -79,7 +79,19 @@ static struct resp_value *ask(struct local *local, struct cli_link *link, size_t
         resp_value_destroy(reply);
         reply = send_request(link, argc, argv);
     }
+    if (reply != NULL &&
+        (resp_value_is_error(reply, "NOAUTH") || resp_value_is_error(reply, "NOPERM")))
+        (void)bytes_to_text(reply->text, local->denial, sizeof(local->denial));
     return reply;
+}
+
+bool ask_check_access(struct local *local)
+{
+    return local->denial[0] == '\0' ||
+           local_fail(local,
+                      "a node answers '%s'; name a user with all permissions by --user and "
+                      "-a, before --cluster",
+                      local->denial);
 }
 
 struct resp_value *ask_link(struct local *local, struct cli_link *link, const char *request)

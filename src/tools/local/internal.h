@@ -27,6 +27,8 @@ struct local {
     struct cli_options client;     /* for connections to nodes; owns only its TLS setup */
     bool has_open_line;            /* a step's progress is on the terminal */
     bool has_lost_reader;          /* of standard output */
+    bool is_quiet;                 /* local_fail prints nothing: the verb has another way */
+    char denial[160];              /* the last NOAUTH or NOPERM of a node; empty: none */
     int *reservations;             /* owned: see ports.c */
     size_t reservation_count;
 
@@ -98,6 +100,8 @@ bool store_save(struct local *local);
 bool store_check_unused(struct local *local, size_t first, size_t count, bool with_tls);
 /* Records more nodes, and makes their directories. */
 bool store_add_nodes(struct local *local, size_t count);
+/* Removes the directories of the nodes, which must have ended, and forgets the nodes. */
+bool store_remove_nodes(struct local *local);
 /* Removes what the state records, and the state. */
 bool store_remove(struct local *local);
 /* Only if it is empty. */
@@ -171,6 +175,8 @@ struct resp_value *ask_words(struct local *local, const struct local_node *node,
 /* False: no answer, and nothing needs to be freed. Else the node itself is among them. */
 bool ask_members(struct local *local, const struct local_node *node, struct members *members);
 const struct member *ask_find_member(const struct members *members, const char *id);
+/* Fails if a node has refused the login or a command, which no wait would change. */
+bool ask_check_access(struct local *local);
 /* Is there a reply, and does it contain the text? Destroys the reply. */
 bool ask_has(struct resp_value *reply, const char *text);
 struct role_reply ask_role(struct local *local, const struct local_node *node);
@@ -260,6 +266,8 @@ bool local_status(struct local *local);
 bool local_supervise(struct local *local);
 /* The caller owns the line. */
 char *local_connect_line(const struct local *local);
+/* Starts the recorded nodes, which are new, and waits until their cluster has settled. */
+bool up_start_and_form(struct local *local);
 bool local_up(struct local *local);
 bool local_add(struct local *local);
 bool local_kill(struct local *local);

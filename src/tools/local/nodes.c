@@ -42,6 +42,12 @@ bool nodes_find(struct local *local, const char *name, struct node_range *range)
             *range = (struct node_range){ node, node + 1 };
             return true;
         }
+        /* A client knows a node by its published port. */
+        for (struct local_node *node = range->first; node != range->end; node++) {
+            if (number <= 0 || number != mapping_port(&local->state.mapping, node->port)) continue;
+            *range = (struct node_range){ node, node + 1 };
+            return true;
+        }
     } else if (bytes_next_part(&rest, ':', &role) && number_parse(rest, &number) && number >= 0 &&
                (bytes_equal(role, BYTES("primary")) || bytes_equal(role, BYTES("replica")))) {
         return ask_prepare(local) && find_by_role(local, role, number, range);
@@ -115,6 +121,21 @@ static bool is_script(const char *program)
     return bytes_equal(bytes_of(start, got), BYTES("#!"));
 }
 
+struct launch {
+    struct local *local;
+    struct local_node *node;
+    bool has_failed; /* and that was said */
+};
+
+static bool record(struct program process, void *context)
+{
+    struct launch *launch = context;
+    launch->node->process = process;
+    launch->node->is_paused = launch->node->stays_down = false;
+    launch->has_failed = !store_save(launch->local);
+    return !launch->has_failed;
+}
+
 static bool launch(struct local *local, struct local_node *node, const char *directory)
 {
     if (!directory_is_real(directory))
@@ -133,9 +154,16 @@ static bool launch(struct local *local, struct local_node *node, const char *dir
         is_prepared ? arguments_list(local, &local->state, node, &place) : (struct words){ 0 };
     memory_free(config_file);
     if (!is_prepared) return false;
+    struct launch context = { .local = local, .node = node };
     enum err err =
-        program_start(argv.items, directory, "log", local->options.is_foreground, &node->process);
+        program_start(&(struct program_start){ .argv = argv.items,
+                                               .directory = directory,
+                                               .log = "log",
+                                               .ends_with_caller = local->options.is_foreground,
+                                               .record = record,
+                                               .context = &context });
     words_fini(&argv);
+    if (context.has_failed) return false;
     return !err || local_fail(local, "cannot run %s with its log in %s: %s", local->state.server,
                               directory, err_text(err));
 }
@@ -145,11 +173,7 @@ bool nodes_start(struct local *local, struct local_node *node)
     char *directory = store_node_path(local, node->index);
     bool has_started = launch(local, node, directory);
     memory_free(directory);
-    if (!has_started) return false;
-    node->is_paused = node->stays_down = false;
-    if (store_save(local)) return true;
-    (void)nodes_signal(local, node, "KILL"); /* no later run would find it */
-    return false;
+    return has_started;
 }
 
 bool nodes_signal(struct local *local, const struct local_node *node, const char *name)
@@ -264,7 +288,8 @@ bool nodes_await(struct local *local, const struct step *step, struct node_range
             if (!condition(local, &local->state.nodes[waiting[i]])) waiting[left++] = waiting[i];
         count = left;
         step_show(local, step, total - count, total);
-        is_good = !terminal_is_interrupted() && (count == 0 || nodes_check_running(local, range));
+        is_good = !terminal_is_interrupted() &&
+                  (count == 0 || (nodes_check_running(local, range) && ask_check_access(local)));
         if (is_good && count > 0 && clock_now_ms() > deadline_ms) {
             report_timeout(local, what, waiting, count);
             is_good = false;

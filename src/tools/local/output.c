@@ -52,7 +52,7 @@ void local_say(struct local *local, const char *format, ...)
 
 bool local_fail(struct local *local, const char *format, ...)
 {
-    if (terminal_is_interrupted()) return false;
+    if (terminal_is_interrupted() || local->is_quiet) return false;
     va_list arguments;
     va_start(arguments, format);
     char *text = word_format_list(format, arguments);

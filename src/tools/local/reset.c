@@ -1,5 +1,12 @@
-/* `reset`: a whole and empty cluster for the next test, at the same addresses. */
+/* `reset`: a whole and empty cluster for the next test, at the same addresses.
+ *
+ * Emptying the nodes is quick, and keeps the clients' connections. But a failed test may leave
+ * anything behind: a script that runs for ever, a pause, another password, a shard that waits for
+ * an operator. Whatever it is, new nodes are rid of it. */
 #include "tools/local/internal.h"
+
+/* Longer than the return of a node takes, and than forming a new cluster. */
+#define PATIENCE_MS 5000
 
 static bool empty(struct local *local, const struct local_node *node, bool is_primary)
 {
@@ -19,24 +26,51 @@ static bool empty(struct local *local, const struct local_node *node, bool is_pr
     return is_good;
 }
 
-bool local_reset(struct local *local)
+static bool empty_all(struct local *local, const struct step *step)
 {
-    struct step step = step_begin("Resetting the cluster");
-    /* A node that stayed away would bring its keys back later. The lock is kept, so that no other
-     * run takes a node away meanwhile; the supervisor cannot restart one then. */
-    if (!ask_prepare(local) || !isolation_heal(local) ||
-        !verbs_launch(local, local_nodes_from(local, 0)) || !wait_until_settled(local, &step))
+    /* A node that stayed away would bring its keys back later. */
+    if (!isolation_heal(local) || !verbs_launch(local, local_nodes_from(local, 0)) ||
+        !wait_until_settled(local, step))
         return false;
     for (size_t i = 0; i < local->state.node_count; i++) {
         const struct local_node *node = &local->state.nodes[i];
         struct role_reply role = ask_role(local, node);
-        if (role.role == ROLE_UNKNOWN) return local_fail(local, "node %zu does not answer", i);
-        if (!empty(local, node, role.role == ROLE_PRIMARY && !ask_is_spare(local, node, role)))
+        if (role.role == ROLE_UNKNOWN ||
+            !empty(local, node, role.role == ROLE_PRIMARY && !ask_is_spare(local, node, role)))
             return false;
     }
     /* What an earlier test has lost is no concern of the next. Other servers lack the command. */
     resp_value_destroy(ask_node(local, &local->state.nodes[0], "CLUSTER ACKNOWLEDGE-LOSS"));
-    if (!wait_until_settled(local, &step)) return false;
-    step_end(local, &step, "all nodes run, and are empty");
+    return wait_until_settled(local, step) && nodes_count_running(local) == local->state.node_count;
+}
+
+/* As `up` has made them, so without those of `add`. */
+static bool replace_all(struct local *local)
+{
+    struct local_state *state = &local->state;
+    size_t count = MIN((size_t)(state->shards * (1 + state->replicas)), state->node_count);
+    local->changed.count = 0;
+    local->denial[0] = '\0';
+    state->is_forming = true;
+    return nodes_end(local, local_nodes_from(local, 0), 0) && store_remove_nodes(local) &&
+           store_check_unused(local, 0, count, false) && store_add_nodes(local, count) &&
+           up_start_and_form(local);
+}
+
+/* The lock is kept, so that no other run takes a node away meanwhile. */
+bool local_reset(struct local *local)
+{
+    struct step step = step_begin("Resetting the cluster");
+    if (!ask_prepare(local)) return false;
+    time_ms timeout_ms = local->options.timeout_ms;
+    local->options.timeout_ms = MIN(timeout_ms, PATIENCE_MS);
+    local->is_quiet = true;
+    bool is_emptied = !local->state.is_forming && empty_all(local, &step);
+    local->is_quiet = false;
+    local->options.timeout_ms = timeout_ms;
+    if (!is_emptied && (!store_load(local) || !local_has_nodes(local) || !replace_all(local)))
+        return false;
+    json_boolean(&local->result, "replaced", !is_emptied);
+    step_end(local, &step, is_emptied ? "all nodes run, and are empty" : "all nodes are new");
     return true;
 }

@@ -159,7 +159,9 @@ static bool has_successors(struct survey *survey, int primary)
     int64_t successors = number_in(view, "eir_successors");
     bool is_set_short =
         number_in(view, "eir_sync_copies") > 0 && number_in(view, "eir_in_sync_copies") <= count;
-    if (!has_slots(view->self) || ((successors < 0 || successors >= count) && !is_set_short))
+    bool is_unnamed = count > 0 && number_in(view, "eir_successor_named") == 0;
+    if (!has_slots(view->self) ||
+        ((successors < 0 || successors >= count) && !is_set_short && !is_unnamed))
         return true;
     return note_obstacle(survey, OBSTACLE_SUCCESSOR, "a replica of node %d cannot take over",
                          primary);
@@ -224,8 +226,10 @@ static bool is_given_up(struct survey *survey, const struct local_node *node)
         const struct member *seen =
             ask_find_member(&survey->views[i].members, survey->views[node->index].id);
         if (seen != NULL && has_slots(seen))
-            return note_obstacle(survey, OBSTACLE_OTHER, "no replica has taken over from node %d",
-                                 node->index);
+            return note_obstacle(
+                survey, OBSTACLE_OTHER,
+                "no replica has taken over from node %d, which needs one, and most voters",
+                node->index);
         /* A node that has joined since knows no address of it, and names it to no client. */
         if (seen != NULL && seen->is_reachable && !seen->is_failed)
             return note_obstacle(survey, OBSTACLE_OTHER,

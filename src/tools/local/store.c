@@ -151,22 +151,38 @@ bool store_add_nodes(struct local *local, size_t count)
     return is_good;
 }
 
-bool store_remove(struct local *local)
+/* A link in place of a directory stays, but not one in place of the last path, if that is a file.
+ */
+static bool remove_paths(struct local *local, struct words paths, bool ends_with_file)
 {
-    struct words paths = list_paths(local, 0, local->state.node_count, local->state.has_tls);
-    words_adopt(&paths, store_path(local, STATE_NAME)); /* last, so that a failure can be retried */
     enum err err = ERR_NONE;
     for (size_t i = 0; i < paths.count && !err; i++) {
         const char *path = paths.items[i];
-        if (i + 1 == paths.count || directory_is_real(path))
+        if ((ends_with_file && i + 1 == paths.count) || directory_is_real(path))
             err = directory_remove_tree(path);
         else if (directory_has_entry(path))
             local_say(local, "%s is not the directory that was made there, and stays.\n", path);
         if (err) local_fail(local, "cannot remove %s: %s", path, err_text(err));
     }
     words_fini(&paths);
-    if (!err) local_state_fini(&local->state);
     return !err;
+}
+
+bool store_remove_nodes(struct local *local)
+{
+    if (!remove_paths(local, list_paths(local, 0, local->state.node_count, false), false))
+        return false;
+    local->state.node_count = 0;
+    return true;
+}
+
+bool store_remove(struct local *local)
+{
+    struct words paths = list_paths(local, 0, local->state.node_count, local->state.has_tls);
+    words_adopt(&paths, store_path(local, STATE_NAME)); /* last, so that a failure can be retried */
+    if (!remove_paths(local, paths, true)) return false;
+    local_state_fini(&local->state);
+    return true;
 }
 
 void store_remove_directory(const struct local *local)

@@ -131,7 +131,7 @@ static bool start_all(struct local *local, const struct step *step, struct node_
     return nodes_await(local, step, range, ask_answers, "start");
 }
 
-static bool bring_up(struct local *local)
+bool up_start_and_form(struct local *local)
 {
     struct local_state *state = &local->state;
     struct step step = step_begin(
@@ -179,7 +179,7 @@ bool local_up(struct local *local)
         if (!has_existed) store_remove_directory(local);
         return false;
     }
-    if (!bring_up(local)) {
+    if (!up_start_and_form(local)) {
         /* Their logs stay until `down` or the next `up`. */
         (void)nodes_end(local, local_nodes_from(local, 0), 0);
         return false;

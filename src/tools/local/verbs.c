@@ -109,7 +109,8 @@ static bool start_nodes(struct local *local, struct node_range range)
 {
     struct step step = step_begin("Starting");
     if (!ask_prepare(local) || !verbs_launch(local, range)) return false;
-    store_unlock(local);
+    /* Restarts take turns, or two of one shard would lose its keys. */
+    if (local->options.verb != VERB_RESTART) store_unlock(local);
     size_t count = local->changed.count;
     (void)snprintf(step.text, sizeof(step.text), "Starting %zu node%s", count, plural(count));
     for (size_t i = 0; i < count; i++) {

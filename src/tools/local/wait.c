@@ -68,6 +68,7 @@ static bool is_over(struct watch *watch)
 static bool may_go_on(struct local *local, const struct step *step, const struct watch *watch,
                       const char *what)
 {
+    if (!ask_check_access(local)) return false;
     if (clock_now_ms() - step->start_ms >= local->options.timeout_ms)
         return local_fail(local, "%s after %g s: %s; see `%s status`", what,
                           (double)local->options.timeout_ms / 1000, watch->obstacle.text,

@@ -98,11 +98,54 @@ class Verbs(Local):
         self.local("pause", "replica:0")
         self.local("isolate", owner(nodes, "c")["port"])
         reset = self.local("reset")["nodes"]
-        self.assertEqual([node["id"] for node in reset], [node["id"] for node in nodes])
+        self.assertEqual([node["port"] for node in reset], [node["port"] for node in nodes])
         for node in reset:
             self.assertEqual([call(node, "DBSIZE"), call(node, "FUNCTION", "LIST"),
                               call(node, "SCRIPT", "EXISTS", script)], [0, [], [0]])
         self.assertEqual(call(owner(reset, "a"), "SET", "a", 1), "OK")
+
+    def test_reset_replaces_the_nodes_if_they_cannot_be_emptied(self):
+        self.up(*ONE_SHARD, "--option", "cluster-sync-copies=2")
+        nodes = self.local("add", 1)["nodes"]
+        for leftover in (("CONFIG", "SET", "requirepass", "other"),
+                         ("CLIENT", "PAUSE", 600000, "WRITE")):
+            call(owner(nodes, "a"), "SET", "a", 1)
+            call(owner(nodes, "a"), *leftover)
+            reset = self.local("reset")
+            self.assertTrue(reset["replaced"])
+            self.assertEqual([node["port"] for node in reset["nodes"]],
+                             [node["port"] for node in nodes[:3]])
+            nodes = reset["nodes"]
+            self.assertEqual(call(owner(nodes, "a"), "INCR", "a"), 1)
+        self.assertFalse(self.local("reset")["replaced"])
+
+    def test_a_start_that_is_killed_leaves_no_node_unrecorded(self):
+        node, = self.up("--shards", "1", "--replicas", "0")
+        self.local("kill", 0)
+        # The tool cannot save its state, as if it were killed before that.
+        done = subprocess.run(
+            ["sh", "-c", 'ulimit -f 0; exec "$0" --cluster local start 0 --dir cluster',
+             os.path.abspath(eirtest.eir_cli())], cwd=self.place, capture_output=True, check=False)
+        self.assertIn(b"cannot write", done.stderr)
+        self.assertEqual(self.local("logs", 0, "--lines", 0)["logs"][0]["text"].count("PID:"), 1)
+        self.assertRaises(ConnectionRefusedError, call, node, "PING")
+
+    def test_restarts_of_one_shard_take_turns(self):
+        nodes = self.up()
+        self.fill(nodes)
+        primary = owner(nodes, "a")
+        shard = [node["node"] for node in nodes
+                 if primary["id"] in (node["id"], node["primary_id"])]
+        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+            list(pool.map(lambda number: self.local("restart", number), shard * 2))
+        self.assertEqual(self.count_keys(self.local("wait")["nodes"]), len(KEYS))
+
+    def test_a_refused_login_is_named(self):
+        self.addCleanup(self.local, "down")
+        self.assertIn("NOAUTH", self.local(
+            "up", "--port", eirtest.free_ports(3), *ONE_SHARD,
+            "--server", os.path.abspath(eirtest.eir_server()),
+            "--option", "user=default on >p ~* &* +@all", fails=True))
 
     def test_every_verb_prints_json(self):
         nodes = self.up(*ONE_SHARD)
@@ -141,6 +184,7 @@ class Isolation(Local):
     def test_a_primary_is_replaced_while_clients_reach_it(self):
         nodes = self.up(*ONE_SHARD)
         old = owner(nodes, "a")
+        self.assertIn(b"eir_successor_named:1", call(old, "CLUSTER", "INFO"))
         self.assertTrue(self.local("isolate", "primary:0")["changed"][0]["is_isolated"])
         new = owner(self.local("wait")["nodes"], "a")
         self.assertEqual(call(new, "SET", "a", 1), "OK")
@@ -191,7 +235,7 @@ class Announce(Local):
             announced = self.local("announce", host, *self.pairs(nodes))["nodes"]
             self.assertEqual({(node["host"], node["client_port"]) for node in announced}, expected)
             self.assertEqual([self.given(node) for node in nodes], [expected] * 3)
-            self.local("kill", "primary:0")
+            self.local("kill", owner(announced, "a")["client_port"])
             self.local("start", "all")
             self.assertEqual([self.given(node) for node in nodes], [expected] * 3)
         self.assertIn("publish it", self.local("add", 1, fails=True))
