@@ -110,13 +110,10 @@ static void info_own_shard(const struct node *node, struct info_sink *sink)
         { "eir_successors", INT(voters_count_successors(node, myself)),
           GAUGE("eir_successors",
                 "Only on a primary with slots: its replicas that are up and could take over") },
-        { "eir_successor_named", INT(!cluster_lacks_successor(node->cluster)),
-          ABOUT("Only on a primary with slots: 1 if its heartbeats name an up-to-date replica. "
-                "Until they do, a failover after silence takes the node timeout") },
     };
     /* clang-format on */
     /* Only an owner of slots needs a successor: an alert on 0 must not fire for the others. */
-    info_add(sink, rows, slots > 0 ? COUNT_OF(rows) : 1);
+    info_add(sink, rows, slots > 0 ? 2 : 1);
 }
 
 void info_consensus(const struct node *node, struct info_sink *sink)

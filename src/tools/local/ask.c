@@ -89,8 +89,8 @@ bool ask_check_access(struct local *local)
 {
     return local->denial[0] == '\0' ||
            local_fail(local,
-                      "a node answers '%s'; name a user with all permissions by --user and "
-                      "-a, before --cluster",
+                      "a node answers '%s'; give a user with all permissions, and its password, "
+                      "by --user and -a before --cluster",
                       local->denial);
 }
 

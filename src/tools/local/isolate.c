@@ -26,11 +26,30 @@ bool isolation_tell(struct local *local, const struct local_node *node)
     return is_told;
 }
 
+static bool follows_isolated(struct local *local, const struct local_node *node)
+{
+    int64_t index = ask_role(local, node).primary_port - local->state.port;
+    return index >= 0 && index < (int64_t)local->state.node_count &&
+           local->state.nodes[index].is_isolated;
+}
+
+/* The replicas of an isolated primary are told last. If it lost them first, it would tell the
+ * voters that it has no successor, and the failover would take the node timeout. */
 bool isolation_tell_all(struct local *local)
 {
-    for (size_t i = 0; i < local->state.node_count; i++)
-        if (!isolation_tell(local, &local->state.nodes[i])) return false;
-    return true;
+    struct number_list last = { 0 };
+    bool is_good = true, has_isolated = local_state_has_isolated(&local->state);
+    for (size_t i = 0; i < local->state.node_count && is_good; i++) {
+        const struct local_node *node = &local->state.nodes[i];
+        if (has_isolated && follows_isolated(local, node))
+            number_list_add(&last, i);
+        else
+            is_good = isolation_tell(local, node);
+    }
+    for (size_t i = 0; i < last.count && is_good; i++)
+        is_good = isolation_tell(local, &local->state.nodes[last.items[i]]);
+    number_list_fini(&last);
+    return is_good;
 }
 
 bool local_isolate(struct local *local)

@@ -52,14 +52,16 @@ void local_say(struct local *local, const char *format, ...)
 
 bool local_fail(struct local *local, const char *format, ...)
 {
-    if (terminal_is_interrupted() || local->is_quiet) return false;
+    if (terminal_is_interrupted()) return false;
     va_list arguments;
     va_start(arguments, format);
     char *text = word_format_list(format, arguments);
     va_end(arguments);
-    (void)fprintf(stderr, "%s%s: %s\n", local->is_wrapped || local->has_open_line ? "\n" : "",
-                  local->is_wrapped ? local->command : "eir-cli", text);
-    local->has_open_line = false;
+    if (!local->is_quiet) {
+        (void)fprintf(stderr, "%s%s: %s\n", local->is_wrapped || local->has_open_line ? "\n" : "",
+                      local->is_wrapped ? local->command : "eir-cli", text);
+        local->has_open_line = false;
+    }
     if (local->failure == NULL)
         local->failure = text;
     else

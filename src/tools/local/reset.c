@@ -5,6 +5,8 @@
  * an operator. Whatever it is, new nodes are rid of it. */
 #include "tools/local/internal.h"
 
+#include "base/memory.h"
+
 /* Longer than the return of a node takes, and than forming a new cluster. */
 #define PATIENCE_MS 5000
 
@@ -41,6 +43,7 @@ static bool empty_all(struct local *local, const struct step *step)
     }
     /* What an earlier test has lost is no concern of the next. Other servers lack the command. */
     resp_value_destroy(ask_node(local, &local->state.nodes[0], "CLUSTER ACKNOWLEDGE-LOSS"));
+    local->denial[0] = '\0';
     return wait_until_settled(local, step) && nodes_count_running(local) == local->state.node_count;
 }
 
@@ -57,6 +60,19 @@ static bool replace_all(struct local *local)
            up_start_and_form(local);
 }
 
+/* New nodes would refuse the same login. */
+static bool has_own_users(const struct local_state *state)
+{
+    for (size_t i = 0; i < state->options.count; i++) {
+        const char *option = state->options.items[i] + strspn(state->options.items[i], "-");
+        struct bytes name = bytes_of(option, strcspn(option, "="));
+        if (bytes_is_word(name, "user") || bytes_is_word(name, "aclfile") ||
+            bytes_is_word(name, "include"))
+            return true;
+    }
+    return false;
+}
+
 /* The lock is kept, so that no other run takes a node away meanwhile. */
 bool local_reset(struct local *local)
 {
@@ -68,8 +84,19 @@ bool local_reset(struct local *local)
     bool is_emptied = !local->state.is_forming && empty_all(local, &step);
     local->is_quiet = false;
     local->options.timeout_ms = timeout_ms;
-    if (!is_emptied && (!store_load(local) || !local_has_nodes(local) || !replace_all(local)))
-        return false;
+    if (!is_emptied) {
+        char *why =
+            local->failure != NULL ? local->failure : memory_copy_text("a node is not ready");
+        local->failure = NULL;
+        bool is_good = (!has_own_users(&local->state) || ask_check_access(local)) &&
+                       store_load(local) && local_has_nodes(local);
+        if (is_good)
+            local_say(local, "%sReplacing the nodes, because %s\n",
+                      local->has_open_line ? "\n" : "", why);
+        json_text(&local->result, "reason", why);
+        memory_free(why);
+        if (!is_good || !replace_all(local)) return false;
+    }
     json_boolean(&local->result, "replaced", !is_emptied);
     step_end(local, &step, is_emptied ? "all nodes run, and are empty" : "all nodes are new");
     return true;

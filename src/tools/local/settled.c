@@ -159,9 +159,7 @@ static bool has_successors(struct survey *survey, int primary)
     int64_t successors = number_in(view, "eir_successors");
     bool is_set_short =
         number_in(view, "eir_sync_copies") > 0 && number_in(view, "eir_in_sync_copies") <= count;
-    bool is_unnamed = count > 0 && number_in(view, "eir_successor_named") == 0;
-    if (!has_slots(view->self) ||
-        ((successors < 0 || successors >= count) && !is_set_short && !is_unnamed))
+    if (!has_slots(view->self) || ((successors < 0 || successors >= count) && !is_set_short))
         return true;
     return note_obstacle(survey, OBSTACLE_SUCCESSOR, "a replica of node %d cannot take over",
                          primary);

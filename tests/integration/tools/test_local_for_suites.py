@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import tempfile
 import unittest
+from unittest import mock
 
 import eirtest
 from environments import may_unshare
@@ -147,6 +148,14 @@ class Verbs(Local):
             "--server", os.path.abspath(eirtest.eir_server()),
             "--option", "user=default on >p ~* &* +@all", fails=True))
 
+    def test_reset_with_a_wrong_login_replaces_nothing(self):
+        with mock.patch.dict(os.environ, VALKEYCLI_AUTH="p"):
+            nodes = self.up(*ONE_SHARD, "--option", "user=default on >p ~* &* +@all",
+                            "--option", "cluster-secret=" + "s" * 32)
+        self.assertIn("NOAUTH", self.local("reset", fails=True))
+        self.assertEqual([node["pid"] for node in self.local("status")],
+                         [node["pid"] for node in nodes])
+
     def test_every_verb_prints_json(self):
         nodes = self.up(*ONE_SHARD)
         primary = owner(nodes, "a")
@@ -184,7 +193,6 @@ class Isolation(Local):
     def test_a_primary_is_replaced_while_clients_reach_it(self):
         nodes = self.up(*ONE_SHARD)
         old = owner(nodes, "a")
-        self.assertIn(b"eir_successor_named:1", call(old, "CLUSTER", "INFO"))
         self.assertTrue(self.local("isolate", "primary:0")["changed"][0]["is_isolated"])
         new = owner(self.local("wait")["nodes"], "a")
         self.assertEqual(call(new, "SET", "a", 1), "OK")
@@ -204,6 +212,15 @@ class Isolation(Local):
         self.assertEqual(self.local("heal")["changed"][0]["primary_id"], new["id"])
         self.assertEqual(call(old, "DBSIZE"), 1)
         self.assertTrue(self.local("restart", old["port"])["in_sync"])
+
+    def test_the_failover_does_not_wait_for_the_node_timeout(self):
+        """The primary has a higher number than its replica, and the timeout outlasts `wait`."""
+        nodes = self.up("--option", "cluster-node-timeout=600000")
+        if owner(nodes, "a")["node"] < next(node["node"] for node in nodes
+                                            if node["primary_id"] == owner(nodes, "a")["id"]):
+            nodes = self.local("restart", owner(nodes, "a")["node"])["nodes"]
+        self.local("isolate", owner(nodes, "a")["node"])
+        self.assertEqual(call(owner(self.local("wait")["nodes"], "a"), "SET", "a", 1), "OK")
 
     def test_a_paused_node_learns_of_it_when_it_goes_on(self):
         self.up(*ONE_SHARD)
