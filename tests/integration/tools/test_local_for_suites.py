@@ -99,6 +99,7 @@ class Verbs(Local):
         self.local("pause", "replica:0")
         self.local("isolate", owner(nodes, "c")["port"])
         reset = self.local("reset")["nodes"]
+        self.assertEqual([node["id"] for node in reset], [node["id"] for node in nodes])
         self.assertEqual([node["port"] for node in reset], [node["port"] for node in nodes])
         for node in reset:
             self.assertEqual([call(node, "DBSIZE"), call(node, "FUNCTION", "LIST"),
