@@ -368,6 +368,7 @@ static void hear_of_known(struct cluster *cluster, struct peer *peer, struct pee
     } else {
         failure_on_acquittal(cluster, peer, sender);
     }
+    if (entry->flags & NODE_PFAIL) failure_repeat_report(cluster, sender, peer);
     if (fails_there || (entry->flags & NODE_NOADDR)) return;
     ensure(peer != cluster->me);
     take_pong_time(cluster, peer, entry);

@@ -198,6 +198,18 @@ void failure_tell_replica(struct cluster *cluster, struct peer *replica, uint16_
         send_to_peer(cluster, replica, fail_message(cluster, primary));
 }
 
+/* Gossip seldom names a dead node without slots, so a node that has missed its FAIL would suspect
+ * it for ever. It gets a report and not the FAIL, which may be outdated: it still needs a quorum.
+ * A recent FAIL may be on its way to it. */
+void failure_repeat_report(struct cluster *cluster, struct peer *to, const struct peer *subject)
+{
+    if (IS_CLASSIC(cluster) || !to->is_eir || !peer_is_voter(cluster->me)) return;
+    if (subject->slot_count > 0 || !(failure_flags_told(cluster, subject) & NODE_FAIL)) return;
+    if (cluster->now_ms - subject->failed_ms <= cluster->options.node_timeout_ms / 2) return;
+    COVERAGE_MARK("voter-repeats-report", true);
+    tell_one(cluster, to, subject, 0);
+}
+
 /* Nobody is told that a node has failed by one who hears it: two candidates that tell each other
  * again what the other has just forgotten would keep their primary dead for ever. Nor is an old
  * FAIL passed on: while it is true the voters know it, and this node may have missed its end. A

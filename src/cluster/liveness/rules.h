@@ -37,6 +37,8 @@ void failure_tell(struct cluster *cluster, struct peer *peer);
 time_ms failure_tell_ms(const struct peer *peer); /* when that is due */
 /* Sends FAIL to a replica whose header flags show that it has missed the failure of its primary. */
 void failure_tell_replica(struct cluster *cluster, struct peer *replica, uint16_t its_flags);
+/* Sends this voter's report to a node whose gossip shows that it only suspects a failed node. */
+void failure_repeat_report(struct cluster *cluster, struct peer *to, const struct peer *subject);
 /* A leader that does not hear a candidate has also missed the FAIL before its request. */
 void failure_pass_on(struct cluster *cluster, struct peer *leader, const struct peer *candidate);
 /* Reports may have expired, votes may have run out: FAIL may be cleared now. */

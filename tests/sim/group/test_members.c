@@ -96,6 +96,35 @@ START_TEST(a_leader_whose_shard_changes_as_it_measures_its_load_asks_itself_only
 }
 END_TEST
 
+static bool sees_failed(struct sim *sim, sim_who viewer, sim_who who)
+{
+    struct node_id id = sim_id(sim, who);
+    ptrdiff_t index = cluster_peer_find(sim_core(sim, viewer), &id);
+    return index >= 0 && (cluster_peer_flags(sim_core(sim, viewer), (size_t)index) & NODE_FAIL);
+}
+
+/* The FAIL is sent once, and gossip does not name a dead node without slots or replicas. */
+START_TEST(a_spare_that_has_missed_a_fail_learns_of_it_and_takes_the_place)
+{
+    struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 3,
+                                                               .replicas = 1,
+                                                               .spare_members = 1,
+                                                               .by_formation = true,
+                                                               .seed = (uint64_t)_i });
+    unsigned primary = writer_of(sim, 0), spare = 0;
+    while (sim_is_primary(sim, spare) || sim_node(sim, spare)->data.follows != NOBODY) spare++;
+    sim_crash(sim, spare);
+    sim_crash(sim, primary);
+    expect_within(sim, writer_of(sim, 0) != NOBODY, 10000);
+    sim_run(sim, 10000);
+    sim_restart(sim, spare, RESTART_WITH_DATA);
+    expect_within(sim, sees_failed(sim, spare, primary), 6000);
+    expect_within(sim, sim_node(sim, spare)->data.follows == writer_of(sim, 0), 6000);
+    expect_reached("voter-repeats-report");
+    sim_destroy(sim);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tcase = tcase_create("group members");
@@ -106,5 +135,7 @@ int main(void)
         tcase, a_node_whose_former_self_was_removed_is_not_ready_until_it_is_a_replica, 1, 4);
     tcase_add_loop_test(
         tcase, a_leader_whose_shard_changes_as_it_measures_its_load_asks_itself_only_once, 1, 4);
+    tcase_add_loop_test(tcase, a_spare_that_has_missed_a_fail_learns_of_it_and_takes_the_place, 1,
+                        9);
     return run_stories(tcase, "group members");
 }
