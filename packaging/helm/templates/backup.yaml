@@ -19,9 +19,11 @@ spec:
       {{- $_ := set $job "steps" (list "remote/backup" "remote/upload" "remote/record") }}
       {{- $_ = set $job "env" (merge (dict "PREFIX" $name) (ternary dict $env (empty $job.hasClaim))) }}
       {{- if $job.hasClaim }}
-      # Each retry would push one more of the earlier backups out of the claim.
+      # Each retry would push one more of the earlier backups out of the claim. Status 1 of `backup` has added none.
       podFailurePolicy:
         rules:
+          - action: FailJob
+            onExitCodes: {containerName: backup, operator: NotIn, values: [0, 1]}
           - action: FailJob
             onExitCodes: {containerName: upload, operator: NotIn, values: [0]}
           - action: FailJob

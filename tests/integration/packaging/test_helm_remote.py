@@ -72,8 +72,8 @@ class Templates(unittest.TestCase):
     def test_a_failed_upload_is_not_retried_at_the_cost_of_the_backups_in_the_claim(self):
         job = render(backup=example("backups"))[JOBS["backup"]]["spec"]["jobTemplate"]["spec"]
         self.assertEqual(job["podFailurePolicy"]["rules"], [{"action": "FailJob", "onExitCodes": {
-            "containerName": name, "operator": "NotIn", "values": [0]}}
-            for name in ("upload", "record")])
+            "containerName": name, "operator": "NotIn", "values": values}}
+            for name, values in (("backup", [0, 1]), ("upload", [0]), ("record", [0]))])
 
     def test_values_that_cannot_work_are_refused(self):
         auth = {"name": "auth"}
@@ -282,6 +282,22 @@ class Jobs(JobsCase):
             self.job("restore", objects)
             self.assertEqual(self.call(node, "GET", "key"), self.value)
         self.assertIn("has keys", self.job("restore", objects, "restore"))
+
+    def test_a_backup_is_retried_only_if_it_has_added_nothing_to_the_claim(self):
+        objects = render(**SINGLE, backup=example("backups"))
+        node = self.start_with_a_value(objects)
+        container = containers_of(pods_of(objects)[JOBS["backup"]])[0]
+        volumes = {"auth": self.mounts + "/secrets/auth", "backup": self.mounts + "/backup",
+                   "transfer": tempfile.mkdtemp(dir=self.mounts)}
+        # BusyBox's tar ends like this when /transfer is full.
+        tar = pathlib.Path(tempfile.mkdtemp(dir=self.mounts), "tar")
+        tar.write_text("#!/bin/sh\nexit 1\n")
+        tar.chmod(0o755)
+        self.environment["PATH"] = "%s:%s" % (tar.parent, self.environment["PATH"])
+        self.assertEqual(self.run_container(container, volumes, {}).returncode, 2)
+        node.kill()
+        self.assertEqual(self.run_container(container, volumes, {}).returncode, 1)
+        self.assertEqual(len(list(pathlib.Path(self.mounts).glob("backup/eir/*/*.manifest"))), 1)
 
     def test_with_a_claim_a_backup_goes_to_both(self):
         objects = render(**SINGLE, backup=example("backups"))

@@ -23,11 +23,15 @@ file=/transfer/$PREFIX-$(date -u +%Y-%m-%dT%H%M%SZ)-$id.tar
 if [ -z "${DIRECTORY:-}" ]; then
     back_up - > "$file"
 else
+    has_failed=''
     if ! result=$(back_up "$DIRECTORY" --cluster-keep "$KEEP" --json); then
         # A backup that has lost half the keys is complete too. It is uploaded, and then record.sh fails the Job.
         printf '%s\n' "$result" | grep -q '"complete": *true' || fail "$result"
-        printf '%s\n' "$result" > /transfer/failure
+        has_failed=yes
     fi
+    # The claim has a new backup now, and the Job is retried only after status 1.
+    trap '[ $? = 0 ] || exit 2' EXIT
+    [ -z "$has_failed" ] || printf '%s\n' "$result" > /transfer/failure
     tar -c -f "$file" -C "$(printf '%s\n' "$result" | sed -n 's/.*"path": *"\([^"]*\)".*/\1/p')" .
 fi
 eir-cli --cluster verify "$file"
