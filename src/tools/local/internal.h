@@ -88,6 +88,7 @@ void step_end(struct local *local, const struct step *step, const char *result);
 char *store_absolute(const char *path);
 char *store_path(const struct local *local, const char *name);
 char *store_node_path(const struct local *local, int index);
+bool store_node_has(const struct local *local, int index, const char *name);
 /* Waits for other runs, for at most `timeout_ms`; prints nothing. */
 NODISCARD enum err store_try_lock(struct local *local, time_ms timeout_ms);
 /* Succeeds without a lock if there is no directory. */
@@ -232,7 +233,7 @@ struct obstacle {
     char text[100];
 };
 
-/* What keeps the cluster from being settled, or one node from being in sync. */
+/* What keeps the cluster from being settled, or one node and its shard from being in sync. */
 void settled_judge(struct local *local, struct obstacle *obstacle);
 void settled_judge_node(struct local *local, const struct local_node *node,
                         struct obstacle *obstacle);

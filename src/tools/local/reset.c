@@ -28,6 +28,26 @@ static bool empty(struct local *local, const struct local_node *node, bool is_pr
     return is_good;
 }
 
+/* Does the node's directory have the file or directory that this option names? */
+static bool has_file(struct local *local, const struct local_node *node, const char *option)
+{
+    struct resp_value *reply = ask_node(local, node, "CONFIG GET %s", option);
+    bool has = reply != NULL && reply->count == 2 &&
+               store_node_has(local, node->index, reply->items[1].text.data);
+    resp_value_destroy(reply);
+    return has;
+}
+
+/* A restart would load what an empty node still has on disk. An AOF in use has the FLUSHALL. */
+static bool empty_files(struct local *local, const struct local_node *node)
+{
+    if (has_file(local, node, "appenddirname") &&
+        !ask_has(ask_node(local, node, "INFO persistence"), "aof_enabled:1"))
+        return local_fail(local, "node %d has an AOF that it no longer writes", node->index);
+    return !has_file(local, node, "dbfilename") || ask_has(ask_node(local, node, "SAVE"), "OK") ||
+           local_fail(local, "node %d has not replaced its snapshot", node->index);
+}
+
 static bool empty_all(struct local *local, const struct step *step)
 {
     /* A node that stayed away would bring its keys back later. */
@@ -44,7 +64,11 @@ static bool empty_all(struct local *local, const struct step *step)
     /* What an earlier test has lost is no concern of the next. Other servers lack the command. */
     resp_value_destroy(ask_node(local, &local->state.nodes[0], "CLUSTER ACKNOWLEDGE-LOSS"));
     local->denial[0] = '\0';
-    return wait_until_settled(local, step) && nodes_count_running(local) == local->state.node_count;
+    /* Only then are the replicas empty too. */
+    if (!wait_until_settled(local, step)) return false;
+    for (size_t i = 0; i < local->state.node_count; i++)
+        if (!empty_files(local, &local->state.nodes[i])) return false;
+    return nodes_count_running(local) == local->state.node_count;
 }
 
 /* As `up` has made them, so without those of `add`. */
@@ -73,11 +97,19 @@ static bool has_own_users(const struct local_state *state)
     return false;
 }
 
+static bool check_login(struct local *local)
+{
+    if (!has_own_users(&local->state)) return true;
+    for (size_t i = 0; i < local->state.node_count; i++)
+        (void)ask_answers(local, &local->state.nodes[i]);
+    return ask_check_access(local);
+}
+
 /* The lock is kept, so that no other run takes a node away meanwhile. */
 bool local_reset(struct local *local)
 {
     struct step step = step_begin("Resetting the cluster");
-    if (!ask_prepare(local)) return false;
+    if (!ask_prepare(local) || !check_login(local)) return false;
     time_ms timeout_ms = local->options.timeout_ms;
     local->options.timeout_ms = MIN(timeout_ms, PATIENCE_MS);
     local->is_quiet = true;

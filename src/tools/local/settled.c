@@ -88,16 +88,25 @@ static int index_of(const struct survey *survey, const char *id)
     return -1;
 }
 
-/* `--cluster del-node` or CLUSTER RESET has taken it out of the cluster. */
+/* It is alone, as after CLUSTER RESET or `--cluster del-node`. */
 static bool is_outside(const struct survey *survey, int index)
 {
     const struct view *view = &survey->views[index];
-    if (view->members.count != 1 || has_slots(view->self)) return false;
+    return survey->local->state.node_count > 1 && view->members.count == 1 &&
+           !has_slots(view->self);
+}
+
+/* Do the others know that it has left? After CLUSTER RESET HARD they list it by its former id. */
+static bool was_removed(const struct survey *survey, int index)
+{
     bool has_cluster = false;
-    for (size_t i = 0; i < survey->local->state.node_count; i++) {
+    for (int i = 0; i < (int)survey->local->state.node_count; i++) {
         const struct members *members = &survey->views[i].members;
-        if ((int)i != index && ask_find_member(members, view->id) != NULL) return false;
         has_cluster |= members->count > 1;
+        for (size_t j = 0; j < members->count && i != index; j++) {
+            int listed = index_of(survey, members->items[j].id);
+            if (listed == index || listed < 0) return false;
+        }
     }
     return has_cluster;
 }
@@ -147,15 +156,32 @@ static bool follows_primary(struct survey *survey, int index)
                          "node %d is not in sync with its primary", index);
 }
 
+static bool is_replica_of(const struct survey *survey, int index, int primary)
+{
+    const struct member *self = survey->views[index].self;
+    return self != NULL && strcmp(self->primary_id, survey->views[primary].id) == 0;
+}
+
+static int64_t count_replicas(const struct survey *survey, int primary)
+{
+    int64_t count = 0;
+    for (int i = 0; i < (int)survey->local->state.node_count; i++)
+        count += is_replica_of(survey, i, primary);
+    return count;
+}
+
+static bool feeds_replicas(struct survey *survey, int primary)
+{
+    for (int i = 0; i < (int)survey->local->state.node_count; i++)
+        if (is_replica_of(survey, i, primary) && !follows_primary(survey, i)) return false;
+    return true;
+}
+
 /* Of a shard whose replicas have its data: could each of them take over? */
 static bool has_successors(struct survey *survey, int primary)
 {
     const struct view *view = &survey->views[primary];
-    int64_t count = 0;
-    for (size_t i = 0; i < survey->local->state.node_count; i++) {
-        const struct member *other = survey->views[i].self;
-        count += other != NULL && strcmp(other->primary_id, view->id) == 0;
-    }
+    int64_t count = count_replicas(survey, primary);
     int64_t successors = number_in(view, "eir_successors");
     bool is_set_short =
         number_in(view, "eir_sync_copies") > 0 && number_in(view, "eir_in_sync_copies") <= count;
@@ -204,7 +230,8 @@ void settled_judge_node(struct local *local, const struct local_node *node,
     const struct member *self = survey.views[node->index].self;
     if (serves(&survey, node->index)) {
         int primary = self->is_replica ? index_of(&survey, self->primary_id) : node->index;
-        if (primary >= 0) (void)has_successors(&survey, primary);
+        if (primary >= 0 && feeds_replicas(&survey, primary))
+            (void)has_successors(&survey, primary);
     }
     if (obstacle->kind == OBSTACLE_OTHER &&
         lacks_shard(&survey, &survey.views[node->index].members))
@@ -245,11 +272,36 @@ static bool moves_nothing(struct survey *survey, int index)
                                        "node %d sees slots or replicas being moved", index);
 }
 
+/* A spare takes a vacant place by itself if it was started with a shape, or when the planner tells
+ * it to. Other servers have no spares. */
+static bool has_no_place_to_take(struct survey *survey, int index)
+{
+    const struct local_state *state = &survey->local->state;
+    const struct view *view = &survey->views[index];
+    if (state->form != FORM_SEEDS || view->self->is_replica || has_slots(view->self)) return true;
+    if (number_in(view, "eir_spares") == 0 ||
+        strstr(view->info->text.data, "eir_shape_state:paused") != NULL)
+        return true;
+    int64_t wanted = number_in(view, "eir_replicas_wanted");
+    if (wanted < 0) wanted = state->replicas;
+    for (int i = 0; i < (int)state->node_count; i++) {
+        const struct member *other = survey->views[i].self;
+        if (other != NULL && has_slots(other) && count_replicas(survey, i) < wanted)
+            return note_obstacle(survey, OBSTACLE_OTHER,
+                                 "node %d lacks a replica, and node %d is still a spare", i, index);
+    }
+    return true;
+}
+
 static bool has_settled(struct survey *survey)
 {
     const struct local_state *state = &survey->local->state;
     size_t present = 0;
     for (size_t i = 0; i < state->node_count; i++) {
+        /* A test may remove a node, but the next test expects the whole cluster. */
+        if (is_outside(survey, (int)i) &&
+            (survey->local->options.verb == VERB_RESET || !was_removed(survey, (int)i)))
+            return note_obstacle(survey, OBSTACLE_OTHER, "node %zu is not in the cluster", i);
         present += local_is_present(&state->nodes[i]);
         if (!local_is_present(&state->nodes[i]) && !is_given_up(survey, &state->nodes[i]))
             return false;
@@ -258,7 +310,8 @@ static bool has_settled(struct survey *survey)
         return note_obstacle(survey, OBSTACLE_OTHER, "every node is down, paused or isolated");
     for (int i = 0; i < (int)state->node_count; i++) {
         if (!local_is_present(&state->nodes[i]) || is_outside(survey, i)) continue;
-        if (!serves(survey, i) || !moves_nothing(survey, i)) return false;
+        if (!serves(survey, i) || !moves_nothing(survey, i) || !has_no_place_to_take(survey, i))
+            return false;
     }
     for (int i = 0; i < (int)state->node_count; i++)
         if (survey->views[i].self != NULL && !has_successors(survey, i)) return false;

@@ -138,6 +138,14 @@ bool store_check_unused(struct local *local, size_t first, size_t count, bool wi
     return is_unused;
 }
 
+bool store_node_has(const struct local *local, int index, const char *name)
+{
+    char *path = word_format("%s/node-%d/%s", local->directory, index, name);
+    bool has = directory_has_entry(path);
+    memory_free(path);
+    return has;
+}
+
 bool store_add_nodes(struct local *local, size_t count)
 {
     struct words paths = list_paths(local, local->state.node_count, count, false);

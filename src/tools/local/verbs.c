@@ -57,7 +57,9 @@ static bool send_signal(struct local *local, const char *name, bool is_pause)
     if (strcmp(name, "KILL") == 0) (void)nodes_await_end(range, KILL_TIMEOUT_MS);
     if (is_pause) await_pause(range);
     if (!store_save(local)) return false;
-    return missing == NULL || local_fail(local, "node %d does not run", missing->index);
+    bool is_for_all = strcmp(local->options.argument, "all") == 0;
+    return missing == NULL || is_for_all ||
+           local_fail(local, "node %d does not run", missing->index);
 }
 
 bool local_kill(struct local *local)

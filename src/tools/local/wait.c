@@ -92,28 +92,33 @@ bool wait_until_settled(struct local *local, const struct step *step)
 
 /* `start 0; start 1; start 2` must work after all were down, although the first cannot serve. */
 static bool needs_others(const struct local *local, const struct local_node *node,
-                         struct watch *watch)
+                         enum obstacle_kind kind, time_ms copied_ms)
 {
     size_t present = 0, count = local->state.node_count;
     for (size_t i = 0; i < count; i++) present += local_is_present(&local->state.nodes[i]);
     if (!local_is_present(node)) return true;
     if (present == count) return false;
-    if (watch->obstacle.kind != OBSTACLE_OTHER) return watch->obstacle.kind == OBSTACLE_SHARD;
-    return 2 * present <= count || watch_note(watch) >= WITHOUT_OTHERS_MS;
+    if (kind != OBSTACLE_OTHER) return kind == OBSTACLE_SHARD;
+    return 2 * present <= count || clock_now_ms() - copied_ms >= WITHOUT_OTHERS_MS;
 }
 
+/* `copied_ms` is when the wait began, or last saw a copy in progress. The nodes of one verb share
+ * it: they have all had that time, and one wait for each would outlast the timeout. */
 static bool wait_until_in_sync(struct local *local, const struct step *step, int index,
-                               bool *is_in_sync)
+                               time_ms *copied_ms, bool *is_in_sync)
 {
     for (struct watch watch = { 0 };;) {
         if (!store_load(local)) return false;
         if ((size_t)index >= local->state.node_count)
             return local_fail(local, "the cluster has been removed");
         struct local_node *node = &local->state.nodes[index];
-        if (!nodes_check_running(local, (struct node_range){ node, node + 1 })) return false;
+        bool was_started = local->options.verb != VERB_HEAL;
+        if (was_started && !nodes_check_running(local, (struct node_range){ node, node + 1 }))
+            return false;
         settled_judge_node(local, node, &watch.obstacle);
         *is_in_sync = is_over(&watch);
-        if (*is_in_sync || needs_others(local, node, &watch)) return true;
+        if (*is_in_sync || needs_others(local, node, watch.obstacle.kind, *copied_ms)) return true;
+        if (watch.obstacle.kind == OBSTACLE_DATA) *copied_ms = clock_now_ms();
         if (!may_go_on(local, step, &watch, "a node is not in sync")) return false;
     }
 }
@@ -121,9 +126,10 @@ static bool wait_until_in_sync(struct local *local, const struct step *step, int
 bool wait_for_changed(struct local *local, const struct step *step)
 {
     bool are_in_sync = true;
+    time_ms copied_ms = clock_now_ms();
     for (size_t i = 0; i < local->changed.count; i++) {
         bool is_in_sync = false;
-        if (!wait_until_in_sync(local, step, (int)local->changed.items[i], &is_in_sync))
+        if (!wait_until_in_sync(local, step, (int)local->changed.items[i], &copied_ms, &is_in_sync))
             return false;
         are_in_sync &= is_in_sync;
     }

@@ -15,6 +15,7 @@ from resp_client import ClusterClient, key_slot
 
 ONE_SHARD = ("--shards", "1", "--replicas", "2")
 KEYS = ["key:%d" % number for number in range(300)]
+LIBRARY = "#!lua name=mine\nredis.register_function('f', function() return 1 end)"
 
 
 def call(node, *words):
@@ -92,8 +93,7 @@ class Verbs(Local):
         nodes = self.up("--option", "appendonly=yes")
         self.fill(nodes)
         primary = owner(nodes, "a")
-        call(primary, "FUNCTION", "LOAD",
-             "#!lua name=mine\nredis.register_function('f', function() return 1 end)")
+        call(primary, "FUNCTION", "LOAD", LIBRARY)
         script = call(primary, "SCRIPT", "LOAD", "return 1")
         self.local("kill", owner(nodes, "b")["port"])
         self.local("pause", "replica:0")
@@ -120,6 +120,83 @@ class Verbs(Local):
             nodes = reset["nodes"]
             self.assertEqual(call(owner(nodes, "a"), "INCR", "a"), 1)
         self.assertFalse(self.local("reset")["replaced"])
+
+    def test_reset_leaves_no_file_that_brings_data_back(self):
+        for options, commands in (
+                ([], ["SAVE"]), (["--option", "save=3600 1"], []),
+                ([], ["CONFIG SET rdb-key-save-delay 1000000", "BGSAVE"]),
+                (["--option", "dbfilename=other"], ["SAVE"]), (["--option", "appendonly=yes"], []),
+                (["--option", "appendonly=yes"], ["CONFIG SET appendonly no"])):
+            with self.subTest(options=options, commands=commands):
+                self.local("down")
+                primary = owner(self.up(*ONE_SHARD, *options), "a")
+                call(primary, "SET", "a", 1)
+                call(primary, "FUNCTION", "LOAD", LIBRARY)
+                for node in self.local("wait")["nodes"]:
+                    for command in commands:
+                        call(node, *command.split())
+                reset = self.local("reset")
+                self.assertEqual(reset["replaced"], "CONFIG SET appendonly no" in commands)
+                for node in reset["nodes"]:
+                    self.assertIn(b"rdb_bgsave_in_progress:0", call(node, "INFO", "persistence"))
+                self.local("kill", "all")
+                for node in self.local("start", "all")["nodes"]:
+                    self.assertEqual([call(node, "DBSIZE"), call(node, "FUNCTION", "LIST")],
+                                     [0, []])
+
+    def test_a_node_that_has_left_the_cluster_is_named_and_reset_replaces_it(self):
+        nodes = self.up(*ONE_SHARD)
+        for kind in "SOFT", "HARD":
+            replica = next(node for node in nodes if node["is_replica"])
+            call(replica, "CLUSTER", "RESET", kind)
+            said = "node %d is not in the cluster" % replica["node"]
+            self.assertIn(said, self.local("wait", "--timeout", 1, fails=True))
+            reset = self.local("reset")
+            self.assertTrue(reset["replaced"])
+            nodes = reset["nodes"]
+
+    def test_wait_ignores_a_removed_node_and_reset_replaces_it(self):
+        nodes = self.up()
+        replica = next(node for node in nodes if node["is_replica"])
+        subprocess.run([eirtest.eir_cli(), "--cluster", "del-node", owner(nodes, "a")["address"],
+                        replica["id"]], check=True, capture_output=True)
+        self.local("wait")
+        self.local("status", "--check")
+        self.assertTrue(self.local("reset")["replaced"])
+
+    def test_wait_returns_when_a_spare_has_the_data_of_the_missing_node(self):
+        self.fill(self.up())
+        for _ in range(2):
+            nodes = self.local("add", 1)["nodes"]
+            self.local("kill", owner(nodes, "a")["node"])
+            nodes = self.local("wait")["nodes"]
+            self.assertEqual([nodes[-1]["primary_id"], nodes[-1]["link"]],
+                             [owner(nodes, "a")["id"], "connected"])
+            self.assertEqual(self.count_keys(nodes, "is_replica"), len(KEYS))
+
+    def test_wait_expects_nothing_of_a_spare_while_the_plan_is_paused(self):
+        nodes = self.up(*ONE_SHARD)
+        self.local("add", 1)
+        self.local("wait")
+        call(nodes[0], "CLUSTER", "SCALE", "SHARDS", 1)
+        call(nodes[0], "CLUSTER", "PAUSE-PLAN", 600)
+        self.local("kill", "primary:0")
+        self.assertEqual(self.local("wait")["nodes"][3]["role"], "spare")
+
+    def test_start_waits_for_the_other_replicas_of_the_shard(self):
+        nodes = self.up(*ONE_SHARD)
+        first, second = [node for node in nodes if node["is_replica"]]
+        call(second, "CONFIG", "SET", "primaryauth", "wrong", "primaryuser", "nobody")
+        call(second, "CLIENT", "KILL", "TYPE", "primary")
+        self.assertIn("node %d is not in sync" % second["node"],
+                      self.local("restart", first["node"], "--timeout", 5, fails=True))
+
+    def test_all_means_the_nodes_that_run(self):
+        self.up(*ONE_SHARD)
+        self.local("kill", 1)
+        for verb, changed in ("pause", [0, 2]), ("kill", [0, 2]), ("kill", []):
+            self.assertEqual([node["node"] for node in self.local(verb, "all")["changed"]], changed)
+        self.assertIn("does not run", self.local("kill", 1, fails=True))
 
     def test_a_start_that_is_killed_leaves_no_node_unrecorded(self):
         node, = self.up("--shards", "1", "--replicas", "0")
@@ -153,6 +230,7 @@ class Verbs(Local):
         with mock.patch.dict(os.environ, VALKEYCLI_AUTH="p"):
             nodes = self.up(*ONE_SHARD, "--option", "user=default on >p ~* &* +@all",
                             "--option", "cluster-secret=" + "s" * 32)
+            nodes = self.local("kill", 2)["nodes"]
         self.assertIn("NOAUTH", self.local("reset", fails=True))
         self.assertEqual([node["pid"] for node in self.local("status")],
                          [node["pid"] for node in nodes])
@@ -231,6 +309,20 @@ class Isolation(Local):
             node = self.local("kill", 1, "--signal", "CONT")["changed"][0]
             listed = call(node, "CONFIG", "GET", "debug-unreachable-ports")[1]
             self.assertEqual(len(listed.replace(b",", b" ").split()), ports)
+
+    def test_heal_succeeds_for_a_node_that_is_down(self):
+        self.up(*ONE_SHARD)
+        self.local("isolate", 0)
+        self.local("kill", 0)
+        self.assertFalse(self.local("heal")["in_sync"])
+        self.assertTrue(self.local("start", 0)["in_sync"])
+
+    def test_the_nodes_of_one_start_give_up_on_an_isolated_primary_together(self):
+        """If each of the five waited for itself, they would outlast the timeout."""
+        self.up()
+        self.local("isolate", "primary:0")
+        self.local("kill", "all")
+        self.assertFalse(self.local("start", "all", "--timeout", 30)["in_sync"])
 
     def test_it_needs_debug_commands(self):
         self.up(*ONE_SHARD, "--option", "enable-debug-command=no")
