@@ -75,6 +75,15 @@ static char *slots_text(const struct event_slots *slots)
     return buffer_take(&text, &size);
 }
 
+/* These errors cannot hold a user's data: a slot migration's handshake has only ids and numbers for
+ * an ERR to repeat, and NOMASTERLINK describes the primary's state. */
+static bool quotes_public_error(const char *cause)
+{
+    struct bytes text = bytes_text(cause);
+    return bytes_starts_with(text, BYTES("Received error during handshake to target: -ERR ")) ||
+           bytes_starts_with(text, BYTES("PSYNC answered: -NOMASTERLINK "));
+}
+
 /* A cause may pass through several nodes as text, and end with words that are not Eir's own: an
  * error reply, which can name a user or repeat arguments, a key of a snapshot, or an error in a
  * script. These words introduce them. Of an error reply the code is kept. */
@@ -90,6 +99,7 @@ static char *public_cause(const struct event *event)
     };
     if (event->is_cause_private) return memory_copy_text(REDACTED);
     const char *cause = event->cause != NULL ? event->cause : "";
+    if (quotes_public_error(cause)) return memory_copy_text(cause);
     size_t size = strlen(cause), kept = size;
     for (size_t i = 0; i < COUNT_OF(marks); i++) {
         const char *at = strstr(cause, marks[i].text);

@@ -137,6 +137,7 @@ class Replicas(one_shard.TestCase):
         slot_moves.begin(second, other, 8192, 8192)
         self.assertIn("The target lacks database 1",
                       slot_moves.wait_state(second, "failed")["message"])
+        self.assertIn("The target lacks database 1", str(second.call("CLUSTER", "EVENTS")))
         for node in cluster.replicas_of(other) + [other]:
             pinned.restart(node, "1")
             cluster.wait_ok()
@@ -161,6 +162,7 @@ class Replicas(one_shard.TestCase):
             pinned.fill(primary, 1)
         pinned.wait_log(primary, "is refused: database 1 has keys")
         pinned.wait_log(misfit, "Restart this node with the primary's value")
+        self.assertIn(OPTION + " differs in database 1", str(misfit.call("CLUSTER", "EVENTS")))
         eirtest.wait_replicated(primary)
         for node in primary, other:
             node.kill()

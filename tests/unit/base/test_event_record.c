@@ -28,6 +28,8 @@ TEST(a_record_has_the_facts_as_text)
     memory_free(record);
 }
 
+#define HANDSHAKE "Received error during handshake to target: "
+
 static const char *const causes[][2] = {
     { "connection refused", "connection refused" },
     { "PSYNC answered: -NOPERM User alice has no permissions",
@@ -38,6 +40,10 @@ static const char *const causes[][2] = {
       "The target aborted the migration: -ERR *redacted*" },
     { "Failed to process command. NOPERM User alice",
       "Failed to process command. NOPERM *redacted*" },
+    { HANDSHAKE "-ERR The target lacks database 1", HANDSHAKE "-ERR The target lacks database 1" },
+    { HANDSHAKE "-NOPERM User alice", HANDSHAKE "-NOPERM *redacted*" },
+    { "key " HANDSHAKE "-ERR alice", "key *redacted*" },
+    { "PSYNC answered: -NOMASTERLINK Can't SYNC", "PSYNC answered: -NOMASTERLINK Can't SYNC" },
     { "no snapshot follows: alice", "no snapshot follows: *redacted*" },
     { "key alice: -A appears twice", "key *redacted*" },
     { "invalid function library: alice", "invalid function library *redacted*" },
