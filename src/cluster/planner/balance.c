@@ -135,12 +135,21 @@ const char *balance_find_obstacle(const struct census *census)
     return NULL;
 }
 
+static bool do_shards_differ(const struct census *census)
+{
+    SHARDS_EACH(census, shard)
+    if (shard->slots > 0 && shard_find_differing(shard, census->reference) != NULL) return true;
+    return false;
+}
+
 /* So many moves at a time keep the search within a fraction of a millisecond. */
 #define MOVES_MAX 4
 
 void balance_shards(struct census *census)
 {
     const char *obstacle = balance_find_obstacle(census);
+    if (obstacle == NULL && do_shards_differ(census))
+        obstacle = "nodes differ in cluster-pinned-databases";
     if (obstacle != NULL && census->shape->rebalances)
         plan_note(census, "balancing rests while %s", obstacle);
     if (obstacle != NULL) return;

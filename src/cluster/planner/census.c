@@ -86,6 +86,16 @@ uint64_t census_slot_bytes(const struct census *census, unsigned slot)
     return sizes != NULL ? (uint64_t)sizes[slot] * SLOT_SIZE_UNIT : 0;
 }
 
+const struct census_member *shard_find_differing(const struct census_shard *shard,
+                                                 const struct census_member *other)
+{
+    MEMBERS_EACH(shard, member)
+    {
+        if (member_is_up(member) && pinned_databases_differ(member, other)) return member;
+    }
+    return NULL;
+}
+
 static void count_slots(struct census *census)
 {
     const uint16_t *owners = census->input->metadata->owners;
@@ -101,6 +111,7 @@ static void count_slots(struct census *census)
         shard->slots += end - first;
         shard->pinned += pinned;
         shard->bytes += bytes;
+        if (census->reference == NULL) census->reference = shard->primary;
     }
 }
 

@@ -54,6 +54,8 @@ struct census {
     size_t member_count, shard_count;
     struct census_member **spares; /* owned */
     size_t spare_count;
+    /* A primary with slots, whose cluster-pinned-databases a new shard must have; or NULL. */
+    const struct census_member *reference;
     unsigned size;  /* wanted members of a shard */
     unsigned least; /* of those, so many it needs to lose its primary, and for synchronous writes */
     bool has_marks;
@@ -100,10 +102,20 @@ static inline bool member_is_primary(const struct census_member *member)
     return node_id_equal(&member->entry->identity.node, &member->shard->entry->primary.node);
 }
 
+/* Then keys may not pass between the two. False if `other` is NULL. */
+static inline bool pinned_databases_differ(const struct census_member *member,
+                                           const struct census_member *other)
+{
+    return other != NULL && member->facts->pinned != other->facts->pinned;
+}
+
 /* --- census.c --- */
 void census_init(struct census *census, const struct planner_input *input, struct plan *plan);
 void census_fini(struct census *census);
 uint64_t census_slot_bytes(const struct census *census, unsigned slot);
+/* A member of the shard that is up, and differs from `other` in its pinned databases; or NULL. */
+const struct census_member *shard_find_differing(const struct census_shard *shard,
+                                                 const struct census_member *other);
 /* By name, with numbers in their order ("a-9" before "a-10"); then by id. */
 int member_compare(const struct census_member *a, const struct census_member *b);
 /* What speaks against `member` in `shard`, beside its kept members but `without` (may be NULL): its
@@ -125,6 +137,9 @@ void plan_wait(struct census *census, const char *format, ...)
 void plan_note(struct census *census, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void plan_await_loads(struct census *census);
+/* Waits for an operator to give both the same cluster-pinned-databases. */
+void plan_await_pinned_databases(struct census *census, const struct census_member *member,
+                                 const struct census_member *other);
 
 /* --- replicas.c --- */
 /* Whether the member could hold the shard's data. False while that is not known. */

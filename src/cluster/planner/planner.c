@@ -46,12 +46,28 @@ static void apply_rules(struct census *census)
     if (census->has_marks) shards_finish(census, slots_move(census));
 }
 
+static void explain_unwanted(struct census *census, const struct census_member *member)
+{
+    const struct census_member *primary = member->shard->primary;
+    for (size_t i = 0; i < census->spare_count; i++) {
+        const struct census_member *spare = census->spares[i];
+        if (spare->is_unwanted || !pinned_databases_differ(spare, primary)) continue;
+        plan_await_pinned_databases(census, spare, primary);
+        break;
+    }
+    plan_wait(census, "no spare with a lower name can replace node %.40s", ID_OF(member));
+}
+
 /* What no rule has a step for, and none has explained. */
 static void review_shard(struct census *census, const struct census_shard *shard)
 {
     const struct census_member *awaited = shard->awaited;
-    if (shard->is_busy || shard->is_taken ||
-        (awaited != NULL && member_is_up(awaited) && shard->primary != NULL)) {
+    bool is_syncing = awaited != NULL && member_is_up(awaited) && shard->primary != NULL;
+    if (is_syncing && pinned_databases_differ(awaited, shard->primary)) {
+        plan_await_pinned_databases(census, awaited, shard->primary); /* it may be refused */
+        return;
+    }
+    if (shard->is_busy || shard->is_taken || is_syncing) {
         census->is_changing = true;
         return;
     }
@@ -63,7 +79,7 @@ static void review_shard(struct census *census, const struct census_shard *shard
     MEMBERS_EACH(shard, member)
     {
         if (!member->is_unwanted || census->has_marks) continue;
-        plan_wait(census, "no spare with a lower name can replace node %.40s", ID_OF(member));
+        explain_unwanted(census, member);
         return;
     }
 }

@@ -12,8 +12,8 @@ bool replica_fits(struct census *census, const struct census_member *member,
                   const struct census_shard *shard)
 {
     const struct planner_member *primary = shard->primary->facts;
+    if (pinned_databases_differ(member, shard->primary)) return false; /* it might never sync */
     if (shard->slots == 0) return true;
-    if (member->facts->pinned != primary->pinned) return false; /* it might never sync */
     if (!primary->has_load || !member->facts->has_load) {
         plan_await_loads(census);
         return false;
@@ -71,8 +71,8 @@ static struct census_member *find_worst(struct census *census, const struct cens
 struct choice {
     struct census_member *member; /* NULL: none yet */
     int64_t cost;
-    bool has_misfit;     /* a node was passed over for its memory */
-    bool has_other_pins; /* or for its cluster-pinned-databases */
+    bool has_misfit;                       /* a node was passed over for its memory */
+    const struct census_member *differing; /* one passed over for its cluster-pinned-databases */
 };
 
 static void consider(struct census *census, struct choice *choice, struct census_member *member,
@@ -85,8 +85,8 @@ static void consider(struct census *census, struct choice *choice, struct census
         return;
     if (replica_fits(census, member, shard))
         *choice = (struct choice){ member, cost };
-    else if (member->facts->pinned != shard->primary->facts->pinned)
-        choice->has_other_pins = true;
+    else if (pinned_databases_differ(member, shard->primary))
+        choice->differing = member;
     else
         choice->has_misfit = true;
 }
@@ -137,9 +137,11 @@ static bool add_replica(struct census *census, struct census_shard *shard)
         if (choice.has_misfit)
             plan_wait(census, "the data of node %.40s would not fit in the memory of any spare",
                       ID_OF(shard->primary));
-        else if (choice.has_other_pins)
-            plan_wait(census, "no spare has the cluster-pinned-databases of node %.40s",
-                      ID_OF(shard->primary));
+        else if (choice.differing != NULL)
+            plan_wait(census,
+                      "no spare has the cluster-pinned-databases of node %.40s; node %.40s has "
+                      "another value",
+                      ID_OF(shard->primary), ID_OF(choice.differing));
         return false;
     }
     struct census_shard *donor = choice.member != NULL ? choice.member->shard : NULL;
@@ -194,7 +196,7 @@ bool replica_may_take_over(const struct census_member *replica)
     if (replica == shard->primary || !replica->is_kept || replica->facts->refuses_failover)
         return false;
     if (shard->entry->has_in_sync_set && replica->entry->in_sync_incarnation == 0) return false;
-    return replica->facts->pinned == shard->primary->facts->pinned;
+    return !pinned_databases_differ(replica, shard->primary);
 }
 
 static void remove_member(struct census *census, struct census_member *member,

@@ -24,6 +24,7 @@ static struct census_member *find_new_primary(const struct census *census, bool 
     for (size_t i = 0; i < census->spare_count; i++) {
         struct census_member *spare = census->spares[i];
         if (spare->shard->is_busy || spare->shard->is_taken) continue;
+        if (pinned_databases_differ(spare, census->reference)) continue;
         if (is_primary ? spare != spare->shard->primary : member_is_primary(spare)) continue;
         if (best == NULL ||
             (spare->is_unwanted == best->is_unwanted ? member_is_preferred(spare, best)
@@ -31,6 +32,16 @@ static struct census_member *find_new_primary(const struct census *census, bool 
             best = spare;
     }
     return best;
+}
+
+/* A replica with other pinned databases would make the shard refuse slots, so it leaves first. */
+static void begin_shard(struct census *census, const struct census_member *primary)
+{
+    const struct census_member *differing = shard_find_differing(primary->shard, primary);
+    if (differing != NULL)
+        step_add(census, STEP_REMOVE_REPLICA, REASON_GROW, differing, primary);
+    else
+        mark(census, primary->shard, STEP_ADD_SHARD, REASON_GROW);
 }
 
 /* A shard is begun only if there are spares for all of it, after those that others lack. */
@@ -44,13 +55,20 @@ static void grow(struct census *census, unsigned missing)
         missing -= returns;
         if (shard_stays(shard) || returns) needed += census->size - MIN(census->size, shard->kept);
     }
-    for (; missing > 0 && needed + census->size <= census->spare_count; missing--) {
+    size_t usable = census->spare_count;
+    const struct census_member *differing = NULL;
+    for (size_t i = 0; i < census->spare_count; i++) {
+        if (!pinned_databases_differ(census->spares[i], census->reference)) continue;
+        differing = census->spares[i];
+        usable--;
+    }
+    for (; missing > 0 && needed + census->size <= usable; missing--) {
         if (steps_are_full(census)) return;
         needed += census->size;
         census->is_changing = true;
         struct census_member *spare = find_new_primary(census, true);
         if (spare != NULL) {
-            mark(census, spare->shard, STEP_ADD_SHARD, REASON_GROW);
+            begin_shard(census, spare);
             continue;
         }
         /* The spares are replicas in an empty shard whose primary cannot be used. */
@@ -60,6 +78,8 @@ static void grow(struct census *census, unsigned missing)
                      find_last_primary(spare->shard));
         return;
     }
+    if (missing > 0 && differing != NULL)
+        plan_await_pinned_databases(census, differing, census->reference);
 }
 
 /* --- shrinking --- */
@@ -142,6 +162,7 @@ static bool is_given_up(const struct census *census, const struct census_shard *
 {
     const struct census_member *primary = find_last_primary(shard);
     if (shard->slots > 0) return false;
+    if (shard_find_differing(shard, census->reference) != NULL) return true;
     return !primary->is_kept || !member_is_primary(primary) ||
            (shard->primary != NULL && shard->kept < census->least);
 }

@@ -108,6 +108,8 @@ struct round {
     bool evens_all;                   /* otherwise only filling shards take from those that stay */
     const struct census_shard *full;  /* a shard that had no room */
     const struct census_shard *stuck; /* one that waits for something else than this plan */
+    /* A member of a target, and the source's primary, which differ in their pinned databases. */
+    const struct census_member *differing, *source;
 };
 
 static bool is_target(const struct round *round, const struct census_shard *source,
@@ -121,6 +123,14 @@ static bool is_target(const struct round *round, const struct census_shard *sour
 static bool is_ready(struct census *census, struct round *round, const struct census_shard *shard,
                      const struct census_shard *source)
 {
+    /* The target would refuse the slots of pinned databases, and the move be planned for ever. */
+    const struct census_member *differing =
+        shard == source ? NULL : shard_find_differing(shard, source->primary);
+    if (differing != NULL) {
+        round->differing = differing;
+        round->source = source->primary;
+        return false;
+    }
     bool is_fit = shard == source ? shard_is_settled(shard) : can_take(census, shard, source);
     if (is_fit && shard->has_loads) return true;
     if (is_fit)
@@ -223,6 +233,8 @@ static void explain(struct census *census, const struct round *round)
     if (round->full != NULL)
         plan_wait(census, "more slots would not fit in the memory of node %.40s or its replicas",
                   ID_OF(round->full->primary));
+    if (round->differing != NULL)
+        plan_await_pinned_databases(census, round->differing, round->source);
     if (stuck == NULL) return;
     if (stuck->primary == NULL)
         plan_wait(census, "the shard of node %.40s has no working primary", ID_OF(stuck->members));
@@ -257,7 +269,8 @@ enum slots_progress slots_move(struct census *census)
         census->work_left -= (long)census->shard_count / 8;
         if (census->work_left > 0 && excess_of(shard) > 0) give(census, &round, shard);
     }
-    bool goes_on = census->is_changing || census->plan->step_count > 0 || round.stuck != NULL;
+    bool goes_on = census->is_changing || census->plan->step_count > 0 || round.stuck != NULL ||
+                   round.differing != NULL;
     if (!goes_on && !has_leaving && are_nearly_full(census)) return SLOTS_ARE_DONE;
     explain(census, &round);
     return goes_on ? SLOTS_MOVE : SLOTS_ARE_BLOCKED;

@@ -53,3 +53,10 @@ void plan_await_loads(struct census *census)
 {
     census->plan->needs_loads = census->is_changing = true;
 }
+
+void plan_await_pinned_databases(struct census *census, const struct census_member *member,
+                                 const struct census_member *other)
+{
+    plan_wait(census, "node %.40s differs in cluster-pinned-databases from node %.40s",
+              ID_OF(member), ID_OF(other));
+}

@@ -202,6 +202,19 @@ class Replicas(one_shard.TestCase):
         pinned.restart(low, "1,5")
         wait_until(lambda: codes() == ["MOVED", "OK"], 20)
 
+    def test_a_spare_with_another_value_begins_no_shard_and_is_named(self):
+        cluster = self.start_cluster(shards=3, replicas=0, **{OPTION: "1-15"})
+        voters.wait_voters(cluster, 3)
+        node = cluster.nodes[0]
+        spare = self.start_server(**{**cluster.options, OPTION: ""})
+        wait_until(lambda: node.call("CLUSTER", "SCALE", "SHARDS", 4), 20)
+        reason = "node %s differs in %s" % (voters.id_of(spare), OPTION)
+        wait_until(lambda: reason in str(node.call("CLUSTER", "PLAN")), 30)
+        self.assertIn(reason, cluster_cli.eir("scale", place(node), 4, "--cluster-timeout", 1000,
+                                              status=1))
+        pinned.restart(spare, "1-15")
+        cluster_cli.eir("scale", place(node), 4)
+
     def test_a_spare_with_another_value_is_passed_over(self):
         cluster = self.start_cluster(shards=1, replicas=2, repl_diskless_sync_delay=0,
                                      **{OPTION: "1"})

@@ -4,7 +4,8 @@
  *   "8192 a1 b2, 8192 a3 b4*, 0 c5"
  *
  * Shards are separated by commas: the number of slots, the primary, the replicas. A node is its
- * zone (a letter) and its number, then any of: ! lost, ? down, ~ syncing, * draining, # busy. */
+ * zone (a letter) and its number, then any of: ! lost, ? down, ~ syncing, * draining, # busy,
+ * ^ with another value of cluster-pinned-databases. */
 #ifndef EIR_TESTS_UNIT_CLUSTER_PLANNER_MODEL_H
 #define EIR_TESTS_UNIT_CLUSTER_PLANNER_MODEL_H
 
@@ -96,6 +97,7 @@ static inline void model_parse(const char *text)
                 if (*at == '?') facts->health = HEALTH_DOWN;
                 facts->is_synced &= *at != '~';
                 facts->is_busy |= *at == '#';
+                facts->pinned |= *at == '^';
                 member_of(number)->is_draining |= *at == '*';
             }
         }

@@ -4,6 +4,8 @@
 
 TEST_FIXTURE(NULL, model_end);
 
+#define DIFFERS " differs in cluster-pinned-databases from node "
+
 static const struct {
     const char *from;
     unsigned shards, replicas;
@@ -51,6 +53,18 @@ static const struct {
     /* The highest names end as the spares. */
     { "8192 a10 a2, 8192 a9 a1", 1, 1, "16384 a2 a1, 0 a9, 0 a10", SHAPE_OK, "", true },
     { "16384 a1 a3, 0 a2?", 1, 1, "16384 a1 a3, 0 a2", SHAPE_WAITING, "lower name", true },
+    /* A node with other pinned databases is passed over, and named if nothing else helps. */
+    { "16384 a1, 0 a2^, 0 a3", 2, 0, "8192 a1, 0 a2, 8192 a3", SHAPE_OK, "" },
+    { "16384 a1, 0 a2^", 2, 0, "16384 a1, 0 a2", SHAPE_WAITING, "02" DIFFERS },
+    { "16384 a1 a2, 0 a3, 0 a4^", 2, 1, "16384 a1 a2, 0 a3, 0 a4", SHAPE_WAITING, "04" DIFFERS },
+    { "16384 a1 a2, 0 a3, 0 a4^, 0 a5", 2, 1, "8192 a1 a2, 8192 a3 a5, 0 a4", SHAPE_OK, "" },
+    { "16384 a1 a2, 0 a3 a4^, 0 a5", 2, 1, "8192 a1 a2, 8192 a3 a5, 0 a4", SHAPE_OK, "" },
+    { "16384 a1, 0 a2^ a3", 2, 0, "8192 a1, 0 a2, 8192 a3", SHAPE_OK, "" },
+    { "9000 a1^, 7384 a2", 1, 0, "9000 a1, 7384 a2", SHAPE_WAITING, "01" DIFFERS },
+    { "9000 a1 a2^, 7384 a3 a4", 1, 1, "9000 a1 a2, 7384 a3 a4", SHAPE_WAITING, "02" DIFFERS },
+    { "16384 a1, 0 a2^", 1, 1, "16384 a1, 0 a2", SHAPE_DEGRADED, "02 has another value" },
+    { "16384 a1 a2~^", 1, 1, "16384 a1 a2", SHAPE_DEGRADED, "02" DIFFERS },
+    { "16384 a1 a3, 0 a2^", 1, 1, "16384 a1 a3, 0 a2", SHAPE_WAITING, "02" DIFFERS, true },
     /* clang-format on */
 };
 
@@ -166,6 +180,15 @@ TEST(pinned_slots_stay_where_they_are)
     ck_assert_uint_gt(slots_of_shard(member_of(3)->shard), 3700);
 }
 
+TEST(a_new_shard_is_given_up_if_its_node_restarts_with_other_pinned_databases)
+{
+    model_parse("16384 a1, 0 a2^, 0 a3");
+    model.metadata->shards[member_of(2)->shard].mark = MARK_FILLING;
+    model_want(2, 0);
+    settle_in(SHAPE_OK, "");
+    ck_assert_str_eq(model_text(), "8192 a1, 0 a2, 8192 a3");
+}
+
 TEST(a_draining_primary_hands_over_only_to_a_replica_that_can_hold_its_data)
 {
     model_parse("16384 a1* a2 a3");
@@ -214,6 +237,17 @@ static void begin_skewed(void)
     model_want(3, 1);
     model_fill(0, SLOT_COUNT, 6400);
     model_fill(0, 1000, 64000);
+}
+
+TEST(balance_rests_while_nodes_differ_in_their_pinned_databases)
+{
+    begin_skewed();
+    model.metadata->shape.rebalances = true;
+    model.facts[4].pinned = 1;
+    struct plan *plan = model_plan();
+    ck_assert_uint_eq(plan->step_count, 0);
+    ck_assert_ptr_nonnull(strstr(plan->notes[0], "cluster-pinned-databases"));
+    plan_destroy(plan);
 }
 
 TEST(balance_is_only_shown_while_it_is_off)
