@@ -119,6 +119,8 @@ struct permit {
     /* Databases that take no writes, because nodes differ in whether they are pinned. */
     bool has_closed_databases;
     struct database_set closed_databases;
+    /* Pinned here, but not at the owner of their slot, which would redirect clients again. */
+    struct database_set unpinned_at_owner;
 };
 
 /* Call it after writing to the permit: waiting and blocked clients are checked again at the start

@@ -279,7 +279,11 @@ static void decide_slot(struct engine *engine, const struct call *call, uint32_t
     case SLOT_WAIT: delay(refusal, WAIT_SLOT_UNDECIDED, TIME_NEVER); return;
     case SLOT_ELSEWHERE: break;
     }
-    redirect(permit, session, "MOVED", keys->slot, permit->routes[keys->slot].owner, refusal);
+    if (keys->is_pinned &&
+        database_set_contains(&permit->unpinned_at_owner, pinned_database_of((uint32_t)keys->slot)))
+        refuse(refusal, error_pinned_differs);
+    else
+        redirect(permit, session, "MOVED", keys->slot, permit->routes[keys->slot].owner, refusal);
 }
 
 /* While it waits it needs no key, so a slot on its way is no reason to go; a cluster that is down

@@ -96,6 +96,23 @@ void pinned_review_replicas(struct node *node)
     if (!permit->has_closed_databases) engine_permit_changed(node->engine);
 }
 
+/* Such an owner would redirect a client by the hash of its key, and a node that pins the database
+ * would send it back. The own primary is left out: it never redirects to its replica. */
+static struct database_set find_unpinned_at_owner(const struct node *node, ptrdiff_t own_primary)
+{
+    const struct database_set *own = keyspace_pinned(node->keyspace);
+    struct database_set unpinned = { 0 };
+    for (uint32_t db = 0, end = database_set_end(own); db < end; db++) {
+        if (!database_set_contains(own, db)) continue;
+        struct slot_view slot;
+        cluster_slot_view(node->cluster, pinned_slot(db), &slot);
+        if (slot.owner <= 0 || slot.owner == own_primary) continue;
+        const struct database_set *theirs = cluster_peer_pinned(node->cluster, (size_t)slot.owner);
+        if (theirs != NULL && !database_set_contains(theirs, db)) database_set_add(&unpinned, db);
+    }
+    return unpinned;
+}
+
 /* With keys of both kinds in one database, no value of the option would start all nodes. One that
  * exists only where it is pinned has no second kind. */
 void pinned_review_shards(struct node *node)
@@ -104,6 +121,7 @@ void pinned_review_shards(struct node *node)
     const struct database_set *own = keyspace_pinned(node->keyspace);
     struct database_set disputed = { 0 };
     ptrdiff_t own_primary = cluster_peer_primary(node->cluster, 0);
+    engine_permit(node->engine)->unpinned_at_owner = find_unpinned_at_owner(node, own_primary);
     for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
         const struct database_set *theirs = cluster_peer_pinned(node->cluster, i);
         if (theirs == NULL || database_set_equal(own, theirs)) continue;

@@ -202,6 +202,20 @@ class Replicas(one_shard.TestCase):
         pinned.restart(low, "1,5")
         wait_until(lambda: codes() == ["MOVED", "OK"], 20)
 
+    def test_no_client_is_sent_in_a_circle_while_shards_differ(self):
+        cluster = self.start_cluster(shards=2, replicas=0, form="commands", cluster_databases=2,
+                                     **{OPTION: "1"})
+        low, high = cluster.nodes
+        pinned.restart(high, "")  # it has the slot of database 1, and `low` has that of b
+        pinned.wait_log(low, "Another shard differs")
+        wait_until(lambda: all(map(cluster.node_is_ok, cluster.nodes)), 20)
+        for request in ("GET", "b"), ("SET", "b", 1), ("EVAL", "return 1", 1, "b"):
+            self.assertEqual(ask(high, 1, request)[0].code, "MOVED")
+            self.assertIn("Nodes differ in " + OPTION, str(ask(low, 1, request)[0]))
+        self.assertEqual(ask(low, 0, ("GET", eirtest.key_in_slot(8192)))[0].code, "MOVED")
+        pinned.restart(high, "1")
+        wait_until(lambda: ask(low, 1, ("GET", "b"))[0].code == "MOVED", 20)
+
     def test_a_spare_with_another_value_begins_no_shard_and_is_named(self):
         cluster = self.start_cluster(shards=3, replicas=0, **{OPTION: "1-15"})
         voters.wait_voters(cluster, 3)
