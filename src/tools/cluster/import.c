@@ -19,6 +19,7 @@ struct import {
     struct cli_options from_options; /* its strings are borrowed */
     char *asked_password;            /* owned */
     bool is_source_here;             /* on the host of this tool */
+    char database[NUMBER_TEXT_MAX];  /* of -n, at the source and in the cluster */
     size_t moved_count;
     struct unsupported_keys unsupported; /* they stay at the source */
 };
@@ -68,6 +69,19 @@ static void find_owners(struct import *import)
                 import->owners[slot] = view->servers[i];
 }
 
+/* MIGRATE may send its key without waiting for the reply to SELECT, so a primary that lacks the
+ * database would store the key in database 0. */
+static bool select_database(struct import *import)
+{
+    struct view *view = &import->run->view;
+    if (view->database == 0) return true;
+    for (size_t i = 0; i < view->count; ++i)
+        if (view->servers[i]->self.slots.count > 0 &&
+            !server_command(view->servers[i], "SELECT", import->database, NULL))
+            return false;
+    return server_command(import->source, "SELECT", import->database, NULL);
+}
+
 /* A connection to one of this machine's own addresses also comes from that address. */
 static bool is_source_here(const struct import *import)
 {
@@ -98,8 +112,9 @@ static struct node_address address_for_source(const struct import *import, struc
 static bool import_key(struct import *import, struct bytes key)
 {
     const struct cluster_options *options = import->run->options;
-    bool is_pinned = database_set_contains(server_pinned(import->run->view.servers[0]), 0);
-    struct server *owner = import->owners[is_pinned ? pinned_slot(0) : key_slot(key)];
+    uint32_t db = (uint32_t)import->run->view.database;
+    bool is_pinned = database_set_contains(server_pinned(import->run->view.servers[0]), db);
+    struct server *owner = import->owners[is_pinned ? pinned_slot(db) : key_slot(key)];
     struct console *console = import->run->view.console;
     char port[NUMBER_TEXT_MAX];
     char timeout[NUMBER_TEXT_MAX];
@@ -114,8 +129,12 @@ static bool import_key(struct import *import, struct bytes key)
     }
     snprintf(port, sizeof(port), "%u", to.port);
     snprintf(timeout, sizeof(timeout), "%lld", (long long)options->timeout_ms);
-    struct bytes argv[WORDS_MAX] = { BYTES("MIGRATE"), bytes_text(to.host), bytes_text(port), key,
-                                     BYTES("0"),       bytes_text(timeout) };
+    struct bytes argv[WORDS_MAX] = { BYTES("MIGRATE"),
+                                     bytes_text(to.host),
+                                     bytes_text(port),
+                                     key,
+                                     bytes_text(import->database),
+                                     bytes_text(timeout) };
     size_t argc = 6;
     if (options->copies) argv[argc++] = BYTES("COPY");
     if (options->replaces) argv[argc++] = BYTES("REPLACE");
@@ -219,12 +238,15 @@ static void warn_of_databases(struct import *import)
     struct bytes argv[] = { BYTES("INFO"), BYTES("keyspace") };
     struct resp_value *info = server_try(import->source, COUNT_OF(argv), argv);
     struct bytes rest = info != NULL && info->type != RESP_ERROR ? info->text : BYTES_EMPTY;
+    char own[NUMBER_TEXT_MAX + sizeof("db:")];
+    snprintf(own, sizeof(own), "db%s:", import->database);
     for (struct bytes line; bytes_next_part(&rest, '\n', &line);) {
         ptrdiff_t comma = bytes_index_of(line, ',');
         if (comma < 0 || !bytes_starts_with(line, BYTES("db"))) continue;
-        if (bytes_starts_with(line, BYTES("db0:"))) continue;
+        if (bytes_starts_with(line, bytes_text(own))) continue;
         console_print(import->run->view.console, CONSOLE_WARNING,
-                      "*** Not imported: keys outside DB 0 (%.*s)\n", (int)comma, line.data);
+                      "*** Not imported: keys outside DB %s (%.*s)\n", import->database, (int)comma,
+                      line.data);
     }
     resp_value_destroy(info);
 }
@@ -281,9 +303,11 @@ static bool import_from(struct import *import, const char *host, uint16_t port)
 {
     struct console *console = import->run->view.console;
     if (!connect_source(import, host, port) || !is_standalone(import)) return false;
+    if (!select_database(import)) return false;
     int64_t keys = server_count(import->source, "DBSIZE", NULL);
     if (keys < 0) return false;
-    console_print(console, CONSOLE_TITLE, "*** Importing %lld keys from DB 0\n", (long long)keys);
+    console_print(console, CONSOLE_TITLE, "*** Importing %lld keys from DB %s\n", (long long)keys,
+                  import->database);
     if (keys > 0 && !server_supports(import->source, "MIGRATE")) {
         console_print(console, CONSOLE_BAD,
                       "[ERR] Node %s cannot move keys yet: it has no MIGRATE command. Nothing was "
@@ -307,10 +331,6 @@ int subcommand_import(struct cluster_run *run)
                      "[ERR] Option '--cluster-from' is required for subcommand 'import'.\n");
         return 1;
     }
-    if (view->database != 0) {
-        console_fail(run->view.console, "[ERR] Subcommand 'import' works on database 0 only.\n");
-        return 1;
-    }
     if (!address_read(bytes_text(run->options->from), host, &port)) {
         console_fail(run->view.console,
                      "[ERR] Invalid --cluster-from host. You need to pass a valid address (ie. "
@@ -322,6 +342,7 @@ int subcommand_import(struct cluster_run *run)
     if (!view_load(view, run->host, run->port) || !cluster_is_healthy(view, true, &findings))
         return 1;
     struct import import = { .run = run };
+    snprintf(import.database, sizeof(import.database), "%d", view->database);
     bool is_good = import_from(&import, host, port);
     server_destroy(import.source);
     memory_free(import.owners);

@@ -132,6 +132,20 @@ class Shared(eirtest.TestCase):
         for watcher in watchers:
             self.assertIsNone(watcher.pipeline([("MULTI",), ("PING",), ("EXEC",)])[-1])
 
+    def test_an_import_copies_the_database_of_its_option_and_no_other(self):
+        lone = self.start_server(requirepass="secret")
+        with lone.client() as client:
+            client.pipeline([("AUTH", "secret"), ("SET", "zero", 0), ("SELECT", 3), ("SET", "b", 3),
+                             ("SELECT", 5), *[("SET", key, key) for key in KEYS]])
+        words = ["import", place(self.low), "--cluster-from", place(lone), "--cluster-from-pass",
+                 "secret", "--cluster-copy", "--cluster-replace"]
+        said = cluster_cli.eir(*words, "-n", 5)
+        self.assertIn("Not imported: keys outside DB 5 (db0:keys=1)", said)
+        self.assertNotIn("db5:", said)
+        self.assertEqual(pinned.keys(self.high, 5), KEYS)
+        self.assertIn("out of range", cluster_cli.eir(*words, "-n", 3, status=1))
+        self.assertEqual([node.call("DBSIZE") for node in self.cluster.nodes], [0, 0])
+
     def test_a_backup_is_restored_whatever_the_shards_and_the_kinds(self):
         pinned.fill(self.high, 1)
         pinned.fill(self.low, 2)
