@@ -10,8 +10,6 @@ redis-py is that of the frameworks, since Debian 12's has no sharded subscriptio
 import collections
 import math
 import os
-import subprocess
-import threading
 
 import frameworks
 import sentinel_libraries
@@ -45,17 +43,13 @@ def command_of(name, folder):
     return [frameworks.PYTHON, DRIVERS + "/with_redis_py.py"], frameworks.environment_of(name)
 
 
-class Driver:
+class Driver(frameworks.Program):
     def __init__(self, name, folder, port):
         command, environment = command_of(name, folder)
         self.name = name
         self.said = collections.defaultdict(list)  # the rest of each line, by its first word
         self.others = []  # lines that no driver prints: what a library logs, or a crash
-        self.process = subprocess.Popen([*command, str(port)], env={**os.environ, **environment},
-                                        stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                        stderr=subprocess.STDOUT, text=True)
-        self.reader = threading.Thread(target=self.read, daemon=True)
-        self.reader.start()
+        super().__init__([*command, str(port)], environment)
 
     def read(self):
         for line in self.process.stdout:
@@ -89,10 +83,3 @@ class Driver:
         """Those of the acknowledged writes with a number in this range."""
         return {"%s:%d" % (self.name, number) for number in self.numbers("wrote")
                 if first <= number < end}
-
-    def cleanup(self):
-        self.process.kill()
-        self.process.wait()
-        self.reader.join()
-        self.process.stdin.close()
-        self.process.stdout.close()

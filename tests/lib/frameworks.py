@@ -68,7 +68,29 @@ class RoundRobin(Forwarder):
         raise ConnectionRefusedError
 
 
-class Driver:
+class Program:
+    """A process that takes orders on its input. A thread runs `read` of the subclass on its output,
+    from the moment that this is constructed."""
+
+    def __init__(self, command, environment, folder=None):
+        self.process = subprocess.Popen(
+            command, cwd=folder, env={**os.environ, **environment}, stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
+        self.reader = threading.Thread(target=self.read, daemon=True)
+        self.reader.start()
+
+    def read(self):
+        raise NotImplementedError
+
+    def cleanup(self):
+        self.process.kill()
+        self.process.wait()
+        self.reader.join()
+        self.process.stdin.close()
+        self.process.stdout.close()
+
+
+class Driver(Program):
     """It ends by itself when its input does."""
 
     def __init__(self, name, route, settings, database, ports, pause_seconds=0.25):
@@ -76,13 +98,8 @@ class Driver:
         self.name = "%s by %s, with %s" % (name, route, settings)
         self.sent, self.done, self.lines = [], set(), []
         self.repeated = set()  # jobs that have run more than once
-        self.process = subprocess.Popen(
-            [*COMMANDS[name], route, settings, str(database), *map(str, ports)], cwd=DRIVERS,
-            env={**os.environ, **environment_of(name), "PAUSE_SECONDS": str(pause_seconds)},
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-            errors="replace")
-        self.reader = threading.Thread(target=self.read, daemon=True)
-        self.reader.start()
+        super().__init__([*COMMANDS[name], route, settings, str(database), *map(str, ports)],
+                         {**environment_of(name), "PAUSE_SECONDS": str(pause_seconds)}, DRIVERS)
 
     def read(self):
         for line in self.process.stdout:
@@ -108,13 +125,6 @@ class Driver:
         return "---- %s: status %s, last sent %s, last done %s\n%s" % (
             self.name, self.process.poll(), self.sent[-1:], sorted(self.done)[-1:],
             "".join(self.lines[-15:]))
-
-    def cleanup(self):
-        self.process.kill()
-        self.process.wait()
-        self.reader.join()
-        self.process.stdin.close()
-        self.process.stdout.close()
 
 
 def wait_for(drivers, condition, what, seconds=30):
