@@ -3,6 +3,8 @@
 
 #include "base/memory.h"
 
+#define SEEDS_MAX 100
+
 static void add_number(struct words *argv, const char *name, int64_t number)
 {
     words_add(argv, name, (char *)NULL);
@@ -57,6 +59,18 @@ static void add_user_option(struct words *argv, const char *option)
     while (bytes_next_part(&rest, separator, &value)) words_adopt(argv, bytes_copy_text(value));
 }
 
+/* The first nodes form the cluster through node 0. One that is added later asks them all, since any
+ * of them may be down or removed by then. */
+static void add_seeds(const struct local_state *state, const struct local_node *node,
+                      struct words *argv)
+{
+    int64_t founder_count = state->shards * (1 + state->replicas);
+    int64_t count = node->index < founder_count ? 1 : MIN(node->index, SEEDS_MAX);
+    words_add(argv, "--cluster-seeds", (char *)NULL);
+    for (int64_t i = 0; i < count; i++)
+        words_adopt(argv, word_format(LOCAL_HOST ":%d", (int)(state->port + i)));
+}
+
 static void add_defaults(const struct local_state *state, const struct local_node *node,
                          struct words *argv)
 {
@@ -64,8 +78,7 @@ static void add_defaults(const struct local_state *state, const struct local_nod
     words_add(argv, "--bind", LOCAL_HOST, "--cluster-enabled", "yes", "--save", "",
               "--cluster-node-timeout", "5000", "--enable-debug-command", "local", (char *)NULL);
     if (state->form == FORM_SEEDS) {
-        words_add(argv, "--cluster-seeds", (char *)NULL);
-        words_adopt(argv, word_format(LOCAL_HOST ":%lld", (long long)state->port));
+        add_seeds(state, node, argv);
         add_number(argv, "--cluster-shards", state->shards);
         add_number(argv, "--cluster-replicas-per-shard", state->replicas);
     }

@@ -207,16 +207,22 @@ bool local_up(struct local *local)
     return local_supervise(local);
 }
 
-static const struct local_node *find_member(const struct local *local)
+/* One that `del-node` has removed runs too, so one that serves is preferred. */
+static const struct local_node *find_member(struct local *local, size_t count)
 {
-    for (size_t i = 0; i < local->state.node_count; i++)
-        if (local_is_present(&local->state.nodes[i])) return &local->state.nodes[i];
-    return NULL;
+    const struct local_node *any = NULL;
+    for (size_t i = 0; i < count; i++) {
+        const struct local_node *node = &local->state.nodes[i];
+        if (!local_is_present(node)) continue;
+        if (ask_has(ask_node(local, node, "CLUSTER INFO"), "cluster_state:ok")) return node;
+        if (any == NULL) any = node;
+    }
+    return any;
 }
 
 static bool has_joined(struct local *local, const struct local_node *node)
 {
-    const struct local_node *member = find_member(local);
+    const struct local_node *member = find_member(local, (size_t)node->index);
     struct resp_value *id = ask_node(local, node, "CLUSTER MYID");
     bool is_known = member != NULL && id != NULL && id->text.size == MEMBER_ID_SIZE &&
                     ask_has(ask_node(local, member, "CLUSTER NODES"), id->text.data);
@@ -231,7 +237,8 @@ bool local_add(struct local *local)
     int64_t count, most = count_possible_nodes(state) - (int64_t)first;
     if (!number_parse(bytes_text(local->options.argument), &count) || count < 1 || count > most)
         return local_fail(local, "the number of nodes must be from 1 to %lld", (long long)most);
-    if (find_member(local) == NULL)
+    if (!ask_prepare(local)) return false;
+    if (find_member(local, first) == NULL)
         return local_fail(local, "no node runs%s; `%s start all` starts them",
                           local_state_has_isolated(state) ? " that is not isolated" : "",
                           local->command);
@@ -248,9 +255,8 @@ bool local_add(struct local *local)
     if (!start_all(local, &step, added)) return false;
     if (local_state_has_isolated(state) && !isolation_tell_all(local)) return false;
     store_unlock(local);
-    const struct local_node *member = find_member(local);
-    /* Node 0 is the only seed. */
-    if (member != NULL && (state->form != FORM_SEEDS || member->index != 0))
+    const struct local_node *member = find_member(local, first);
+    if (member != NULL && state->form != FORM_SEEDS)
         for (const struct local_node *node = added.first; node != added.end; node++)
             resp_value_destroy(
                 ask_node(local, member, "CLUSTER MEET " LOCAL_HOST " %d", node->port));

@@ -156,12 +156,15 @@ class Verbs(Local):
             nodes = reset["nodes"]
 
     def test_wait_ignores_a_removed_node_and_reset_replaces_it(self):
-        nodes = self.up()
-        replica = next(node for node in nodes if node["is_replica"])
+        self.up()
+        self.local("stop", 0)
+        nodes = self.local("start", 0)["nodes"]
         subprocess.run([eirtest.eir_cli(), "--cluster", "del-node", owner(nodes, "a")["address"],
-                        replica["id"]], check=True, capture_output=True)
+                        nodes[0]["id"]], check=True, capture_output=True)
         self.local("wait")
         self.local("status", "--check")
+        self.local("add", 1)  # although the first seed has left
+        self.assertTrue(self.local("wait")["nodes"][-1]["is_replica"])
         self.assertTrue(self.local("reset")["replaced"])
 
     def test_wait_returns_when_a_spare_has_the_data_of_the_missing_node(self):
