@@ -59,6 +59,16 @@ class Image(unittest.TestCase):
                         for number in client.said["wrote"][first + 1:]}
             client.wait(lambda: len(shards()) == 3, "writes to every shard")
 
+    def expect_writes_beside_isolated_primary(self, clients, nodes):
+        """It cannot name its successor. Of the clients that know it, only ioredis then asks other
+        nodes, as in a partition of Valkey. Any that connects now finds the successor."""
+        self.expect_writes_to_every_shard([one for one in clients if one.name == "ioredis"])
+        port = next(node["client_port"] for node in nodes if node["slots"].startswith("0-"))
+        newcomers = self.start_clients(port)
+        self.expect_writes_to_every_shard(newcomers)
+        for client in newcomers:
+            client.cleanup()
+
     def test_cluster_clients_outlive_a_kill_an_isolation_and_a_restart(self):
         published = {port: containers.publish(self, port) for port in NODE_PORTS}
         self.assertLessEqual({"%d/tcp" % port for port in published},
@@ -72,14 +82,16 @@ class Image(unittest.TestCase):
         print("served after %.2f s" % (time.monotonic() - began))
         clients = self.start_clients(published[7000])
         self.expect_writes_to_every_shard(clients)
-        # An isolated primary cannot name its successor. Only ioredis then asks other nodes at once.
-        asking = [client for client in clients if client.name == "ioredis"]
-        for fault, cure, meanwhile in ((["kill", "primary:0"], ["start", "all"], clients),
-                                       (["isolate", "primary:1"], ["heal"], asking),
-                                       (["restart", "primary:2"], ["wait"], clients)):
+        for fault, cure in ((["kill", "primary:0"], ["start", "all"]),
+                            (["isolate", "replica:1"], ["heal"]),
+                            (["isolate", "primary:1"], ["heal"]),
+                            (["restart", "primary:2"], ["wait"])):
             self.container.local(*fault)
-            self.container.local("wait")
-            self.expect_writes_to_every_shard(meanwhile)
+            nodes = self.container.local("wait")["nodes"]
+            if fault == ["isolate", "primary:1"]:
+                self.expect_writes_beside_isolated_primary(clients, nodes)
+            else:
+                self.expect_writes_to_every_shard(clients)
             nodes = self.container.local(*cure)["nodes"]
             self.expect_writes_to_every_shard(clients)
         self.assertEqual([node["client_port"] for node in nodes], list(published.values()))
