@@ -344,15 +344,17 @@ void follow_apply(struct node *node)
     unsigned most = waiting >= (int64_t)BEHIND_BYTES ? APPLY_A_LONG_TURN : APPLY_A_TURN;
     struct replica_command command;
     follow->has_more_stream = false;
-    if (waiting == 0 && !follow->stream_in_transaction) return; /* every turn of a primary */
+    if (waiting == 0) return;
+    /* Waiters are served below, and the stream of a primary would lack what they take. */
+    ensure(node_is_replica(node));
     follow->has_more_stream = is_paused(node);
     if (follow->has_more_stream) return;
     /* What the stream brings is handed on as it came, not as our engine would say it. */
     engine_propagation_switch(node->engine, false);
     engine_counters(node->engine)->replays_redis = replica_follows_redis(node->replica);
     unsigned count = apply_runs(node, most);
-    for (; replica_next(node->replica, &command); count++) {
-        if (count >= most && !follow->stream_in_transaction) {
+    for (bool is_in_transaction = false; replica_next(node->replica, &command); count++) {
+        if (count >= most && !is_in_transaction) {
             follow->has_more_stream = true;
             break;
         }
@@ -361,7 +363,7 @@ void follow_apply(struct node *node)
         uint64_t redis_writes = engine_counters(node->engine)->redis_writes;
         engine_execute(node->engine, follow->stream_session, command.argv, (uint32_t)command.argc);
         note_redis_writes(node, redis_writes);
-        follow->stream_in_transaction = command.is_continued;
+        is_in_transaction = command.is_continued;
         if (!command.is_continued) engine_serve_waiting(node->engine);
         replica_applied(node->replica, node->clock.now_ms, node->repl_effects);
         if (!command.is_continued) count += apply_runs(node, most - MIN(count, most));

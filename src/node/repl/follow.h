@@ -20,8 +20,7 @@ struct follow {
     bool is_unchecked;         /* the link is up, and idle until the bus confirms that id */
     struct login login;        /* for that link; is_unchecked lasts until it is prepared */
     bool has_more_stream;      /* commands of the primary wait for the next turn */
-    bool stream_in_transaction;
-    struct keyspace *incoming;               /* owned: a full sync that is being loaded */
+    struct keyspace *incoming; /* owned: a full sync that is being loaded */
     struct snapshot_reader *incoming_reader; /* owned */
     bool incoming_waits; /* it is complete, but a script or CLIENT PAUSE delays the swap */
     bool incoming_failed;
