@@ -31,6 +31,8 @@ void socket_set_keepalive(int fd, int seconds);
 void socket_limit_unsent(int fd, int size);
 /* Closing it sends a reset, and discards what has not been sent. */
 void socket_reset_at_close(int fd);
+/* It breaks when the other host has taken no waiting byte for so long, or answers no keepalive. */
+void socket_watch_path(int fd, unsigned limit_ms);
 /* The peer reads an end of file behind what has been sent. */
 void socket_end_output(int fd);
 

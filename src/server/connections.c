@@ -378,19 +378,21 @@ static void connection_lost(struct server *server, struct connection *connection
     input->cause = close_cause_of(cause);
 }
 
+/* A firewall or NAT can forget one hop while the member answers on all others, and TCP would try
+ * for a quarter of an hour. The voters wait as long as this for a primary that reads nothing. */
+#define HOP_LIMIT_MS 30000
+
 static void connection_made(struct server *server, struct connection *connection,
                             const struct loop_event *event)
 {
-    int64_t keepalive_s = node_config(server->node)->tcp_keepalive_s;
     if (!connection_kind_is_hop(connection->kind))
         loop_prefer(server->loop, event->handle); /* a link of the bus, or to our primary */
-    else if (keepalive_s > 0)
-        loop_set_keepalive(server->loop, event->handle, (int)keepalive_s);
     dialing_destroy(connection->dialing);
     connection->dialing = NULL;
     struct endpoint_names *names = names_of(server, event);
     /* Short-lived clients would leave all local ports in TIME_WAIT. */
     if (connection->kind == CONNECTION_HOP) socket_reset_at_close(names->fd);
+    if (connection_kind_is_hop(connection->kind)) socket_watch_path(names->fd, HOP_LIMIT_MS);
     names->is_tls = connection->secure != NULL;
     if (names->is_tls)
         secure_begin(server, connection, names);
