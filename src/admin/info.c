@@ -43,7 +43,7 @@ static const struct info_section sections[] = {
 };
 
 /* All sections that these words ask for, as a mask. */
-static unsigned sections_wanted(const struct bytes *words, size_t count, bool is_for_proxy)
+static unsigned sections_wanted(const struct bytes *words, size_t count, bool is_on_hop)
 {
     unsigned wanted = 0;
     for (size_t i = 0; i < count; i++) {
@@ -53,32 +53,36 @@ static unsigned sections_wanted(const struct bytes *words, size_t count, bool is
             bool is_named = bytes_is_word(words[i], sections[at].name);
             bool is_in = (is_all && sections[at].shown & SHOWN_BY_ALL) ||
                          (is_default && sections[at].shown & SHOWN_BY_DEFAULT);
-            /* This node's keys are only a part. The proxy adds them up if they are asked for. */
-            if (is_for_proxy && sections[at].print == info_keyspace) is_in = false;
+            /* To a transaction or script of a proxy's client, these keys are only a part. */
+            if (is_on_hop && sections[at].print == info_keyspace) is_in = false;
             if (is_named || is_in) wanted |= 1u << at;
         }
     }
     return wanted;
 }
 
+/* `all_shards` has the lines that stand in place of this node's keyspace; NULL: none do. */
 static void print_sections(struct node *node, const struct bytes *words, size_t count,
-                           struct info_sink sink)
+                           struct info_sink sink, const struct bytes *all_shards)
 {
     static const struct bytes by_default = { .data = "default", .size = 7 };
-    unsigned wanted =
-        sections_wanted(count > 0 ? words : &by_default, MAX(count, (size_t)1), sink.is_for_proxy);
+    unsigned wanted = sections_wanted(count > 0 ? words : &by_default, MAX(count, (size_t)1),
+                                      sink.is_for_proxy && all_shards == NULL);
     struct buffer *into = sink.info;
     for (size_t at = 0; at < COUNT_OF(sections); at++) {
         if ((wanted & 1u << at) == 0) continue;
         if (into->size > 0) buffer_append_text(into, "\r\n");
         buffer_printf(into, "# %s\r\n", sections[at].title);
-        sections[at].print(node, &sink);
+        if (all_shards != NULL && sections[at].print == info_keyspace)
+            buffer_append(into, *all_shards);
+        else
+            sections[at].print(node, &sink);
     }
 }
 
 void info_print(struct node *node, const struct bytes *words, size_t count, struct buffer *into)
 {
-    print_sections(node, words, count, (struct info_sink){ .info = into });
+    print_sections(node, words, count, (struct info_sink){ .info = into }, NULL);
 }
 
 void info_measure(struct node *node, struct info_sink *sink)
@@ -96,7 +100,9 @@ static void run_info(struct call *call)
     struct info_sink sink = { .info = &text, .hides_cluster = !call_sees_cluster(call),
                               .hides_primary = !call_sees_primary(call),
                               .is_for_proxy = call_origin(call) != ORIGIN_DIRECT };
-    print_sections(node_of(call), call->argv + 1, call->argc - 1, sink);
+    const struct interception *intercept = &call->session->intercept;
+    print_sections(node_of(call), call->argv + 1, call->argc - 1, sink,
+                   intercept->origin == ORIGIN_PROXY_PORT ? &intercept->keyspace : NULL);
     reply_verbatim(call, buffer_bytes(&text));
     memory_waits(MEMORY_REPLIES, -reserved);
     buffer_fini(&text);

@@ -107,14 +107,13 @@ static void print_proxy(const struct node *node, struct info_sink *sink)
                   "Forwarded requests that a node has sent back without running them") },
         { "eir_proxy_timeouts", INT(traffic->proxy_timeouts),
           COUNTER("eir_proxy_timeouts_total",
-                  "Requests that got MASTERDOWN, having found no primary in proxy-timeout") },
+                  "Requests that got an error, having found no primary in proxy-timeout") },
         { "eir_proxy_lost_clients", INT(traffic->proxy_clients_lost),
           COUNTER("eir_proxy_lost_clients_total",
                   "Clients closed because a primary was lost with their write or blocking pop") },
         { "eir_proxy_lost_subscribers", INT(traffic->proxy_feed_gaps),
           COUNTER("eir_proxy_lost_subscribers_total",
-                  "Subscribers closed because they may have missed a keyspace notification or a "
-                  "message of a shard channel") },
+                  "Subscribers closed because they may have missed a message") },
     };
     info_add(sink, rows, node->config->standalone.proxy_port != 0 ? COUNT_OF(rows) : 1);
 }

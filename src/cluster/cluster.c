@@ -299,6 +299,12 @@ static void on_received(struct cluster *cluster, const struct cluster_event *eve
     receive(cluster, event);
 }
 
+static void on_ping_wanted(struct cluster *cluster, const struct cluster_event *event)
+{
+    struct peer *peer = peers_find(cluster, event->peer);
+    if (peer != NULL && peer->ping_sent_ms == 0) peer_ping_soon(cluster, peer);
+}
+
 static void (*const handlers[])(struct cluster *, const struct cluster_event *) = {
     [CLUSTER_TIMEOUT] = on_timeout,
     [CLUSTER_RECEIVED] = on_received,
@@ -311,6 +317,7 @@ static void (*const handlers[])(struct cluster *, const struct cluster_event *) 
     [CLUSTER_METADATA_SAVED] = group_on_saved,
     [CLUSTER_KEYS_CHECKED] = group_on_keys_checked,
     [CLUSTER_LOAD_MEASURED] = group_on_load,
+    [CLUSTER_PING_WANTED] = on_ping_wanted,
 };
 
 void cluster_step(struct cluster *cluster, const struct cluster_event *event,

@@ -89,6 +89,8 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
         .has_answered = is_me || peer->answered_ms != 0,
         .is_eir = is_me ? !IS_CLASSIC(cluster) : peer->is_eir,
         .knows_json = is_me || (peer->is_eir && peer->eir_capabilities & EIR_CAN_RECOVERY),
+        .lacks_additions =
+            !is_me && peer->answered_ms != 0 && !(peer->eir_capabilities & EIR_CAN_AGE),
         .lacks_votes = peer->report_count > 0 && cluster->size > 0 &&
                        peer->report_count + cluster_quorum(cluster) > cluster_voter_count(cluster),
         .is_voter = peer_is_voter(peer),
@@ -117,6 +119,22 @@ uint16_t cluster_peer_flags(const struct cluster *cluster, size_t index)
 unsigned cluster_peer_slot_count(const struct cluster *cluster, size_t index)
 {
     return peer_at(cluster, index)->slot_count;
+}
+
+time_ms cluster_peer_heard_ms(const struct cluster *cluster, size_t index)
+{
+    return peer_at(cluster, index)->data_received_ms;
+}
+
+time_ms cluster_peer_answered_ms(const struct cluster *cluster, size_t index)
+{
+    return peer_at(cluster, index)->answered_ms;
+}
+
+time_ms cluster_peer_silent_ms(const struct cluster *cluster, size_t index)
+{
+    const struct peer *peer = peer_at(cluster, index);
+    return peer->ping_sent_ms == 0 ? 0 : MAX(peer->ping_sent_ms, peer->data_received_ms);
 }
 
 const struct database_set *cluster_peer_pinned(const struct cluster *cluster, size_t index)

@@ -22,6 +22,7 @@ struct cluster_peer_view {
     bool has_answered; /* a PING of this run (myself: true) */
     bool is_eir;
     bool knows_json; /* it is of release 0.4 or later */
+    bool lacks_additions; /* it has answered, and is of a release before 0.5 */
     bool is_voter;
     bool is_witness;
     bool lacks_votes; /* so many voters suspect it that the others could not elect it */
@@ -42,6 +43,12 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
 const struct node_id *cluster_peer_id(const struct cluster *cluster, size_t index); /* borrowed */
 uint16_t cluster_peer_flags(const struct cluster *cluster, size_t index); /* enum node_flag */
 unsigned cluster_peer_slot_count(const struct cluster *cluster, size_t index);
+/* When its last message came; 0: none has. */
+time_ms cluster_peer_heard_ms(const struct cluster *cluster, size_t index);
+/* When its last PONG came; 0: none has. */
+time_ms cluster_peer_answered_ms(const struct cluster *cluster, size_t index);
+/* Since when it has sent nothing, although it owes an answer; 0: it owes none. */
+time_ms cluster_peer_silent_ms(const struct cluster *cluster, size_t index);
 /* Its cluster-pinned-databases, borrowed until the next step; NULL: it has not answered yet. */
 const struct database_set *cluster_peer_pinned(const struct cluster *cluster, size_t index);
 /* Index of the primary that it follows; -1: it is a primary, or its primary is unknown. */

@@ -11,7 +11,7 @@
 uint64_t cursor_with_epoch(const struct call *call, uint64_t position)
 {
     ensure(position >> CURSOR_EPOCH_SHIFT == 0);
-    uint64_t epoch = engine_permit(call->engine)->config_epoch & EPOCH_MASK;
+    uint64_t epoch = engine_permit(call->engine)->owner_stamp & EPOCH_MASK;
     return epoch << CURSOR_EPOCH_SHIFT | position;
 }
 

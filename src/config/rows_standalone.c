@@ -50,7 +50,8 @@ static const struct config_row rows[] = {
       .preset = "5000", .min = 100, .max = 3600000, .flags = CONFIG_OURS,
       .area = CONFIG_AREA_CLIENTS,
       .text = "Milliseconds for which a request on proxy-port waits for a primary.",
-      .more = "It then gets MASTERDOWN, and has not run." },
+      .more = "It then gets LOADING or MASTERDOWN, and has not run. Later requests for that "
+              "primary do not wait." },
     { .name = "primary-port", .kind = &config_int, CONFIG_FIELD(standalone.primary_port),
       .preset = "0", .max = 65535, .flags = CONFIG_OURS, .area = CONFIG_AREA_LISTEN,
       .text = "TCP port that leads to the primary on every node; 0 disables it.",

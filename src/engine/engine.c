@@ -29,6 +29,7 @@ struct engine *engine_create(const struct engine_options *options)
     engine->on_stream_error = options->on_stream_error;
     engine->on_unsupported = options->on_unsupported;
     engine->refuses_json = options->refuses_json;
+    engine->find_taker = options->find_taker;
     engine->keyspace = options->keyspace;
     engine->settings = options->settings;
     if (engine->settings.bulk_size_max == 0)

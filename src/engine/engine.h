@@ -73,6 +73,13 @@ enum member_proof {
 
 struct call;
 
+/* Whether an element would reach the client that waits for it. */
+enum taker {
+    TAKER_PRESENT,
+    TAKER_ASKED,  /* the host will soon know: those behind it keep their places */
+    TAKER_ABSENT, /* the element goes to the next one */
+};
+
 struct engine_options {
     struct keyspace *keyspace; /* borrowed */
     struct engine_settings settings;
@@ -91,10 +98,15 @@ struct engine_options {
     void (*on_unsupported)(const struct call *call, const char *type, const struct key *key);
     /* See call_may_create_json; may be NULL. */
     bool (*refuses_json)(const struct call *call);
+    /* Asked before a blocked session with `is_relayed` takes an element; may be NULL. After any
+     * answer but TAKER_PRESENT the host owes a call of engine_retry_waiters. */
+    enum taker (*find_taker)(void *host, const struct session *session);
 };
 
 struct engine *engine_create(const struct engine_options *options);
 void engine_destroy(struct engine *engine);
+/* Offers their keys again to all sessions that wait for some. */
+void engine_retry_waiters(struct engine *engine);
 /* Adds rows: `count` of them, names unique. The rows must outlive the engine. */
 void engine_register(struct engine *engine, const struct command *rows, size_t count);
 /* The same for commands that Redis replicates and clients do not get. Only a primary's stream and

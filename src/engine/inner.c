@@ -25,12 +25,17 @@ static const char *refused_on_hop(const struct engine *engine, const struct call
                                   const struct slot_keys *keys)
 {
     const struct command_entry *entry = call->entry;
+    bool is_pinned = keyspace_is_pinned(engine->keyspace, (uint32_t)engine->running->db);
     if (keys->slot >= 0) {
         bool is_declared = keys->slot == call->slot && !engine->running->intercept.has_slot;
-        return is_declared && !keys->is_crossing ? NULL : error_proxy_script_key;
+        if (is_declared && !keys->is_crossing) return NULL;
+        if (keys->has_channel) return error_proxy_script_channel;
+        return is_pinned ? error_proxy_script_database : error_proxy_script_key;
     }
+    if (entry->parent != NULL && entry->command->group == GROUP_PUBSUB) return error_proxy_pubsub;
     bool uses_keys = entry->flags & (CMD_READ | CMD_WRITE) && entry->acl & ACL_KEYSPACE;
-    return uses_keys && entry->key_shape == KEYS_ABSENT ? error_proxy_whole_database : NULL;
+    if (!uses_keys || entry->key_shape != KEYS_ABSENT) return NULL;
+    return is_pinned ? error_proxy_script_database : error_proxy_whole_database;
 }
 
 /* On entry call->slot is the slot of the declared keys; on return it is that of the call's keys. */

@@ -5,6 +5,8 @@
 
 #include "engine/refusal.h"
 
+struct tracking_mode;
+
 enum offer {
     OFFER_DECLINED,  /* the request takes its usual course */
     OFFER_UNCHECKED, /* the same, whatever the node's state. A text in `refusal` is its error */
@@ -22,6 +24,11 @@ struct interceptor {
     bool (*take_refusal)(struct engine *engine, struct session *session, const char *error);
     /* The client sends no more. */
     void (*end_input)(struct engine *engine, struct session *session);
+    /* CLIENT TRACKING ON has run. True: the interceptor sees to the reply. */
+    bool (*take_tracking)(struct call *call, const struct tracking_mode *mode);
+    /* Writes that these keys have changed here; NULL: all have. Without this function the session
+     * is not told, since this node's keys are not its client's. */
+    void (*invalidate)(struct output *into, const struct bytes *keys, size_t count);
     void (*destroy)(struct engine *engine, struct session *session);
 };
 

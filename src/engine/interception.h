@@ -2,6 +2,7 @@
 #ifndef EIR_ENGINE_INTERCEPTION_H
 #define EIR_ENGINE_INTERCEPTION_H
 
+#include "base/bytes.h"
 #include "base/units.h"
 
 struct interceptor;
@@ -23,6 +24,7 @@ struct interception {
     uint32_t forwarded_count; /* requests whose replies are not in the output yet */
     size_t reply_bytes;       /* of those replies, as far as they have come */
     bool is_blocked;          /* that request is a blocking command */
+    struct bytes keyspace;    /* for INFO: the lines of all shards; borrowed, for one request */
 
     /* ORIGIN_HOP, of the current request */
     bool has_slot; /* if it names no key, it runs only where `slot` is served */

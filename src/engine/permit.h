@@ -111,7 +111,7 @@ struct permit {
     bool needs_lease;                 /* to write; false: the classic guarantee, or not asked */
     bool reads_need_lease;            /* without it a successor may have written newer values */
     time_ms writes_until_ms;          /* the lease: monotonic; permit_has_lease */
-    uint64_t config_epoch;            /* changes whenever the process that has a slot does */
+    uint64_t owner_stamp;             /* changes whenever the process that has a slot does */
     uint8_t verdicts[SLOT_COUNT];     /* enum slot_verdict */
     const struct slot_route *routes;  /* borrowed; one a slot */
     const struct endpoint *endpoints; /* borrowed; replaced as a whole */

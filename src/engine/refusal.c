@@ -97,6 +97,7 @@ static void slot_of_request(struct engine *engine, uint32_t db, const struct com
 {
     bool is_pinned = keyspace_is_pinned(engine->keyspace, db) && !names_channels(entry->command);
     uint32_t count_before = keys->count;
+    keys->has_channel |= names_channels(entry->command);
     if (is_pinned && uses_whole_database(entry)) {
         slot_add(keys, pinned_slot(db));
     } else if (entry->key_shape != KEYS_ABSENT && keys_find(entry, argv, argc, &engine->places)) {

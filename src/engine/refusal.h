@@ -21,8 +21,9 @@ struct slot_keys {
     int32_t slot; /* -1: no keys */
     uint32_t count;
     bool is_crossing;
-    bool is_pinned; /* it uses a pinned database */
-    bool is_closed; /* it may write to one of the permit's closed databases */
+    bool is_pinned;   /* it uses a pinned database */
+    bool has_channel; /* it names a shard channel, which no pinned database brings into its slot */
+    bool is_closed;   /* it may write to one of the permit's closed databases */
 };
 /* The database that is selected after this request, if `db` was before it. */
 uint32_t database_after(const struct keyspace *keyspace, uint32_t db,

@@ -6,6 +6,7 @@
  * the data agree. */
 #include "node/node.h"
 
+#include "base/digest.h"
 #include "base/memory.h"
 #include "commands/commands.h"
 #include "node/aof/aof.h"
@@ -27,6 +28,7 @@
 #include "node/bus/peer_stats.h"
 #include "node/bus/pending_orders.h"
 #include "node/bus/position.h"
+#include "node/bus/proxy_reports.h"
 #include "node/bus/set_aside.h"
 #include "node/bus/slot_stats.h"
 #include "node/bus/voters.h"
@@ -150,6 +152,7 @@ static const struct service *const services[] = {
     &voters_service,
     &health_watch_service,
     &peer_stats_service,
+    &proxy_reports_service,
     &secret_service,
     &admission_service,
     &member_keys_service,
@@ -216,6 +219,7 @@ static void create_engine(struct node *node)
         .on_stream_error = stream_errors_note,
         .on_unsupported = stream_errors_note_unsupported,
         .refuses_json = json_is_refused,
+        .find_taker = relay_find_taker,
     };
     options_engine(node, &options.settings);
     node->engine = engine_create(&options);
@@ -252,6 +256,7 @@ static struct node *create_unopened(const struct node_options *options, struct n
     node->started = clock;
     prng_init(&node->prng, options->seed);
     prng_hex(&node->prng, node->run_id, sizeof(node->run_id));
+    node->run_stamp = crc64(0, bytes_of(node->run_id, sizeof(node->run_id))) | UINT64_C(1) << 63;
     node_links_init(node);
     turns_init(node);
     commit_create(node);

@@ -145,7 +145,9 @@ void secure_begin(struct server *server, struct connection *connection,
  * Otherwise slow nodes would abandon every handshake, and the retries would slow them further. */
 bool secure_delays_connected(const struct connection *connection)
 {
-    return connection->secure != NULL && connection->is_ours && connection->kind != CONNECTION_BUS;
+    /* These two tell a busy process from a lost host by the TCP connection. */
+    bool is_told_at_once = connection->kind == CONNECTION_BUS || connection->kind == CONNECTION_HOP;
+    return connection->secure != NULL && connection->is_ours && !is_told_at_once;
 }
 
 bool secure_is_in_handshake(const struct connection *connection)

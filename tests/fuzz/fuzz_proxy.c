@@ -149,9 +149,21 @@ static const char *const requests[] = {
 /* For the values from 216 on, which would repeat `requests` a fifth time. Only the second node has
  * proxy-announce, so transactions and scripts cross between a node with it and one without. */
 static const char *const cluster_requests[] = {
-    "CLUSTER SLOTS", "CLUSTER SHARDS",    "CLUSTER NODES",
-    "CLUSTER INFO",  "CLUSTER MYID",      "CLUSTER RESET",
-    "ASKING",        "CLUSTER KEYSLOT a", "EVAL \"return redis.call('cluster', 'shards')\" 1 a",
+    "CLUSTER SLOTS",
+    "CLUSTER SHARDS",
+    "CLUSTER NODES",
+    "CLUSTER INFO",
+    "CLUSTER MYID",
+    "CLUSTER RESET",
+    "ASKING",
+    "CLUSTER KEYSLOT a",
+    "EVAL \"return redis.call('cluster', 'shards')\" 1 a",
+    "CLIENT TRACKING ON",
+    "CLIENT TRACKING ON BCAST",
+    "CLIENT TRACKING ON OPTIN",
+    "CLIENT TRACKING OFF",
+    "CLIENT CACHING YES",
+    "INFO",
 };
 
 #define BULK(size, text) "$" #size "\r\n" text "\r\n"
@@ -191,7 +203,8 @@ static void check_node(const struct node *node)
 {
     struct proxy_view view = proxy_look(node);
     ensure(view.waiting_count <= view.client_count);
-    ensure(view.hop_count <= 2 * (view.client_count + 1));
+    ensure(view.hop_count - view.parked_count - view.probe_count <= 2 * (view.client_count + 1));
+    ensure(view.probe_count <= 1);
 }
 
 static void start_world(void)

@@ -21,6 +21,7 @@ fuzz_harnesses = [
   ['functions', [commands_dep, script_dep]],
   ['group', cluster_dep],
   ['health_report', cluster_dep],
+  ['proxy_report', cluster_dep],
   ['http', os_dep],
   ['local_input', local_input_dep],
   ['member_keys', node_dep, '5000'],

@@ -15,6 +15,7 @@ OPTIONS = {"cluster_databases": 2, "proxy_split_databases": SPLIT,
            "cluster_pinned_databases": "2-15"}
 # Instead, for clients that select no database. Database 0 is then in slot 0.
 ONLY_PINNED = {"proxy_split_databases": "", "cluster_pinned_databases": 0}
+CLOSED = object()
 
 
 def pinned_slot(database: int) -> int:
@@ -31,6 +32,15 @@ def connect(node: Server, database: int = 0, **options: Any) -> Client:
     if database:
         client.call("SELECT", database)
     return client
+
+
+def ask_anew(node: Server, *words: Any, database: int = 0) -> Any:
+    """The reply on a new connection, or CLOSED."""
+    try:
+        with connect(node, database) as client:
+            return client.ask(*words)
+    except ConnectionError:
+        return CLOSED
 
 
 def counter(node: Server, name: str) -> int:

@@ -232,6 +232,7 @@ enum cluster_event_type {
     CLUSTER_METADATA_SAVED, /* the oldest CLUSTER_SAVE_METADATA has ended: has_failed */
     CLUSTER_KEYS_CHECKED,   /* has_keys: in one of those slots, or a script is half done */
     CLUSTER_LOAD_MEASURED,  /* load */
+    CLUSTER_PING_WANTED,    /* peer: the node needs to know whether it still answers */
 };
 
 struct cluster_event {
@@ -250,6 +251,7 @@ struct cluster_event {
     size_t address_count;
     const struct cluster_facts *facts;
     const struct cluster_load *load; /* borrowed */
+    const struct node_id *peer;      /* borrowed */
     time_ms gap_ms;
     bool has_failed;
     bool has_keys;

@@ -1,6 +1,8 @@
 /* CLIENT TRACKING, CACHING, TRACKINGINFO and GETREDIR: how a client asks to be told. */
+#include "base/error_text.h"
 #include "base/memory.h"
 #include "engine/builtin/client.h"
+#include "engine/intercept.h"
 #include "engine/internal.h"
 #include "engine/pubsub/tracking.h"
 #include <stdlib.h>
@@ -21,6 +23,11 @@ static bool take_redirect(struct call *call, uint32_t at, struct options *option
         return false;
     }
     if (!call_integer(call, at, &id)) return false;
+    /* The other connection may have reached another node, and have any id, even this one's. */
+    if (call_origin(call) == ORIGIN_PROXY_PORT) {
+        reply_error(call, error_proxy_redirect);
+        return false;
+    }
     if (engine_session_find(call->engine, (uint64_t)id) == NULL) {
         reply_error(call, "ERR The client ID you want redirect to does not exist");
         return false;
@@ -152,8 +159,10 @@ void client_tracking(struct call *call)
             tracking_stop(call->engine, call->session);
             reply_ok(call);
         } else if (mode_is_possible(call, &options.mode)) {
+            const struct interceptor *by = call->session->intercept.by;
             tracking_start(call->engine, call->session, &options.mode);
-            reply_ok(call);
+            if (by == NULL || by->take_tracking == NULL || !by->take_tracking(call, &options.mode))
+                reply_ok(call);
         }
     }
     memory_free(options.prefixes);

@@ -53,7 +53,7 @@ static struct channel *channel_need(struct pubsub *pubsub, enum pubsub_kind kind
     struct channel *channel = pubsub_channel_find(pubsub, kind, name);
     if (channel != NULL) return channel;
     channel = memory_alloc(sizeof(*channel) + name.size);
-    *channel = (struct channel){ .name_size = name.size };
+    *channel = (struct channel){ .kind = kind, .name_size = name.size };
     if (name.size > 0) memcpy(channel->name, name.data, name.size);
     list_init(&channel->subscribers);
     list_append(&pubsub->spaces[kind].order, &channel->order);
@@ -102,6 +102,21 @@ static bool is_feed(const struct session *session)
     return session->intercept.origin == ORIGIN_FEED;
 }
 
+static void count_proxied(struct pubsub *pubsub, const struct session *session,
+                          struct channel *channel, int change)
+{
+    if (session->intercept.origin != ORIGIN_PROXY_PORT) return;
+    channel->proxied_count += (size_t)change;
+    if (pubsub->on_proxied_count != NULL) pubsub->on_proxied_count(pubsub->host, channel);
+}
+
+void pubsub_watch_proxied(struct engine *engine,
+                          void (*on_count)(void *host, const struct channel *channel))
+{
+    engine->pubsub.on_proxied_count = on_count;
+    engine->pubsub.host = engine->host;
+}
+
 const struct pubsub *engine_pubsub(const struct engine *engine)
 {
     return &engine->pubsub;
@@ -113,11 +128,12 @@ uint32_t *pubsub_count_of(struct session *session, enum pubsub_kind kind)
     return kind == PUBSUB_PATTERN ? &session->pattern_count : &session->shard_channel_count;
 }
 
-void pubsub_subscribe(struct engine *engine, struct session *session, enum pubsub_kind kind,
-                      struct bytes name)
+struct subscription *pubsub_subscribe(struct engine *engine, struct session *session,
+                                      enum pubsub_kind kind, struct bytes name)
 {
     struct pubsub *pubsub = &engine->pubsub;
-    if (pubsub_find(pubsub, kind, session, name) != NULL) return;
+    struct subscription *found = pubsub_find(pubsub, kind, session, name);
+    if (found != NULL) return found;
     if (session->subscriptions == NULL) {
         session->subscriptions = memory_alloc(sizeof(*session->subscriptions));
         for (size_t i = 0; i < PUBSUB_KIND_COUNT; i++) list_init(&session->subscriptions->lists[i]);
@@ -127,20 +143,23 @@ void pubsub_subscribe(struct engine *engine, struct session *session, enum pubsu
     size_t key_size = sizeof(session->id) + name.size;
     struct subscription *subscription = memory_alloc(sizeof(*subscription) + key_size);
     session->held_bytes += sizeof(*subscription) + key_size;
-    *subscription =
-        (struct subscription){ .session = session, .channel = channel, .key_size = key_size };
+    *subscription = (struct subscription){
+        .session = session, .channel = channel, .client_count = 1, .key_size = key_size
+    };
     memcpy(subscription->key, &session->id, sizeof(session->id));
     if (name.size > 0) memcpy(subscription->key + sizeof(session->id), name.data, name.size);
     list_append(&channel->subscribers, &subscription->in_channel);
     list_append(&session->subscriptions->lists[kind], &subscription->in_session);
     channel->subscriber_count++;
     channel->feed_count += is_feed(session);
+    count_proxied(pubsub, session, channel, 1);
     pubsub->fed_count += is_feed(session);
     (*pubsub_count_of(session, kind))++;
     uint64_t hash =
         hash_bytes(&pubsub->subscription_rules.hash_key, subscription_key_of(subscription));
     table_insert(&pubsub->spaces[kind].subscriptions, &pubsub->subscription_rules, hash,
                  subscription);
+    return subscription;
 }
 
 void pubsub_unsubscribe(struct pubsub *pubsub, enum pubsub_kind kind,
@@ -161,6 +180,7 @@ void pubsub_unsubscribe(struct pubsub *pubsub, enum pubsub_kind kind,
     ensure(*pubsub_count_of(session, kind) > 0);
     (*pubsub_count_of(session, kind))--;
     channel->feed_count -= is_feed(session);
+    count_proxied(pubsub, session, channel, -1);
     pubsub->fed_count -= is_feed(session);
     if (--channel->subscriber_count == 0) channel_drop(pubsub, kind, channel);
     if (!session_is_subscriber(session)) pubsub->client_count--;
@@ -244,7 +264,7 @@ static size_t deliver(struct engine *engine, enum pubsub_kind kind, const struct
         resp_bulk_text(writer, words[kind]);
         if (kind == PUBSUB_PATTERN) resp_bulk(writer, channel_name(channel));
         write_message(writer, message);
-        count++;
+        count += subscription->client_count;
     }
     return count;
 }
@@ -311,15 +331,22 @@ void pubsub_deliver_fed(struct engine *engine, enum pubsub_kind kind, struct byt
     message_fini(&message);
 }
 
-void pubsub_carry(struct pubsub *pubsub, bool is_sharded, struct bytes channel,
+void pubsub_carry(struct engine *engine, bool is_sharded, struct bytes channel,
                   struct bytes payload)
 {
+    struct pubsub *pubsub = &engine->pubsub;
     if (pubsub->publication_count == pubsub->publication_capacity) {
         pubsub->publication_capacity = MAX(16, pubsub->publication_capacity * 2);
         pubsub->publications = memory_realloc(
             pubsub->publications, pubsub->publication_capacity * sizeof(*pubsub->publications));
     }
-    pubsub->publications[pubsub->publication_count++] =
+    /* Another client's message goes before those that a script holds back between its slices. */
+    bool is_of_script = engine->runner.coroutine.state == COROUTINE_RUNNING;
+    size_t later_count = is_of_script ? 0 : pubsub->publications_held;
+    struct publication_record *at = &pubsub->publications[pubsub->publication_count - later_count];
+    memmove(at + 1, at, later_count * sizeof(*at));
+    pubsub->publication_count++;
+    *at =
         (struct publication_record){ .is_sharded = is_sharded,
                                      .offset = pubsub->publication_bytes.size,
                                      .channel_size = channel.size,

@@ -151,7 +151,7 @@ static void publish_as(struct call *call, bool is_sharded)
     unsigned audience = AUDIENCE_DIRECT | (is_sharded ? AUDIENCE_FEEDS : AUDIENCE_PROXY_PORT);
     size_t count = pubsub_publish(call->engine, is_sharded, audience, channel, payload);
     if (call->engine->permit.is_cluster)
-        pubsub_carry(&call->engine->pubsub, is_sharded, channel, payload);
+        pubsub_carry(call->engine, is_sharded, channel, payload);
     else
         call_changed(call);
     reply_integer(call, (int64_t)count);

@@ -8,6 +8,8 @@
 
 enum pubsub_kind { PUBSUB_CHANNEL, PUBSUB_PATTERN, PUBSUB_SHARD, PUBSUB_KIND_COUNT };
 
+struct channel;
+
 struct pubsub_space {
     struct table *channels;      /* struct channel by name; owned with its entries */
     struct table *subscriptions; /* struct subscription by session and name; the same */
@@ -28,6 +30,8 @@ struct pubsub {
     struct table_rules subscription_rules;
     size_t client_count; /* sessions with at least one subscription */
     size_t fed_count;    /* subscriptions of sessions with ORIGIN_FEED */
+    void (*on_proxied_count)(void *host, const struct channel *channel);
+    void *host;
     /* What the bus must carry. */
     struct publication_record *publications; /* owned */
     size_t publication_count;
@@ -43,6 +47,8 @@ struct channel {
     struct list_link order;
     size_t subscriber_count;
     size_t feed_count; /* of those, the sessions with ORIGIN_FEED */
+    size_t proxied_count; /* and those with ORIGIN_PROXY_PORT */
+    enum pubsub_kind kind;
     size_t name_size;
     char name[];
 };
@@ -52,6 +58,7 @@ struct subscription {
     struct list_link in_session;
     struct session *session; /* borrowed */
     struct channel *channel; /* borrowed */
+    size_t client_count;     /* that a message reaches by it: 1, unless it is a feed's */
     size_t key_size;
     char key[]; /* the session's id, 8 bytes, and the name */
 };
@@ -75,8 +82,11 @@ struct subscription *pubsub_find(const struct pubsub *pubsub, enum pubsub_kind k
 /* How many of a kind the session has. */
 uint32_t *pubsub_count_of(struct session *session, enum pubsub_kind kind);
 /* Once only. */
-void pubsub_subscribe(struct engine *engine, struct session *session, enum pubsub_kind kind,
-                      struct bytes name);
+struct subscription *pubsub_subscribe(struct engine *engine, struct session *session,
+                                      enum pubsub_kind kind, struct bytes name);
+/* Has the host told of each change of a channel's `proxied_count`; NULL: no longer. */
+void pubsub_watch_proxied(struct engine *engine,
+                          void (*on_count)(void *host, const struct channel *channel));
 void pubsub_unsubscribe(struct pubsub *pubsub, enum pubsub_kind kind,
                         struct subscription *subscription);
 /* The same by name, if the session has that subscription. */
@@ -103,7 +113,7 @@ void pubsub_deliver_fed(struct engine *engine, enum pubsub_kind kind, struct byt
 const struct pubsub *engine_pubsub(const struct engine *engine);
 
 /* The bus must carry this. */
-void pubsub_carry(struct pubsub *pubsub, bool is_sharded, struct bytes channel,
+void pubsub_carry(struct engine *engine, bool is_sharded, struct bytes channel,
                   struct bytes payload);
 
 #endif

@@ -70,6 +70,9 @@ void tracking_flush(struct engine *engine);
 void tracking_settle(struct engine *engine);
 
 /* tracking_send.c: tells one client, or whom it redirects to, of these keys; NULL: of all. */
+void tracking_push(struct engine *engine, struct session *session, const struct bytes *keys,
+                   size_t count);
+/* The same for changes of this node's keys, which an interceptor passes on in its own way. */
 void tracking_send(struct engine *engine, struct session *session, const struct bytes *keys,
                    size_t count);
 

@@ -1,4 +1,5 @@
 /* How a client is told that its copies are stale: a push, or a message to whom it redirects. */
+#include "engine/intercept.h"
 #include "engine/internal.h"
 #include "engine/pubsub/tracking.h"
 
@@ -14,7 +15,7 @@ static void tell_broken(struct engine *engine, struct session *session)
     resp_integer(writer, (int64_t)session->tracking->redirect);
 }
 
-void tracking_send(struct engine *engine, struct session *session, const struct bytes *keys,
+void tracking_push(struct engine *engine, struct session *session, const struct bytes *keys,
                    size_t count)
 {
     struct session *target = session;
@@ -40,4 +41,14 @@ void tracking_send(struct engine *engine, struct session *session, const struct 
     }
     resp_array(writer, count);
     for (size_t i = 0; i < count; i++) resp_bulk(writer, keys[i]);
+}
+
+void tracking_send(struct engine *engine, struct session *session, const struct bytes *keys,
+                   size_t count)
+{
+    const struct interceptor *by = session->intercept.by;
+    if (session->intercept.origin == ORIGIN_DIRECT)
+        tracking_push(engine, session, keys, count);
+    else if (by != NULL && by->invalidate != NULL)
+        by->invalidate(session_push_writer(engine, session)->output, keys, count);
 }

@@ -102,13 +102,29 @@ static bool may_be_served(struct engine *engine, const struct awaited_key *key,
     return entry != NULL && entry_type(entry) == waiter->type;
 }
 
+/* A reader takes nothing away, so nothing is lost if its client is gone. */
+static enum taker find_taker(struct engine *engine, const struct waiter *waiter)
+{
+    if (!waiter->session->is_relayed || !(waiter->entry->flags & CMD_WRITE)) return TAKER_PRESENT;
+    if (engine->find_taker == NULL) return TAKER_PRESENT;
+    return engine->find_taker(engine->host, waiter->session);
+}
+
+void engine_retry_waiters(struct engine *engine)
+{
+    engine->waiting.retry_ms = 0;
+    waiting_all_ready(&engine->waiting);
+}
+
 /* False: somebody may not run now. */
 static bool serve_key(struct engine *engine, struct awaited_key *key)
 {
     LIST_EACH(&key->waits, struct key_wait, wait, link)
     {
         if (!may_be_served(engine, key, wait->waiter)) continue;
-        if (!serve(engine, wait->waiter)) return false;
+        enum taker taker = find_taker(engine, wait->waiter);
+        if (taker == TAKER_ASKED) break;
+        if (taker == TAKER_PRESENT && !serve(engine, wait->waiter)) return false;
     }
     return true;
 }

@@ -22,6 +22,7 @@
 #include "node/bus/nodes_conf.h"
 #include "node/bus/peer_stats.h"
 #include "node/bus/pending_orders.h"
+#include "node/bus/proxy_reports.h"
 #include "node/core/commit.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"
@@ -88,6 +89,7 @@ static void bus_send(struct node *node, const struct cluster_effect *effect)
     else
         wire_encode(effect->message, &bytes);
     if (is_publication(effect->message)) node->bus->pubsub_bytes_out += bytes.size;
+    link->publication_count += effect->message->type == MESSAGE_PUBLISH;
     if (admission_lets_out(node, link, effect->message))
         output_append(&link->output, buffer_bytes(&bytes));
     else
@@ -507,8 +509,12 @@ static bool bus_message(struct node *node, connection_number number,
     event.remote_ip = link->names.remote_ip;
     event.local_ip = link->names.local_ip;
     bus_step(node, &event);
+    link = node_link_find(node, number);
+    if (link != NULL && !(link->bus_link & 1))
+        link->publication_count += message->type == MESSAGE_PUBLISH;
+    if (link != NULL && !message->is_light) proxy_reports_on_header(node, link);
     message_destroy(message);
-    return node_link_find(node, number) != NULL;
+    return link != NULL;
 }
 
 /* Only members of the cluster may send something large. */
@@ -527,6 +533,7 @@ static bool bus_deliver_received(struct node *node, struct link *link, struct by
     if (message != NULL) return bus_message(node, link->number, message);
     peer_stats_receive(node, link, bytes);
     health_watch_receive(node, link, bytes);
+    proxy_reports_receive(node, link, bytes);
     return true;
 }
 
@@ -691,6 +698,14 @@ static void bus_timer(struct node *node)
     bus_step(node, &event);
 }
 
+void bus_ping(struct node *node, const struct node_id *id)
+{
+    bus_tell_facts(node);
+    struct cluster_event event = bus_event(node, CLUSTER_PING_WANTED);
+    event.peer = id;
+    bus_step(node, &event);
+}
+
 void bus_resume_role(struct node *node)
 {
     ptrdiff_t index = cluster_peer_primary(node->cluster, 0);
@@ -713,6 +728,7 @@ void bus_order(struct node *node, const struct cluster_order *order, struct clus
 static void bus_publish(struct node *node, const struct publication *message)
 {
     if (node->cluster == NULL) return;
+    if (!message->is_sharded) proxy_reports_count_publication(node);
     struct cluster_effects effects;
     cluster_effects_init(&effects);
     cluster_publish(node->cluster, message->is_sharded, message->channel, message->payload,
@@ -805,6 +821,9 @@ static enum err bus_create(struct node *node, char *why)
     if (!err) cluster_load_metadata(node->cluster, buffer_bytes(&text));
     buffer_fini(&text);
     if (err) return err;
+    struct cluster_status status;
+    cluster_status(node->cluster, &status);
+    node->epoch_at_start = status.config_epoch;
     node->bus->has_password = options.has_password;
     bus_learn_id(node);
     node_emit(node, EVENT_STARTED, .node = { .id = node->node_id },
@@ -856,6 +875,7 @@ static time_ms bus_deadline(const struct node *node)
 static void bus_released(struct node *node, struct link *link)
 {
     if (link->bus_link != 0) number_map_remove(&node->bus->bus_links, link->bus_link);
+    proxy_reports_on_released(node, link);
     secret_forget(link);
     admission_forget(link);
 }

@@ -198,6 +198,7 @@ static void clients_received(struct node *node, struct link *link, struct bytes 
         primary_heard(node->primary, link->follower, node->clock.now_ms);
     else
         node->client_heard_ms = node->clock.now_ms;
+    link->received_ms = node->clock.now_ms;
     struct clients *clients = &node->clients;
     if (clients->batch_count == clients->batch_capacity) {
         clients->batch_capacity = clients->batch_capacity ? clients->batch_capacity * 2 : 64;

@@ -64,9 +64,14 @@ struct link {
     bool is_admitted;           /* BUS: see auth/admission.h */
     bool has_unrecorded_key;    /* BUS: a node that is not known yet has proved one on it */
     bool takes_health;          /* BUS: this node sends its health reports on it */
+    bool is_of_member;          /* BUS: see bus/proxy_reports.c, as for the next two */
+    uint64_t publication_count; /* BUS: of PUBLISH messages that were put on it, or have come */
+    uint64_t report_digest;     /* BUS: of the last report that was sent on it; 0: none was */
     struct link_secret *secret; /* BUS: owned; NULL until authentication needs it */
     uint64_t repl_link;         /* PRIMARY: the replica core's number */
     struct relayed *relayed;    /* RELAYED, which owns it, and RELAY */
+    struct relayed *watched;    /* CLIENT that another member relays or forwards; else NULL */
+    time_ms received_ms;        /* CLIENT: when its last bytes came */
     struct proxy_hop *hop;      /* HOP */
     uint32_t next_free;         /* while free */
 
@@ -108,7 +113,7 @@ struct traffic {
     uint64_t relay_to_clients;
     uint64_t proxy_requests; /* that were forwarded */
     uint64_t proxy_retries;  /* parts of them that came back without having run */
-    uint64_t proxy_timeouts; /* requests that got MASTERDOWN */
+    uint64_t proxy_timeouts; /* requests that got MASTERDOWN or LOADING */
     uint64_t proxy_hops_opened;
     uint64_t proxy_hop_failures;  /* attempts to open one */
     uint64_t proxy_clients_lost;  /* closed, because the outcome of a write was unknown */

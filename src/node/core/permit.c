@@ -171,7 +171,9 @@ void permit_refresh_cluster(struct node *node)
     struct cluster_status status;
     cluster_status(node->cluster, &status);
     permit->is_cluster_down = !status.is_ok;
-    permit->config_epoch = status.config_epoch;
+    /* In classic mode a restart keeps the config epoch, which the earlier process has used too. */
+    bool is_inherited = status.config_epoch == node->epoch_at_start;
+    permit->owner_stamp = is_inherited ? node->run_stamp : status.config_epoch;
     /* A shard has got its first slot, or lost its last: other promises count from now on. */
     if (status.size != node->lease.voters && permit_has_lease(permit, node->clock.now_ms))
         permit_await_lease(node);

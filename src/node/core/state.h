@@ -37,6 +37,8 @@ struct node {
     struct config *config;        /* owned */
     struct prng prng;
     char run_id[40];
+    uint64_t run_stamp;             /* a digest of that; never 0 */
+    uint64_t epoch_at_start;        /* the config epoch that nodes.conf had */
     char node_id[NODE_ID_SIZE + 1]; /* in the cluster; empty without one */
     struct node_clock started;
     size_t memory_at_start;
@@ -84,7 +86,8 @@ struct node {
     struct load_report *load_report;
     struct migrations *migrations;
     struct long_script *long_script;
-    struct peer_table *peer_table; /* bus/peer_stats.c */
+    struct peer_table *peer_table;       /* bus/peer_stats.c */
+    struct proxy_reports *proxy_reports; /* bus/proxy_reports.c */
     struct proxy *proxy;
     struct relay *relay;
     struct secret *secret;

@@ -5,19 +5,29 @@
  * has ended that tenure, the write may be lost and no replica counts. */
 #include "node/proxy/internal.h"
 
-static struct shard_tenure *written_of(const struct proxy_client *client, size_t *count)
+#include "cluster/view.h"
+#include "node/bus/proxy_reports.h"
+
+/* A client's writes in one shard. */
+struct written_shard {
+    struct shard_tenure tenure;    /* of the first; version 0: its loss has been reported */
+    int32_t first_slot, last_slot; /* all are between these */
+    bool is_judged;                /* a WAIT has been answered since that tenure ended */
+};
+
+static struct written_shard *written_of(const struct proxy_client *client, size_t *count)
 {
-    *count = client->written.size / sizeof(struct shard_tenure);
+    *count = client->written.size / sizeof(struct written_shard);
     return (void *)client->written.data;
 }
 
-static struct shard_tenure *find_written(const struct proxy_client *client,
-                                         const struct node_id *shard)
+static struct written_shard *find_written(const struct proxy_client *client,
+                                          const struct node_id *shard)
 {
     size_t count;
-    struct shard_tenure *written = written_of(client, &count);
+    struct written_shard *written = written_of(client, &count);
     for (size_t i = 0; i < count; i++)
-        if (node_id_equal(&written[i].shard, shard)) return &written[i];
+        if (node_id_equal(&written[i].tenure.shard, shard)) return &written[i];
     return NULL;
 }
 
@@ -26,24 +36,54 @@ static struct shard_tenure *find_written(const struct proxy_client *client,
 static void forget_reported(struct proxy_client *client)
 {
     size_t count;
-    struct shard_tenure *written = written_of(client, &count);
-    for (size_t i = 0; i < count; i++)
-        if (written[i].is_judged) written[i] = (struct shard_tenure){ .shard = written[i].shard };
+    struct written_shard *written = written_of(client, &count);
+    for (size_t i = 0; i < count; i++) {
+        if (written[i].is_judged) written[i].tenure.version = 0;
+        written[i].is_judged = false;
+    }
     if (client->wait_outcome == WAIT_CONFIRMED) buffer_clear(&client->written);
     client->wait_outcome = WAIT_NOT_ASKED;
 }
 
-void fanout_note_write(struct node *node, struct proxy_hop *hop)
+void fanout_note_write(struct node *node, struct proxy_hop *hop, const struct part *part)
 {
     struct proxy_client *client = hop->client;
+    bool is_anywhere = part->request->reach != REACH_SLOTS;
+    int32_t first = is_anywhere ? 0 : part->slot, last = is_anywhere ? SLOT_COUNT - 1 : part->slot;
+    if (hop->is_write_noted && first >= hop->first_noted && last <= hop->last_noted) return;
     if (client->wait_outcome != WAIT_NOT_ASKED) forget_reported(client);
     if (client->written.size == 0) client->written_moves = node->proxy->move_count;
-    struct shard_tenure *known = find_written(client, &hop->tenure.shard);
-    if (known == NULL)
-        buffer_append(&client->written, bytes_of(&hop->tenure, sizeof(hop->tenure)));
-    else if (known->version == 0)
-        known->version = hop->tenure.version;
+    if (find_written(client, &hop->tenure.shard) == NULL) {
+        struct written_shard added = { hop->tenure, first, last, false };
+        buffer_append(&client->written, bytes_of(&added, sizeof(added)));
+    }
+    struct written_shard *known = find_written(client, &hop->tenure.shard);
+    if (known->tenure.version == 0) known->tenure.version = hop->tenure.version;
+    hop->first_noted = known->first_slot = MIN(known->first_slot, first);
+    hop->last_noted = known->last_slot = MAX(known->last_slot, last);
     hop->is_write_noted = true;
+}
+
+/* A primary knows only of the failover that has promoted it, and a rolling restart makes two. */
+void fanout_follow_failovers(struct node *node)
+{
+    const struct proxy *proxy = node->proxy;
+    for (size_t i = 0; i < proxy->peer_count; i++) {
+        struct proxy_peer *peer = proxy->peers[i];
+        if (peer->slot_count == 0 || peer->planned_version == peer->tenure.version) continue;
+        ptrdiff_t index = cluster_peer_find(node->cluster, &peer->id);
+        if (index < 0) continue;
+        struct planned_failover failover = proxy_reports_failover(node, (size_t)index);
+        if (failover.from == 0 || failover.to != peer->tenure.version) continue;
+        peer->planned_version = failover.to;
+        LIST_EACH(&proxy->clients, struct proxy_client, client, in_proxy)
+        {
+            struct written_shard *written = find_written(client, &peer->tenure.shard);
+            if (written == NULL || written->tenure.version != failover.from) continue;
+            written->tenure.version = failover.to;
+            written->is_judged = false;
+        }
+    }
 }
 
 /* The reply is the count of replicas, or for WAITAOF an array of the local count and that. */
@@ -78,8 +118,9 @@ void fanout_note_wait(const struct proxy *proxy, struct proxy_client *client,
         is_confirmed &= reaches_goal(client, reply);
     }
     size_t count;
-    struct shard_tenure *written = written_of(client, &count);
-    for (size_t i = 0; i < count; i++) written[i].is_judged = !is_current(proxy, &written[i]);
+    struct written_shard *written = written_of(client, &count);
+    for (size_t i = 0; i < count; i++)
+        written[i].is_judged = !is_current(proxy, &written[i].tenure);
     client->wait_outcome = is_confirmed ? WAIT_CONFIRMED : WAIT_FELL_SHORT;
     LIST_EACH(&client->hops, struct proxy_hop, hop, in_client) hop->is_write_noted = false;
 }
@@ -106,27 +147,58 @@ static bool was_passed_on(const struct proxy *proxy, const struct shard_tenure *
 static bool has_lost_shard(const struct proxy *proxy, const struct proxy_client *client)
 {
     size_t count;
-    const struct shard_tenure *written = written_of(client, &count);
+    const struct written_shard *written = written_of(client, &count);
     for (size_t i = 0; i < count; i++)
-        if (written[i].version != 0 && !has_slots(proxy, &written[i].shard) &&
-            !was_passed_on(proxy, &written[i]))
+        if (written[i].tenure.version != 0 && !has_slots(proxy, &written[i].tenure.shard) &&
+            !was_passed_on(proxy, &written[i].tenure))
             return true;
     return false;
 }
 
 /* ---- the parts ----------------------------------------------------------------------------- */
 
-static void add_written(struct proxy *proxy, const struct proxy_client *client, size_t size)
+static void ask_owners(struct proxy *proxy, int32_t first_slot, int32_t last_slot)
 {
-    bool may_be_anywhere = client->written.size == 0 || client->written_moves != proxy->move_count;
+    for (int32_t slot = first_slot; slot <= last_slot; slot++)
+        if (proxy->owners[slot] >= 0) proxy->peers[proxy->owners[slot]]->is_asked = true;
+}
+
+/* After a slot move the writes are with the present owners of their slots. A shard that has given
+ * all of those away is asked only if it may have lost them before. */
+static void choose_written(struct node *node, const struct proxy_client *client)
+{
+    struct proxy *proxy = node->proxy;
+    uint32_t db = (uint32_t)client->session->db;
+    size_t count;
+    const struct written_shard *all = written_of(client, &count);
+    bool has_moved = client->written_moves != proxy->move_count;
+    bool is_pinned = keyspace_is_pinned(node->keyspace, db);
+    for (size_t i = 0; i < proxy->peer_count; i++) {
+        struct proxy_peer *peer = proxy->peers[i];
+        const struct written_shard *written = find_written(client, &peer->tenure.shard);
+        bool is_sure =
+            written != NULL && peer->why_not == NULL &&
+            (written->tenure.version == 0 || written->tenure.version == peer->tenure.version);
+        peer->is_asked = count == 0 ? !is_pinned : written != NULL && !(has_moved && is_sure);
+    }
+    if (count == 0 && is_pinned)
+        ask_owners(proxy, (int32_t)pinned_slot(db), (int32_t)pinned_slot(db));
+    for (size_t i = 0; has_moved && i < count; i++)
+        ask_owners(proxy, all[i].first_slot, all[i].last_slot);
+}
+
+static void add_written(struct node *node, const struct proxy_client *client, size_t size)
+{
+    struct proxy *proxy = node->proxy;
+    choose_written(node, client);
     for (size_t i = 0; i < proxy->peer_count; i++) {
         const struct proxy_peer *peer = proxy->peers[i];
-        const struct shard_tenure *written = find_written(client, &peer->tenure.shard);
-        if (peer->slot_count == 0 || (written == NULL && !may_be_anywhere)) continue;
-        draft_add_part(&proxy->draft,
-                       (struct draft_part){ .size = size,
-                                            .slot = (int32_t)peer->first_slot,
-                                            .detail = written != NULL ? written->version : 0 });
+        if (peer->slot_count == 0 || !peer->is_asked) continue;
+        const struct written_shard *written = find_written(client, &peer->tenure.shard);
+        uint64_t tenure = written != NULL ? written->tenure.version : 0;
+        draft_add_part(&proxy->draft, (struct draft_part){ .size = size,
+                                                           .slot = (int32_t)peer->first_slot,
+                                                           .detail = tenure });
     }
 }
 
@@ -149,12 +221,15 @@ static void add_primaries(struct proxy *proxy, size_t size)
     }
 }
 
-static void add_member(struct proxy *proxy, size_t index, size_t offset, size_t size)
+static void add_members(struct proxy *proxy, enum reach reach, size_t size)
 {
-    draft_add_part(&proxy->draft, (struct draft_part){ .offset = offset,
-                                                       .size = size,
-                                                       .slot = PART_NO_SLOT,
-                                                       .detail = proxy->peers[index]->number });
+    for (size_t i = 0; i < proxy->peer_count; i++) {
+        const struct proxy_peer *peer = proxy->peers[i];
+        if (reach == REACH_MEMBERS || peer->slot_count > 0)
+            draft_add_part(
+                &proxy->draft,
+                (struct draft_part){ .size = size, .slot = PART_NO_SLOT, .detail = peer->number });
+    }
 }
 
 struct proxy_request *fanout_create(struct node *node, struct proxy_client *client,
@@ -162,15 +237,15 @@ struct proxy_request *fanout_create(struct node *node, struct proxy_client *clie
 {
     struct proxy *proxy = node->proxy;
     struct draft *draft = &proxy->draft;
-    size_t size = draft->text.size - draft->own_size;
+    size_t size = draft->text.size;
     ensure(reach != REACH_SLOTS);
-    if (draft->own_size > 0) add_member(proxy, 0, size, draft->own_size);
     if (reach == REACH_PRIMARIES) add_primaries(proxy, size);
-    if (reach == REACH_WRITTEN) add_written(proxy, client, size);
-    for (size_t i = 0; reach == REACH_MEMBERS && i < proxy->peer_count; i++)
-        add_member(proxy, i, 0, size);
-    if (draft_part_count(draft) == 0)
-        draft_add_part(draft, (struct draft_part){ .size = size, .slot = proxy_any_slot(proxy) });
+    if (reach == REACH_WRITTEN) add_written(node, client, size);
+    if (reach >= REACH_MEMBERS) add_members(proxy, reach, size);
+    if (draft_part_count(draft) == 0) { /* no member has the number 0, so that part fails at once */
+        int32_t slot = reach >= REACH_MEMBERS ? PART_NO_SLOT : proxy_any_slot(proxy);
+        draft_add_part(draft, (struct draft_part){ .size = size, .slot = slot });
+    }
 
     struct proxy_request *request = proxy_request_create(draft);
     request->reach = (uint8_t)reach;
@@ -183,7 +258,6 @@ struct proxy_request *fanout_repeat(struct node *node, struct proxy_client *clie
 {
     struct draft *draft = &node->proxy->draft;
     buffer_append(&draft->text, old->text);
-    draft->own_size = old->own_size;
     struct proxy_request *request = fanout_create(node, client, old->reach);
     request->flags |= old->flags;
     if (old->open_count < old->part_count) request->flags |= FORWARD_RAN_BEFORE;

@@ -4,19 +4,23 @@
  * and waking the session happen in forward_settle, once for all that a turn has brought. */
 #include "node/proxy/internal.h"
 
-#include "base/error_text.h"
 #include "base/log.h"
-#include "base/memory.h"
 #include "cluster/group_view.h"
+#include "cluster/view.h"
 #include "engine/acl/acl.h"
+#include "node/clients/clients.h"
 #include "node/core/effects.h"
-#include "node/proxy/merge.h"
 #include "script/scripts.h"
 
 /* When the node stops, a request that has no primary delays that for so long. */
 #define LEAVING_WAIT_MS 500
 /* A read is sent again after so many lost hops. */
 #define LOSSES_MAX 3
+/* A blocked request whose hop had to make room leaves that room to others for about so long. */
+#define EVICTED_PAUSE_MS 500
+/* A hop that is ended sooner may not have begun to block, and would close without a frame. */
+#define EVICTABLE_MS       100
+#define BROADCAST_RETRY_MS 1000
 
 static void hop_opened(struct node *node, struct proxy_hop *hop);
 static bool hop_take(struct node *node, struct proxy_hop *hop, struct bytes reply);
@@ -30,91 +34,12 @@ void forward_make_due(struct node *node, struct proxy_client *client)
     if (!list_link_is_in(&client->in_due)) list_append(&node->proxy->due, &client->in_due);
 }
 
-/* ---- replies ------------------------------------------------------------------------------- */
-
-/* Replies that are kept count as the client's output, and no key is evicted for them. */
-static void count_kept(struct node *node, struct proxy_client *client, int64_t change)
+static bool is_sent_away(const struct node *node, const struct proxy_client *client)
 {
-    client->session->intercept.reply_bytes += (size_t)change;
-    memory_waits(MEMORY_REPLIES, change);
-    if (change > 0) session_has_output(node->engine, client->session); /* checks its limits */
+    return client->is_sent_away || node->proxy->why_closed != NULL;
 }
 
-static void release_request(struct node *node, struct proxy_client *client,
-                            struct proxy_request *request)
-{
-    size_t kept = 0;
-    for (uint32_t i = 0; i < request->part_count; i++) kept += request->parts[i].reply.capacity;
-    if (kept > 0) count_kept(node, client, -(int64_t)kept);
-    client->session->held_bytes -= request->size;
-    client->session->intercept.forwarded_count--;
-    client->session->intercept.is_blocked = false;
-    client->has_turn = false;
-    client->loss_count = 0;
-    proxy_request_destroy(request);
-}
-
-static void admit_request(struct proxy_client *client, const struct proxy_request *request)
-{
-    client->session->held_bytes += request->size;
-    client->session->intercept.forwarded_count++;
-    client->session->intercept.is_blocked = request->flags & FORWARD_BLOCKS;
-}
-
-static bool is_heard(const struct proxy_client *client, const struct proxy_request *request)
-{
-    return !(request->flags & FORWARD_MUTED) && client->session->close != SESSION_CLOSES_NOW;
-}
-
-static void pass_answered(struct node *node, struct proxy_client *client)
-{
-    struct session *session = client->session;
-    struct proxy_request *request;
-    while ((request = pipeline_take_answered(&client->pipeline)) != NULL) {
-        if (request->reach == REACH_WRITTEN) fanout_note_wait(node->proxy, client, request);
-        if (is_heard(client, request)) {
-            uint64_t random = request->merge == MERGE_RANDOM ? prng_next(&node->prng) : 0;
-            merge_replies(request, &session->writer, random);
-            session_has_output(node->engine, session);
-        }
-        release_request(node, client, request);
-    }
-}
-
-/* The usual reply goes straight to the output. */
-static void answer(struct node *node, struct proxy_client *client, struct part *part,
-                   struct bytes reply)
-{
-    struct proxy_request *request = part->request;
-    struct pipeline *pipeline = &client->pipeline;
-    pipeline_on_answer(pipeline, part);
-    if (request->reach == REACH_SLOTS && request->merge == MERGE_NONE &&
-        request == pipeline_first(pipeline)) {
-        if (is_heard(client, request)) output_append(&client->session->output, reply);
-        session_has_output(node->engine, client->session);
-        release_request(node, client, pipeline_take_answered(pipeline));
-    } else if (reply.size > 0) {
-        buffer_reserve_towards(&part->reply, reply.size, reply.size);
-        buffer_append(&part->reply, reply);
-        count_kept(node, client, (int64_t)part->reply.capacity);
-    }
-    pass_answered(node, client);
-}
-
-static void answer_error(struct node *node, struct proxy_client *client, struct part *part,
-                         const char *code, const char *reason)
-{
-    struct buffer reply = { 0 };
-    buffer_printf(&reply, "-%s%s\r\n", code, reason);
-    answer(node, client, part, buffer_bytes(&reply));
-    buffer_fini(&reply);
-}
-
-static void fail(struct node *node, struct proxy_client *client, struct part *part)
-{
-    part->has_failed = true;
-    answer_error(node, client, part, error_no_primary, client->why);
-}
+/* ---- parts that have not run --------------------------------------------------------------- */
 
 static bool has_any_reply(const struct proxy_request *request)
 {
@@ -137,13 +62,13 @@ static void take_back(struct node *node, struct proxy_client *client, struct par
     const struct proxy_request *request = part->request;
     bool is_resp3 = client->session->writer.protocol == 3;
     if (request->flags & FORWARD_WATCHED)
-        answer(node, client, part, is_resp3 ? BYTES("_\r\n") : BYTES("*-1\r\n"));
+        replies_answer(node, client, part, is_resp3 ? BYTES("_\r\n") : BYTES("*-1\r\n"));
     else if (part->slot != PART_NO_SLOT)
         pipeline_on_not_run(&client->pipeline, part, node->clock.now_ms);
     else if (request->open_count == 1 && !has_any_reply(request))
-        fail(node, client, part);
+        replies_fail(node, client, part);
     else
-        answer(node, client, part, BYTES_EMPTY);
+        replies_answer(node, client, part, BYTES_EMPTY);
 }
 
 /* ---- sending ------------------------------------------------------------------------------- */
@@ -174,8 +99,7 @@ static struct hop_state state_of(const struct node *node, const struct proxy_cli
     };
 }
 
-/* HOP_STATE also lets requests run again, so it may only go before the first outstanding one.
- * The parts of one request have no order, and INFO can have two for this node. */
+/* HOP_STATE also lets requests run again, so it may only go before the first outstanding one. */
 static void send_state(struct node *node, struct proxy_hop *hop, const struct part *part)
 {
     const struct proxy_request *request = part->request;
@@ -190,6 +114,9 @@ static void send_state(struct node *node, struct proxy_hop *hop, const struct pa
         if (request->reach == REACH_WRITTEN) state->tenure = part->detail;
     }
     if (request->flags & FORWARD_BLOCKS) state->waited_ms = node->clock.now_ms - request->since_ms;
+    const struct link *link = hop->client->session->host;
+    if (hop->is_taken_over) state->client_port = link->names.remote_port;
+    hop->is_taken_over = false;
     proxy_hop_tell(node, hop, &message);
     bool is_lasting = !state->has_slot && state->waited_ms == 0;
     hop->state_version = is_lasting ? hop->client->state_version : 0;
@@ -204,6 +131,9 @@ static void write_part(struct node *node, struct proxy_hop *hop, const struct pa
         send_state(node, hop, part);
     if (hop->tenure.version != hop->peer->tenure.version) hop->is_write_noted = false;
     hop->tenure = hop->peer->tenure;
+    if (hop->client->is_tracking) proxy_tracking_begin(node, hop);
+    if (request->flags & FORWARD_CACHING && hop->is_tracking)
+        proxy_hop_tell(node, hop, &(struct hop_message){ .type = HOP_CACHING });
     proxy_hop_send(node, hop, part->text);
 }
 
@@ -214,32 +144,59 @@ static bool takes_turn(struct node *node, struct proxy_client *client)
     struct proxy *proxy = node->proxy;
     if (list_is_empty(&proxy->queue) && proxy->openings_left > 0 && proxy_hops_have_room(node))
         client->has_turn = true;
-    if (client->has_turn) return true;
+    if (client->has_turn && !clients_exceed_limit(node, 1)) return true;
     if (!list_link_is_in(&client->in_queue)) list_append(&proxy->queue, &client->in_queue);
     return false;
+}
+
+static struct proxy_hop *hop_to(struct proxy_client *client, const struct proxy_peer *peer)
+{
+    LIST_EACH(&client->hops, struct proxy_hop, hop, in_client)
+    {
+        if (hop->peer == peer && !hop->is_ending) return hop;
+    }
+    return NULL;
+}
+
+static struct proxy_hop *open_hop(struct node *node, struct proxy_client *client,
+                                  struct proxy_peer *peer, const char **why)
+{
+    *why = contact_why_no_hop(peer);
+    struct proxy_hop *hop = *why == NULL ? proxy_hop_create(node, peer, client, why) : NULL;
+    if (hop != NULL) hop->user = &client_hops;
+    return hop;
+}
+
+static const char *why_left_out(const struct proxy_peer *peer, const struct part *part)
+{
+    if (peer == NULL) return "the slot has no owner";
+    if (peer->why_not != NULL || part->slot != PART_NO_SLOT) return peer->why_not;
+    if (peer->verdict >= VERDICT_LATE && peer->silent_ms != 0) return "the node does not answer";
+    bool is_too_old = peer->lacks_additions && part->request->flags & FORWARD_ADDITION;
+    return is_too_old ? "the node runs an earlier release" : NULL;
 }
 
 static struct proxy_hop *find_hop(struct node *node, struct proxy_client *client,
                                   struct proxy_peer *peer, const struct part *part)
 {
-    const char *why = peer != NULL ? peer->why_not : "the slot has no owner";
-    struct proxy_hop *found = NULL;
-    LIST_EACH(&client->hops, struct proxy_hop, hop, in_client)
-    {
-        if (hop->peer != peer) continue;
-        found = hop;
-        break;
-    }
+    const char *why = why_left_out(peer, part);
+    struct proxy_hop *found = why == NULL ? hop_to(client, peer) : NULL;
     if (part->request->flags & FORWARD_WATCHED)
-        return why == NULL && found != NULL && found->link->number == part->detail ? found : NULL;
-    /* A part without a slot is not sent again, so it cannot wait. */
-    if (why == NULL && found == NULL && part->slot != PART_NO_SLOT && !takes_turn(node, client))
-        why = "the node of proxy-port is short of connections: raise maxclients, or add nodes";
-    if (why == NULL && found == NULL) {
-        found = proxy_hop_create(node, peer, client, &why);
-        if (found != NULL) found->user = &client_hops;
+        return found != NULL && found->link->number == part->detail ? found : NULL;
+    if (why == NULL && found == NULL) found = proxy_hop_take_over(peer, client);
+    if (found != NULL) {
+        found->user = &client_hops;
+        return found;
     }
-    if (why == NULL) return found;
+    /* CLIENT LIST must work when hops are scarce. INFO comes from every client that connects. */
+    if (why == NULL && part->request->reach != REACH_MEMBERS && !takes_turn(node, client)) {
+        note_why(client, BYTES("the node of proxy-port is short of connections: raise maxclients, "
+                               "or add nodes"));
+        return NULL;
+    }
+    if (why == NULL) found = open_hop(node, client, peer, &why);
+    if (found != NULL) return found;
+    if (part->slot != PART_NO_SLOT) contact_note_refusal(node, peer);
     note_why(client, bytes_text(why));
     return NULL;
 }
@@ -250,17 +207,73 @@ static void repeat_fanout(struct node *node, struct proxy_client *client)
     const struct proxy_request *first = pipeline_first(&client->pipeline);
     if (first->reach != REACH_PRIMARIES && first->reach != REACH_WRITTEN) return;
     struct proxy_request *request = fanout_repeat(node, client, first);
-    admit_request(client, request);
-    release_request(node, client, pipeline_replace(&client->pipeline, request));
+    replies_expect(client, request);
+    replies_release(node, client, pipeline_replace(&client->pipeline, request));
 }
 
-/* A member that cannot be reached is left out of an answer. But its key is asked for at the first
- * hop to it, and takes a round trip on the bus. */
-static bool awaits_key(struct node *node, struct proxy_peer *peer, const struct part *part)
+/* Clients use INFO as a check of readiness, so its lookup waits little for a member. */
+static time_ms timeout_of(const struct node *node, const struct pipeline *pipeline)
 {
-    return part->slot == PART_NO_SLOT && peer != NULL && peer->why_not == NULL &&
-           node_waited_ms(node, part->request->since_ms) < proxy_timeout_ms(node) / 2 &&
+    const struct proxy_request *first = pipeline_first(pipeline);
+    bool is_brief = first != NULL && first->reach == REACH_OWNERS && first->flags & FORWARD_LOOKUP;
+    return MIN(proxy_timeout_ms(node), is_brief ? VERDICT_LATE_MS : TIME_NEVER);
+}
+
+/* A member that cannot be reached is left out of an answer. But the client may wait for its turn,
+ * and a member's key is asked for at the first hop to it, which takes a round trip on the bus. */
+static bool awaits_hop(struct node *node, const struct proxy_client *client,
+                       struct proxy_peer *peer, const struct part *part)
+{
+    if (part->slot != PART_NO_SLOT || why_left_out(peer, part) != NULL) return false;
+    if (node_waited_ms(node, part->request->since_ms) >= timeout_of(node, &client->pipeline) / 2)
+        return false;
+    return list_link_is_in(&client->in_queue) ||
            relay_find_key(node, &peer->id, &peer->asked_ms) == NULL;
+}
+
+static bool has_waited_to_leave(const struct node *node, const struct proxy_client *client)
+{
+    const struct pipeline *pipeline = &client->pipeline;
+    return is_sent_away(node, client) && pipeline->must_resend && pipeline->sent_count == 0 &&
+           node->clock.now_ms - pipeline->stalled_ms >= LEAVING_WAIT_MS;
+}
+
+/* Whether the parts that have come back have waited for long enough. */
+static bool is_overdue(const struct node *node, const struct proxy_client *client)
+{
+    const struct pipeline *pipeline = &client->pipeline;
+    if (!pipeline->must_resend || pipeline->stalled_ms == 0) return false;
+    if (has_waited_to_leave(node, client)) return true;
+    return node_waited_ms(node, pipeline->stalled_ms) >= timeout_of(node, pipeline);
+}
+
+/* Only the parts concerned fail. One for a lost member is still tried once, unless that is silent.
+ * Returns false if the round has to end before this part. */
+static bool send_part(struct node *node, struct proxy_client *client, struct part *part,
+                      bool is_late)
+{
+    struct pipeline *pipeline = &client->pipeline;
+    if (part->request->flags & FORWARD_ANYWHERE) part->slot = proxy_any_slot(node->proxy);
+    struct proxy_peer *peer = proxy_peer_of(node->proxy, part);
+    bool may_fail = part->slot != PART_NO_SLOT && !(part->request->flags & FORWARD_WATCHED);
+    if (may_fail && part->has_come_back && (is_late || contact_is_lost(node, peer))) {
+        replies_fail(node, client, part);
+        return true;
+    }
+    if (!pipeline_allows(pipeline, part, peer)) return false;
+    struct proxy_hop *hop = find_hop(node, client, peer, part);
+    if (hop != NULL) {
+        pipeline_on_sent(pipeline, part, peer);
+        list_append(&hop->sent, &part->link);
+        if (hop->phase == HOP_OPEN) write_part(node, hop, part);
+    } else if (may_fail && (is_late || contact_is_lost(node, peer))) {
+        replies_fail(node, client, part);
+    } else if (awaits_hop(node, client, peer, part)) {
+        pipeline_on_not_run(pipeline, part, node->clock.now_ms);
+    } else {
+        take_back(node, client, part);
+    }
+    return true;
 }
 
 static void send_parts(struct node *node, struct proxy_client *client)
@@ -269,26 +282,15 @@ static void send_parts(struct node *node, struct proxy_client *client)
     if (TEST_HOOK(node->proxy->plant == PROXY_PLANT_NEW_MAP_AT_ONCE && pipeline->sent_count > 0))
         pipeline->generation = node->proxy->generation;
     uint64_t generation = pipeline->generation;
+    bool is_late = is_overdue(node, client);
+    if (is_late) pipeline->resend_ms = node->clock.now_ms;
     if (pipeline_first(pipeline) == NULL ||
         !pipeline_may_send(pipeline, node->proxy->generation, node->clock.now_ms))
         return;
     if (generation != pipeline->generation) repeat_fanout(node, client);
     struct part *part;
-    while ((part = pipeline_next(pipeline)) != NULL) {
-        struct proxy_peer *peer = proxy_peer_of(node->proxy, part);
-        if (!pipeline_allows(pipeline, part, peer)) return;
-        struct proxy_hop *hop = find_hop(node, client, peer, part);
-        if (hop == NULL) {
-            if (awaits_key(node, peer, part))
-                pipeline_on_not_run(pipeline, part, node->clock.now_ms);
-            else
-                take_back(node, client, part);
-            continue;
-        }
-        pipeline_on_sent(pipeline, part, peer);
-        list_append(&hop->sent, &part->link);
-        if (hop->phase == HOP_OPEN) write_part(node, hop, part);
-    }
+    while ((part = pipeline_next(pipeline)) != NULL && send_part(node, client, part, is_late)) {}
+    if (is_late && !pipeline->must_resend) pipeline_note_progress(pipeline);
 }
 
 void forward_add(struct node *node, struct proxy_client *client, struct proxy_request *request)
@@ -297,11 +299,46 @@ void forward_add(struct node *node, struct proxy_client *client, struct proxy_re
     request->since_ms = node->clock.now_ms;
     if (pipeline_first(pipeline) == NULL) pipeline->generation = node->proxy->generation;
     pipeline_add(pipeline, request);
-    if (request->reach == REACH_MEMBERS) pipeline_note_stall(pipeline, node->clock.now_ms);
-    admit_request(client, request);
-    client->session->command_count++;
-    node->traffic.proxy_requests++;
+    if (request->reach >= REACH_MEMBERS) pipeline_note_stall(pipeline, node->clock.now_ms);
+    replies_expect(client, request);
     forward_make_due(node, client);
+}
+
+void forward_send_away(struct node *node, struct proxy_client *client)
+{
+    client->is_sent_away = true;
+    forward_make_due(node, client);
+}
+
+/* While a primary lacks one, its changes go unnoticed. One that has failed has none. */
+static void cover_broadcast(struct node *node, struct proxy_client *client)
+{
+    const struct proxy *proxy = node->proxy;
+    bool is_blind = false;
+    for (size_t i = 0; i < proxy->peer_count; i++) {
+        struct proxy_peer *peer = proxy->peers[i];
+        if (peer->slot_count == 0) continue;
+        const char *why;
+        struct proxy_hop *hop = hop_to(client, peer);
+        if (hop == NULL && peer->why_not == NULL && proxy_hops_have_room(node))
+            hop = open_hop(node, client, peer, &why);
+        if (hop != NULL && hop->phase == HOP_OPEN) proxy_tracking_begin(node, hop);
+        ptrdiff_t index = hop == NULL ? cluster_peer_find(node->cluster, &peer->id) : -1;
+        is_blind |= index >= 0 && !(cluster_peer_flags(node->cluster, (size_t)index) & NODE_FAIL);
+    }
+    if (is_blind) proxy_tracking_void_cache(node, client);
+}
+
+void forward_cover_broadcasts(struct node *node)
+{
+    struct proxy *proxy = node->proxy;
+    if (node->clock.now_ms < proxy->broadcasts_ms) return;
+    proxy->broadcasts_ms = node->clock.now_ms + BROADCAST_RETRY_MS;
+    LIST_EACH(&proxy->broadcasts, struct proxy_client, client, in_broadcasts)
+    {
+        const struct proxy_request *first = pipeline_first(&client->pipeline);
+        if (first == NULL || !(first->flags & FORWARD_CONFIRMS)) cover_broadcast(node, client);
+    }
 }
 
 void forward_unwatch(struct node *node, struct proxy_client *client)
@@ -320,6 +357,7 @@ void forward_unwatch(struct node *node, struct proxy_client *client)
 static void hop_opened(struct node *node, struct proxy_hop *hop)
 {
     LIST_EACH(&hop->sent, struct part, part, link) write_part(node, hop, part);
+    proxy_tracking_begin(node, hop);
     forward_make_due(node, hop->client);
 }
 
@@ -341,6 +379,7 @@ static void supply_script(struct node *node, struct proxy_hop *hop, struct bytes
     if (!scripts_find_source(node->scripts, digest, &message.text)) message.type = HOP_NO_SOURCE;
     proxy_hop_tell(node, hop, &message);
     hop->client->pipeline.attempts = 0;
+    hop->peer->refusals.first_ms = 0;
     note_why(hop->client, BYTES("the primary does not keep the script"));
 }
 
@@ -361,27 +400,43 @@ static bool take_frame(struct node *node, struct proxy_hop *hop, struct part *pa
     struct proxy_client *client = hop->client;
     struct frame frame;
     if (!frame_read(reply, &frame) || frame.type == FRAME_SYNCED) return false;
+    if (frame.type == FRAME_STALE || frame.type == FRAME_ALL_STALE) {
+        replies_invalidate(node, client, &frame);
+        return true;
+    }
+    if (part == NULL) return false;
     if (frame.type == FRAME_UNBLOCKED && !(part->request->flags & FORWARD_BLOCKS)) return false;
+    forward_make_due(node, client);
     hop->state_version = 0;
     node->traffic.proxy_retries++;
     if (frame.type == FRAME_NO_SCRIPT)
         supply_script(node, hop, frame.text);
     else
         note_why(client, frame.text);
+    if (frame.type == FRAME_NOT_RUN && frame.text.size > 0 && part->slot != PART_NO_SLOT)
+        contact_note_refusal(node, hop->peer);
     if (frame.type == FRAME_UNBLOCKED) {
+        hop->peer->refusals.first_ms = 0;
         replace_text(part, frame.request);
         pipeline_note_progress(&client->pipeline);
     }
+    bool is_evicted = frame.type == FRAME_UNBLOCKED && bytes_equal(frame.text, FRAME_WHY_EVICTED);
     take_back(node, client, part);
+    if (is_evicted) {
+        /* If all came back at once, they would take the last connections again. */
+        client->pipeline.resend_ms = node->clock.now_ms + EVICTED_PAUSE_MS / 2 +
+                                     (time_ms)prng_below(&node->prng, EVICTED_PAUSE_MS);
+        client->has_turn = false;
+    }
     return true;
 }
 
 static bool hop_take(struct node *node, struct proxy_hop *hop, struct bytes reply)
 {
     struct part *part = LIST_FIRST(&hop->sent, struct part, link);
+    if (frame_is(reply)) return take_frame(node, hop, part, reply);
     if (part == NULL) return false;
     forward_make_due(node, hop->client);
-    if (frame_is(reply)) return take_frame(node, hop, part, reply);
     if (TEST_HOOK(node->proxy->plant == PROXY_PLANT_RETRY_BY_TEXT &&
                   bytes_starts_with(reply, BYTES("-MOVED ")) &&
                   hop->client->pipeline.part_count == 1)) {
@@ -389,15 +444,19 @@ static bool hop_take(struct node *node, struct proxy_hop *hop, struct bytes repl
         return true;
     }
     uint32_t flags = part->request->flags;
-    if (flags & FORWARD_WRITES && !hop->is_write_noted) fanout_note_write(node, hop);
+    if (part->slot != PART_NO_SLOT) {
+        hop->peer->refusals.first_ms = 0;
+        hop->guards_cache = hop->is_tracking;
+    }
+    if (flags & FORWARD_WRITES) fanout_note_write(node, hop, part);
     if (flags & FORWARD_WATCHES && reply.data[0] == RESP_SIMPLE) note_watch(node, hop, part);
-    answer(node, hop->client, part, reply);
+    replies_answer(node, hop->client, part, reply);
     return true;
 }
 
 static void count_buffered(struct node *node, struct proxy_hop *hop, size_t size)
 {
-    count_kept(node, hop->client, (int64_t)size - (int64_t)hop->buffered_size);
+    replies_count_kept(node, hop->client, (int64_t)size - (int64_t)hop->buffered_size);
     hop->buffered_size = size;
 }
 
@@ -431,7 +490,9 @@ static void hop_ended(struct node *node, struct proxy_hop *hop, enum hop_end end
     bool is_told = session->flags & SESSION_SYNC && !hop->is_ending;
     count_buffered(node, hop, 0);
     if (hop->is_watching && session->watch_count > 0) session->watcher.is_dirty = true;
+    if (hop->guards_cache) proxy_tracking_void_cache(node, client);
     if (list_is_empty(&hop->sent)) return;
+    if (hop->phase != HOP_OPEN) contact_note_refusal(node, hop->peer);
     client->loss_count += end == HOP_IN_DOUBT;
     note_why(client, bytes_text(why));
     forward_make_due(node, client);
@@ -442,11 +503,12 @@ static void hop_ended(struct node *node, struct proxy_hop *hop, enum hop_end end
     while ((part = LIST_FIRST(&hop->sent, struct part, link)) != NULL) {
         bool is_in_doubt = in_doubt != NULL;
         if (part == in_doubt) in_doubt = NULL;
-        if (is_in_doubt && part->request->flags & FORWARD_WRITES) fanout_note_write(node, hop);
+        if (is_in_doubt && part->request->flags & FORWARD_WRITES)
+            fanout_note_write(node, hop, part);
         if (!is_in_doubt)
             take_back(node, client, part);
         else if (is_told)
-            answer_error(node, client, part, error_proxy_unconfirmed, "");
+            replies_tell_doubt(node, client, part);
         else
             pipeline_on_doubt(pipeline, part);
     }
@@ -456,48 +518,54 @@ static void hop_ended(struct node *node, struct proxy_hop *hop, enum hop_end end
 
 static void drop_overdue_hops(struct node *node, struct proxy_client *client)
 {
+    const struct pipeline *pipeline = &client->pipeline;
+    time_ms since_ms = pipeline->stalled_ms;
+    if (since_ms == 0 || pipeline_is_broken(pipeline)) return;
+    if (node_waited_ms(node, since_ms) < timeout_of(node, pipeline)) return;
     LIST_EACH(&client->hops, struct proxy_hop, hop, in_client)
     {
         const struct part *part = LIST_FIRST(&hop->sent, struct part, link);
-        if (part != NULL && (hop->phase != HOP_OPEN || part->slot == PART_NO_SLOT))
-            proxy_hop_drop(node, hop, "the primary does not answer on its client port");
+        if (part == NULL || (hop->phase == HOP_OPEN && part->slot != PART_NO_SLOT)) continue;
+        proxy_peer_note_question(hop->peer, MAX(hop->active_ms, hop->peer->heard_ms));
+        proxy_hop_drop(node, hop, "the primary does not answer on its client port");
     }
 }
 
-static void fail_waiting(struct node *node, struct proxy_client *client)
+/* A closed connection would put those writes in doubt too, and ioredis would repeat them. */
+static void spare_later_writes(struct node *node, struct proxy_client *client)
 {
-    if (proxy_may_warn(node))
-        log_warning("A client of proxy-port has waited for a primary in vain: %s", client->why);
-    struct proxy_request *request;
-    while ((request = pipeline_first(&client->pipeline)) != NULL) {
-        node->traffic.proxy_timeouts++;
-        /* The last answer destroys the request. */
-        struct part *part = request->parts;
-        for (uint32_t left = request->open_count; left > 0; left--, part++) {
-            while (part->state == PART_ANSWERED) part++;
-            fail(node, client, part);
-        }
-    }
-}
-
-static void expire(struct node *node, struct proxy_client *client)
-{
-    const struct pipeline *pipeline = &client->pipeline;
-    if (pipeline->stalled_ms == 0 || pipeline->is_broken) return;
-    if (node_waited_ms(node, pipeline->stalled_ms) < proxy_timeout_ms(node)) return;
-    drop_overdue_hops(node, client);
-    if (pipeline->must_resend && pipeline->sent_count == 0) fail_waiting(node, client);
+    struct pipeline *pipeline = &client->pipeline;
+    if (!pipeline_is_stuck(pipeline) || !pipeline_has_later_write(pipeline)) return;
+    while (pipeline_is_broken(pipeline))
+        replies_tell_doubt(node, client, LIST_FIRST(&pipeline->doubted, struct part, link));
 }
 
 /* A member answers what it can at once, and blocks for no connection whose input has ended. So an
  * element is either popped and passed on, or stays where it is. */
-static void end_blocking(struct node *node, struct proxy_client *client)
+static bool end_blocking(struct node *node, struct proxy_client *client, time_ms blocked_ms)
 {
+    bool has_ended = false;
     LIST_EACH(&client->hops, struct proxy_hop, hop, in_client)
     {
         if (hop->phase != HOP_OPEN || hop->is_ending || list_is_empty(&hop->sent)) continue;
-        hop->is_ending = true;
+        if (node->clock.now_ms - hop->active_ms < blocked_ms) continue;
+        hop->is_ending = has_ended = true;
         node_add_effect(node, NODE_END_OUTPUT)->connection = hop->link->number;
+    }
+    return has_ended;
+}
+
+/* They take turns, so that every queue is served. */
+void forward_evict_blocked(struct node *node, unsigned count)
+{
+    struct list *clients = &node->proxy->clients;
+    for (size_t left = node->proxy->client_count; left > 0 && count > 0; left--) {
+        struct proxy_client *client = LIST_FIRST(clients, struct proxy_client, in_proxy);
+        list_remove(&client->in_proxy);
+        list_append(clients, &client->in_proxy);
+        const struct proxy_request *first = pipeline_first(&client->pipeline);
+        if (first != NULL && proxy_request_awaits_keys(first))
+            count -= end_blocking(node, client, EVICTABLE_MS);
     }
 }
 
@@ -509,33 +577,53 @@ static void drop_ended_hops(struct node *node, struct proxy_client *client)
     }
 }
 
+static bool leaves_while_blocked(const struct node *node, const struct proxy_client *client)
+{
+    const struct proxy_request *first = pipeline_first(&client->pipeline);
+    return first != NULL && first->flags & FORWARD_BLOCKS &&
+           (is_sent_away(node, client) || client->session->has_ended);
+}
+
+static bool waits_for_hop(const struct proxy_client *client)
+{
+    LIST_EACH(&client->hops, struct proxy_hop, hop, in_client)
+    {
+        if (hop->phase != HOP_OPEN && !list_is_empty(&hop->sent)) return true;
+    }
+    return client->pipeline.must_resend;
+}
+
 static bool must_close(struct node *node, struct proxy_client *client)
 {
     const struct pipeline *pipeline = &client->pipeline;
-    const struct proxy_request *first = pipeline_first(pipeline);
-    bool is_sent_away = node->proxy->why_closed != NULL;
-    bool is_leaving = is_sent_away || client->session->has_ended;
-    if (first == NULL) return is_sent_away;
-    if (is_leaving && first->flags & FORWARD_BLOCKS) {
-        end_blocking(node, client);
+    if (pipeline_first(pipeline) == NULL) return is_sent_away(node, client);
+    if (client->has_given_up && waits_for_hop(client)) return true;
+    if (leaves_while_blocked(node, client)) {
+        (void)end_blocking(node, client, 0);
         return pipeline->sent_count == 0;
     }
-    if (pipeline_is_stuck(pipeline)) {
-        node->traffic.proxy_clients_lost++;
-        if (proxy_may_warn(node))
-            log_warning("Closing a client of proxy-port whose write may or may not have run: %s",
-                        client->why);
-        return true;
-    }
-    return is_sent_away && pipeline->must_resend && pipeline->sent_count == 0 &&
-           node->clock.now_ms - pipeline->stalled_ms >= LEAVING_WAIT_MS;
+    if (!pipeline_is_stuck(pipeline)) return false;
+    node->traffic.proxy_clients_lost++;
+    if (proxy_may_warn(node))
+        log_warning("Closing a client of proxy-port whose write may or may not have run: %s",
+                    client->why);
+    return true;
+}
+
+/* A client that is sent away finds another node sooner than a primary, and gets no error. */
+static bool is_not_sent_again(const struct node *node, const struct proxy_client *client)
+{
+    const struct pipeline *pipeline = &client->pipeline;
+    if (!pipeline->must_resend || pipeline->sent_count > 0) return false;
+    if (client->has_given_up || leaves_while_blocked(node, client)) return true;
+    return has_waited_to_leave(node, client) && !pipeline_has_later_write(pipeline);
 }
 
 static time_ms next_timer_ms(const struct node *node, const struct proxy_client *client)
 {
     const struct pipeline *pipeline = &client->pipeline;
-    if (pipeline->stalled_ms == 0 || pipeline->is_broken) return TIME_NEVER;
-    time_ms expiry_ms = node_wait_ends_ms(node, pipeline->stalled_ms, proxy_timeout_ms(node));
+    if (pipeline->stalled_ms == 0 || pipeline_is_broken(pipeline)) return TIME_NEVER;
+    time_ms expiry_ms = node_wait_ends_ms(node, pipeline->stalled_ms, timeout_of(node, pipeline));
     if (pipeline->must_resend && pipeline->sent_count == 0 && !list_link_is_in(&client->in_queue))
         return MIN(pipeline->resend_ms, expiry_ms);
     return node->clock.now_ms < expiry_ms ? expiry_ms : TIME_NEVER;
@@ -546,12 +634,14 @@ void forward_settle(struct node *node, struct proxy_client *client)
     struct session *session = client->session;
     time_ms timer_ms = TIME_NEVER;
     if (session->close == SESSION_STAYS) {
-        if (session->has_ended || node->proxy->why_closed != NULL) drop_ended_hops(node, client);
-        expire(node, client);
-        send_parts(node, client);
+        if (session->has_ended || is_sent_away(node, client)) drop_ended_hops(node, client);
+        drop_overdue_hops(node, client);
+        spare_later_writes(node, client);
+        bool gives_up = is_not_sent_again(node, client);
+        if (!gives_up) send_parts(node, client);
         if (!client->pipeline.must_resend) list_remove(&client->in_queue);
         timer_ms = next_timer_ms(node, client);
-        if (must_close(node, client))
+        if (gives_up || must_close(node, client))
             session_close(node->engine, session, SESSION_CLOSES_FLUSHED);
         else if (session->blocked.reason == BLOCK_PROXY &&
                  pipeline_has_room(&client->pipeline, client->awaited_flags))
@@ -572,11 +662,13 @@ void forward_give_turn(struct node *node, struct proxy_client *client)
 
 void forward_fini(struct node *node, struct proxy_client *client)
 {
-    LIST_EACH(&client->hops, struct proxy_hop, hop, in_client) proxy_hop_destroy(node, hop);
-    count_kept(node, client, -(int64_t)client->session->intercept.reply_bytes);
+    LIST_EACH(&client->hops, struct proxy_hop, hop, in_client) proxy_hop_park(node, hop);
+    replies_count_kept(node, client, -(int64_t)client->session->intercept.reply_bytes);
     pipeline_fini(&client->pipeline);
     heap_remove(&node->proxy->timers, &client->timer);
     list_remove(&client->in_due);
     list_remove(&client->in_queue);
+    list_remove(&client->in_broadcasts);
     buffer_fini(&client->written);
+    buffer_fini(&client->found);
 }

@@ -15,7 +15,10 @@
 
 #define RETRY_MS       10
 #define WARN_PERIOD_MS 10000
-#define RESERVE_PART   10 /* of maxclients; less than proxy.c keeps free by closing idle hops */
+/* A parked hop serves an application that connects for each request. */
+#define PARKED_MS    1000
+#define PARKED_LOOKS 64 /* for one from the same host */
+#define RESERVE_PART 10 /* of maxclients; less than proxy.c keeps free by closing idle hops */
 
 static const char why_no_key[] = "the nodes have not proved the same cluster-secret, requirepass "
                                  "or primaryauth";
@@ -86,7 +89,7 @@ struct proxy_hop *proxy_hop_create(struct node *node, struct proxy_peer *peer,
     if (index < 0) return NULL;
     struct cluster_peer_view view;
     cluster_peer_view(node->cluster, (size_t)index, &view);
-    *why = why_no_attempt(node, peer, view.is_connected);
+    *why = why_no_attempt(node, peer, view.is_connected && !peer->is_silent_on_bus);
     if (*why != NULL) return NULL;
     struct address address = address_of(node, &view, peer->is_myself);
     bool is_tls = config->tls_replication || config->tls_cluster || address.port == 0 ||
@@ -111,17 +114,18 @@ struct proxy_hop *proxy_hop_create(struct node *node, struct proxy_peer *peer,
     list_append(&node->proxy->opening, &hop->in_proxy);
     node->proxy->hop_count++;
     node->proxy->openings_left--;
+    proxy_peer_note_question(peer, node->clock.now_ms);
     return hop;
 }
 
 static void hop_connected(struct node *node, struct link *link)
 {
-    link->is_up = true;
+    link->is_up = link->hop->peer->accepts = true;
     output_append(&link->output, PROXY_HELLO);
     node_link_wants_send(node, link);
 }
 
-/* A feed has no client, and stands for itself. */
+/* A feed or a probe has no client, and stands for itself. */
 static bool introduce(struct node *node, struct proxy_hop *hop, struct bytes challenge)
 {
     const struct auth *key = relay_find_key(node, &hop->peer->id, &hop->peer->asked_ms);
@@ -159,6 +163,7 @@ void proxy_hop_destroy(struct node *node, struct proxy_hop *hop)
     list_remove(&hop->in_client);
     node->proxy->hop_count--;
     node_link_close(node, hop->link);
+    memory_free(hop->parked_for);
     memory_free_sized(hop, sizeof(*hop));
 }
 
@@ -200,7 +205,9 @@ bool proxy_hops_close_idle(struct node *node, size_t look_count, time_ms idle_ms
         struct proxy_hop *hop = LIST_FIRST(open, struct proxy_hop, in_proxy);
         list_remove(&hop->in_proxy);
         list_append(open, &hop->in_proxy);
-        bool is_used = hop->client == NULL || hop->is_watching || !list_is_empty(&hop->sent);
+        bool is_used = hop->client == NULL ? hop->parked_for == NULL
+                                           : hop->is_watching || !list_is_empty(&hop->sent);
+        if (hop->guards_cache && idle_ms > 0) continue;
         if (is_used || node_waited_ms(node, hop->active_ms) < idle_ms) continue;
         end_hop(node, hop, HOP_NOT_RUN, "the hop was idle");
         return true;
@@ -217,6 +224,80 @@ static void hop_closed(struct node *node, struct link *link, enum close_cause ca
         fail_attempt(node, link->hop,
                      link->is_up ? BYTES("the primary has closed the connection")
                                  : BYTES("the primary's client port cannot be reached"));
+}
+
+/* ---- parking ------------------------------------------------------------------------------- */
+
+static void parked_opened(struct node *node, struct proxy_hop *hop)
+{
+    ensure_unreachable();
+}
+
+static bool parked_take(struct node *node, struct proxy_hop *hop, struct bytes reply)
+{
+    return false;
+}
+
+static void parked_ended(struct node *node, struct proxy_hop *hop, enum hop_end end,
+                         const char *why)
+{
+}
+
+static const struct hop_user parked_hops = { parked_opened, parked_take, NULL, parked_ended };
+
+/* The next HOP_STATE replaces all that the member's session has of the client. An earlier release
+ * would keep its port and its last write. */
+void proxy_hop_park(struct node *node, struct proxy_hop *hop)
+{
+    bool is_clean = hop->phase == HOP_OPEN && list_is_empty(&hop->sent) && !hop->is_watching &&
+                    !hop->is_ending && !hop->is_tracking && hop->link->input.size == 0;
+    if (!is_clean || hop->peer->lacks_additions || node->effects == NULL || node->is_stopping) {
+        proxy_hop_destroy(node, hop);
+        return;
+    }
+    hop->parked_for = memory_alloc(sizeof(*hop->parked_for));
+    *hop->parked_for = *names_of(hop->client);
+    hop->client = NULL;
+    hop->user = &parked_hops;
+    hop->active_ms = node->clock.now_ms;
+    list_remove(&hop->in_client);
+    list_prepend(&hop->peer->parked, &hop->in_client);
+}
+
+/* The member has admitted the hop by these. */
+static bool is_admitted_alike(const struct endpoint_names *a, const struct endpoint_names *b)
+{
+    return strcmp(a->remote_ip, b->remote_ip) == 0 && strcmp(a->local_ip, b->local_ip) == 0 &&
+           a->local_port == b->local_port && a->is_tls == b->is_tls &&
+           a->has_certificate == b->has_certificate;
+}
+
+struct proxy_hop *proxy_hop_take_over(struct proxy_peer *peer, struct proxy_client *client)
+{
+    unsigned look_count = 0;
+    LIST_EACH(&peer->parked, struct proxy_hop, hop, in_client)
+    {
+        if (++look_count > PARKED_LOOKS) break;
+        if (!is_admitted_alike(hop->parked_for, names_of(client))) continue;
+        memory_free(hop->parked_for);
+        hop->parked_for = NULL;
+        hop->client = client;
+        hop->state_version = 0;
+        hop->is_taken_over = true;
+        hop->is_write_noted = false;
+        list_remove(&hop->in_client);
+        list_append(&client->hops, &hop->in_client);
+        return hop;
+    }
+    return NULL;
+}
+
+void proxy_hops_close_parked(struct node *node, struct proxy_peer *peer)
+{
+    LIST_EACH(&peer->parked, struct proxy_hop, hop, in_client)
+    {
+        if (node->clock.now_ms - hop->active_ms >= PARKED_MS) proxy_hop_destroy(node, hop);
+    }
 }
 
 /* ---- bytes --------------------------------------------------------------------------------- */
@@ -319,6 +400,8 @@ static void take_answer(struct node *node, struct proxy_hop *hop)
 static void hop_received(struct node *node, struct link *link, struct bytes bytes)
 {
     struct proxy_hop *hop = link->hop;
+    hop->peer->heard_ms = node->clock.now_ms;
+    hop->peer->silent_ms = 0;
     if (hop->phase != HOP_OPEN || link->input.size > 0) {
         buffer_append(&link->input, bytes);
         bytes = buffer_bytes(&link->input);

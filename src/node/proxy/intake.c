@@ -4,6 +4,7 @@
  * and the session unchanged while any request is on its way. */
 #include "node/proxy/internal.h"
 
+#include "base/digest.h"
 #include "base/error_text.h"
 #include "base/memory.h"
 #include "base/number.h"
@@ -11,11 +12,14 @@
 #include "engine/acl/acl.h"
 #include "engine/coroutine.h"
 #include "engine/multi.h"
+#include "engine/pubsub/tracking.h"
 #include "node/auth/secret.h"
 #include "node/proxy/split.h"
 #include "node/share/share.h"
 #include "script/scripts.h"
 #include <stdio.h>
+
+#define ANY_SLOT (-2) /* chosen whenever the request is sent */
 
 struct intake {
     struct node *node;
@@ -23,6 +27,7 @@ struct intake {
     struct call *call;
     const struct route *route;
     struct refusal *refusal;
+    bool has_found; /* the request is offered again, after its lookup */
 };
 
 /* True if the request has to wait for room in the pipeline, and does. */
@@ -88,20 +93,56 @@ static uint32_t flags_of_row(const struct intake *intake)
 static enum offer add(const struct intake *intake, struct proxy_request *request, uint32_t flags,
                       enum merge merge)
 {
-    if (intake->call->session->flags & (SESSION_REPLY_OFF | SESSION_REPLY_SKIP))
-        flags |= FORWARD_MUTED;
+    struct session *session = intake->call->session;
+    if (session->flags & (SESSION_REPLY_OFF | SESSION_REPLY_SKIP)) flags |= FORWARD_MUTED;
+    if (session->flags & SESSION_CACHING && intake->call->command->group != GROUP_CONNECTION) {
+        session->flags &= ~(uint32_t)SESSION_CACHING;
+        flags |= FORWARD_CACHING;
+    }
     request->flags |= flags;
     request->merge = (uint8_t)merge;
     forward_add(intake->node, intake->client, request);
+    session->command_count++;
+    intake->node->traffic.proxy_requests++;
     return OFFER_TAKEN;
+}
+
+/* Sends the text in the draft to several members, for the proxy's own purposes. */
+static void add_own(struct node *node, struct proxy_client *client, enum reach reach,
+                    uint32_t flags, enum merge merge)
+{
+    struct proxy_request *request = fanout_create(node, client, reach);
+    request->flags |= flags | FORWARD_ALONE | FORWARD_PARALLEL | FORWARD_NAMES_SLOT;
+    request->merge = (uint8_t)merge;
+    forward_add(node, client, request);
+}
+
+/* The client's request is offered again with the reply, as `found`. */
+static enum offer look_up(const struct intake *intake, enum reach reach, uint32_t flags,
+                          enum merge merge)
+{
+    add_own(intake->node, intake->client, reach, flags | FORWARD_LOOKUP, merge);
+    return run_here(intake, OFFER_WAITS);
+}
+
+/* False: that reply is an error. */
+static bool read_found(const struct intake *intake, struct bytes *text)
+{
+    struct bytes reply = buffer_bytes(&intake->client->found);
+    struct resp_head head;
+    if (resp_head_read(reply, &head) != RESP_READY || head.type != RESP_BULK || head.number < 0)
+        return false;
+    *text = bytes_of(reply.data + head.consumed, (size_t)head.number);
+    return true;
 }
 
 /* The text is in the draft. */
 static enum offer add_whole(const struct intake *intake, int32_t slot, uint32_t flags)
 {
     struct draft *draft = &intake->node->proxy->draft;
+    if (slot == ANY_SLOT) flags |= FORWARD_ANYWHERE;
     draft_add_part(draft, (struct draft_part){ .size = draft->text.size,
-                                               .slot = slot,
+                                               .slot = slot == ANY_SLOT ? 0 : slot,
                                                .detail = intake->client->watch_hop });
     return add(intake, proxy_request_create(draft), flags, MERGE_NONE);
 }
@@ -125,8 +166,7 @@ static void write_message(struct buffer *text, enum hop_message_type type)
 
 static int32_t slot_for_keyless(const struct intake *intake)
 {
-    if (is_pinned(intake)) return (int32_t)pinned_slot((uint32_t)intake->call->session->db);
-    return proxy_any_slot(intake->node->proxy);
+    return is_pinned(intake) ? (int32_t)pinned_slot((uint32_t)intake->call->session->db) : ANY_SLOT;
 }
 
 static enum offer forward_call(const struct intake *intake, int32_t slot, uint32_t flags)
@@ -168,19 +208,34 @@ static enum offer forward_keys(const struct intake *intake)
     return add(intake, proxy_request_create(draft), flags, MERGE_PLAN);
 }
 
-/* If `shared` is not empty, the members get that, and this node also gets the request itself. */
-static enum offer fan_out(const struct intake *intake, enum reach reach, struct bytes shared)
+static enum offer fan_out(const struct intake *intake, enum reach reach)
 {
     const struct call *call = intake->call;
-    struct draft *draft = &intake->node->proxy->draft;
     uint32_t flags = flags_of_row(intake) | FORWARD_ALONE | FORWARD_PARALLEL | FORWARD_NAMES_SLOT;
     if (reach == REACH_MEMBERS) flags &= ~(uint32_t)FORWARD_WRITES;
     if (must_wait(intake, flags)) return OFFER_WAITS;
-    buffer_append(&draft->text, shared);
-    resp_write_command(&draft->text, call->argc, call->argv);
-    if (shared.size > 0) draft->own_size = draft->text.size - shared.size;
+    resp_write_command(&intake->node->proxy->draft.text, call->argc, call->argv);
     return add(intake, fanout_create(intake->node, intake->client, reach), flags,
                intake->route->merge);
+}
+
+/* A node that has joined or restarted after SCRIPT LOAD asks the others for the script. True if
+ * the request has to wait for that. */
+static bool looks_for_script(const struct intake *intake)
+{
+    struct node *node = intake->node;
+    struct bytes digest = intake->call->argv[1], source;
+    if (digest.size != 2 * SHA1_SIZE || scripts_find_source(node->scripts, digest, &source))
+        return false;
+    if (intake->has_found) {
+        if (read_found(intake, &source) && !coroutine_is_unfinished(engine_coroutine(node->engine)))
+            (void)scripts_add_source(node->scripts, source);
+        return false;
+    }
+    if (must_wait(intake, FORWARD_ALONE)) return true;
+    hop_message_write(&(struct hop_message){ .type = HOP_FIND_SCRIPT, .text = digest },
+                      &node->proxy->draft.text);
+    return look_up(intake, REACH_MEMBERS, FORWARD_ADDITION, MERGE_ANY) == OFFER_WAITS;
 }
 
 /* ---- transactions -------------------------------------------------------------------------- */
@@ -242,6 +297,18 @@ static enum offer split_transaction(const struct intake *intake, uint32_t flags)
     return add(intake, proxy_request_create(draft), flags, MERGE_TRANSACTION);
 }
 
+/* For a primary that cannot ask: after WATCH nothing is sent again, nor after HOP_NO_SOURCE. */
+static void supply_scripts(const struct intake *intake)
+{
+    struct node *node = intake->node;
+    struct hop_message message = { .type = HOP_SCRIPT };
+    for (const struct queued_command *queued = intake->call->session->queue_first; queued != NULL;
+         queued = queued->next)
+        if (route_find(&node->proxy->routes, queued->entry)->has_digest &&
+            scripts_find_source(node->scripts, queued->argv[1], &message.text))
+            hop_message_write(&message, &node->proxy->draft.text);
+}
+
 static enum offer forward_transaction(const struct intake *intake, int32_t slot, uint32_t flags)
 {
     const struct call *call = intake->call;
@@ -250,6 +317,7 @@ static enum offer forward_transaction(const struct intake *intake, int32_t slot,
     bool has_sources = true;
     for (queued = call->session->queue_first; queued != NULL; queued = queued->next)
         has_sources &= note_script(intake->node, queued->entry, queued->argv);
+    if (flags & FORWARD_WATCHED || !has_sources) supply_scripts(intake);
     if (!has_sources) write_message(text, HOP_NO_SOURCE);
     write_message(text, HOP_MULTI);
     for (queued = call->session->queue_first; queued != NULL; queued = queued->next)
@@ -272,6 +340,7 @@ static enum offer exec(const struct intake *intake)
         flags |= FORWARD_WATCHED | FORWARD_ALONE;
         keys.is_crossing |= keys.slot >= 0 && keys.slot != client->watch_slot;
     }
+    if (keys.is_crossing && keys.has_channel) return refuse(intake, error_proxy_shard_channel);
     if (keys.slot < 0) {
         flags |= FORWARD_NAMES_SLOT | FORWARD_ALONE;
         keys.slot = client->watch_hop != 0 ? client->watch_slot : slot_for_keyless(intake);
@@ -303,23 +372,47 @@ static enum offer flush(const struct intake *intake)
     for (uint32_t db = first; db < (is_all ? layout->count : first + 1); db++)
         if (database_layout_kind(layout, db) == DATABASE_ORDINARY && !is_split(node, db))
             return refuse(intake, error_proxy_flush);
-    return fan_out(intake, REACH_PRIMARIES, BYTES_EMPTY);
+    return fan_out(intake, REACH_PRIMARIES);
 }
 
-/* Clients use INFO as a check of readiness, so it waits for no shard unless it asks for keys. */
+static bool has_word(const struct call *call, const char *word)
+{
+    for (uint32_t i = 1; i < call->argc; i++)
+        if (call_arg_is(call, i, word)) return true;
+    return false;
+}
+
+static enum offer run_info(const struct intake *intake, bool needs_all)
+{
+    struct session *session = intake->call->session;
+    if (read_found(intake, &session->intercept.keyspace) || !needs_all)
+        return run_here(intake, OFFER_DECLINED);
+    struct bytes error = bytes_trim(bytes_from(buffer_bytes(&intake->client->found), 1));
+    bytes_to_text(error, intake->refusal->text, sizeof(intake->refusal->text));
+    return run_here(intake, OFFER_UNCHECKED);
+}
+
+/* This node answers, with the keys of all shards. Clients use INFO as a check of readiness, so it
+ * leaves out a shard that does not answer, unless the request names the keyspace. */
 static enum offer info(const struct intake *intake)
 {
     const struct call *call = intake->call;
-    for (uint32_t i = 1; i < call->argc; i++) {
-        if (!call_arg_is(call, i, "keyspace")) continue;
-        struct buffer shared = { 0 };
-        if (call->argc > 2)
-            resp_write_command(&shared, 2, (struct bytes[]){ call->argv[0], call->argv[i] });
-        enum offer offer = fan_out(intake, REACH_PRIMARIES, buffer_bytes(&shared));
-        buffer_fini(&shared);
-        return offer;
-    }
-    return run_here(intake, OFFER_DECLINED);
+    bool needs_all = has_word(call, "keyspace");
+    if (intake->has_found) return run_info(intake, needs_all);
+    bool shows_keys = needs_all || call->argc == 1 || has_word(call, "default") ||
+                      has_word(call, "all") || has_word(call, "everything");
+    if (!shows_keys) return run_here(intake, OFFER_DECLINED);
+    if (must_wait(intake, FORWARD_ALONE)) return OFFER_WAITS;
+    resp_write_command(&intake->node->proxy->draft.text, 2,
+                       (struct bytes[]){ call->argv[0], BYTES("keyspace") });
+    return look_up(intake, needs_all ? REACH_PRIMARIES : REACH_OWNERS, 0, MERGE_KEYSPACE);
+}
+
+/* The bus needs nothing of this node's data, which another database's script may hold. */
+static enum offer publish(const struct intake *intake)
+{
+    bool is_busy = coroutine_is_unfinished(engine_coroutine(intake->node->engine));
+    return run_here(intake, is_busy ? OFFER_UNCHECKED : OFFER_DECLINED);
 }
 
 static enum offer wait_for_copies(const struct intake *intake)
@@ -330,7 +423,7 @@ static enum offer wait_for_copies(const struct intake *intake)
     client->wait_local = client->wait_replicas = 0;
     if (call->argc > 3) (void)number_parse(call->argv[1], &client->wait_local);
     (void)number_parse(call->argv[call->argc - 2], &client->wait_replicas);
-    return fan_out(intake, REACH_WRITTEN, BYTES_EMPTY);
+    return fan_out(intake, REACH_WRITTEN);
 }
 
 static enum offer subscribe(const struct intake *intake)
@@ -348,8 +441,8 @@ static enum offer subscribe(const struct intake *intake)
     }
     client->subscribing_ms = 0;
     if (why != NULL)
-        (void)snprintf(intake->refusal->text, sizeof(intake->refusal->text), "%s%s",
-                       error_no_primary, why);
+        (void)snprintf(intake->refusal->text, sizeof(intake->refusal->text), "%s%s%s",
+                       replies_retry_code(node, client, false), error_no_primary, why);
     return OFFER_UNCHECKED;
 }
 
@@ -401,6 +494,28 @@ static enum offer change_connection(const struct intake *intake)
     return offer;
 }
 
+static enum offer track(const struct intake *intake)
+{
+    const struct proxy *proxy = intake->node->proxy;
+    for (size_t i = 0; i < proxy->peer_count && call_arg_is(intake->call, 2, "on"); i++)
+        if (proxy->peers[i]->lacks_additions && !proxy->peers[i]->is_witness)
+            return refuse(intake, error_proxy_tracking);
+    return change_connection(intake);
+}
+
+/* In broadcast mode the client gets its OK when all primaries that answer have the prefixes. */
+bool intake_take_tracking(struct call *call, const struct tracking_mode *mode)
+{
+    struct node *node = node_of(call);
+    struct proxy_client *client = call->session->intercept.state;
+    proxy_tracking_change(node, client, mode);
+    if (!(mode->flags & SESSION_BROADCAST)) return false;
+    write_message(&node->proxy->draft.text, HOP_CONFIRM);
+    uint32_t muted = call->writer != &call->session->writer ? FORWARD_MUTED : 0;
+    add_own(node, client, REACH_OWNERS, FORWARD_CONFIRMS | muted, MERGE_ANY);
+    return true;
+}
+
 /* The map of an announced proxy depends on no state, so a node that loads or runs a script gives it
  * too. A transaction would take it from a primary, which may lack the option. */
 static enum offer ask_about_cluster(const struct intake *intake)
@@ -418,6 +533,8 @@ static enum offer follow_route(const struct intake *intake)
     switch ((enum route_kind)intake->route->kind) {
     case ROUTE_CONNECTION: return change_connection(intake);
     case ROUTE_HERE: return run_here(intake, OFFER_DECLINED);
+    case ROUTE_PUBLISH: return publish(intake);
+    case ROUTE_TRACKING: return track(intake);
     case ROUTE_SUBSCRIBE: return subscribe(intake);
     case ROUTE_USERS: return change_shared(intake, SHARED_USERS);
     case ROUTE_OPTIONS: return set_options(intake);
@@ -430,11 +547,10 @@ static enum offer follow_route(const struct intake *intake)
     case ROUTE_EXEC: return exec(intake);
     case ROUTE_FUNCTIONS: return change_shared(intake, SHARED_FUNCTIONS);
     case ROUTE_WAIT: return wait_for_copies(intake);
-    case ROUTE_MEMBERS: return fan_out(intake, REACH_MEMBERS, BYTES_EMPTY);
+    case ROUTE_MEMBERS: return fan_out(intake, REACH_MEMBERS);
     case ROUTE_SCAN: return scan(intake);
     case ROUTE_DATABASE:
-        return is_pinned(intake) ? forward_keys(intake)
-                                 : fan_out(intake, REACH_PRIMARIES, BYTES_EMPTY);
+        return is_pinned(intake) ? forward_keys(intake) : fan_out(intake, REACH_PRIMARIES);
     case ROUTE_FLUSH: return flush(intake);
     }
     ensure_unreachable();
@@ -444,9 +560,13 @@ enum offer intake_offer(struct call *call, bool is_valid, struct refusal *refusa
 {
     struct session *session = call->session;
     struct node *node = node_of(call);
-    struct intake intake = { node, session->intercept.state, call, NULL, refusal };
+    struct intake intake = { node, session->intercept.state, call, NULL, refusal, false };
     struct proxy_client *client = intake.client;
-    if (node->proxy->why_closed != NULL) { /* forward_settle closes it */
+    intake.has_found = client->has_found;
+    client->has_found = false;
+    session->intercept.keyspace = BYTES_EMPTY;
+    if (!intake.has_found && client->found.data != NULL) buffer_fini(&client->found);
+    if (node->proxy->why_closed != NULL || client->is_sent_away) { /* forward_settle closes it */
         forward_make_due(node, client);
         client->awaited_flags = FORWARD_ALONE;
         session_await_proxy(node->engine, session);
@@ -457,6 +577,8 @@ enum offer intake_offer(struct call *call, bool is_valid, struct refusal *refusa
         if (must_wait(&intake, FORWARD_ALONE)) return OFFER_WAITS;
         forward_unwatch(node, client);
     }
+    if (client->is_tracking && !(session->flags & SESSION_TRACKING))
+        proxy_tracking_end(node, client);
     if (!is_valid || engine_permit(node->engine)->not_admitting != NULL)
         return run_here(&intake, OFFER_UNCHECKED);
     if (session_is_subscriber(session) && refusal_of_subscriber(call, refusal))
@@ -464,6 +586,7 @@ enum offer intake_offer(struct call *call, bool is_valid, struct refusal *refusa
 
     intake.route = route_find(&node->proxy->routes, call->entry);
     enum route_kind kind = intake.route->kind;
+    if (intake.route->has_digest && looks_for_script(&intake)) return OFFER_WAITS;
     bool is_refused = kind == ROUTE_REFUSED || kind == ROUTE_NO_CLUSTER || kind == ROUTE_SLOT_MAP;
     if (session->flags & SESSION_MULTI && !(call->entry->flags & CMD_NOT_QUEUED) && !is_refused)
         return queue(&intake);

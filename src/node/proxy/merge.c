@@ -275,7 +275,7 @@ void merge_replies(const struct proxy_request *request, struct resp_writer *writ
     }
     ensure(failed != NULL || replies.count > 0);
     /* A member that is busy or loading is as one that does not answer. */
-    bool is_tolerated = request->reach == REACH_MEMBERS && request->merge != MERGE_NONE;
+    bool is_tolerated = request->reach >= REACH_MEMBERS && request->merge != MERGE_NONE;
     if (failed != NULL && !(is_tolerated && replies.count > 0)) {
         write_error(request, failed, writer->output);
     } else {

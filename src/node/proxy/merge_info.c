@@ -5,8 +5,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#define TITLE "# Keyspace\r\n"
-
 enum { DATABASE, KEYS, EXPIRES, TTL, VOLATILE_ITEMS, FIELD_COUNT };
 
 struct line {
@@ -50,28 +48,21 @@ static void print_database(const struct line *lines, size_t count, struct buffer
                   sum.fields[VOLATILE_ITEMS]);
 }
 
-/* The keyspace is the last section. */
-static void take_text(struct bytes text, struct buffer *lines, struct buffer *into)
+static void take_text(struct bytes text, struct buffer *lines)
 {
-    bool has_others = !bytes_starts_with(text, BYTES(TITLE));
-    struct bytes rest = text;
-    for (struct bytes row; bytes_next_part(&rest, '\n', &row);) {
+    for (struct bytes row; bytes_next_part(&text, '\n', &row);) {
         struct line line;
-        if (has_others && bytes_equal(bytes_trim(row), bytes_trim(BYTES(TITLE))))
-            buffer_append(into, bytes_of(text.data, (size_t)(row.data - text.data)));
-        if (!has_others && line_read(bytes_trim(row), &line))
-            buffer_append(lines, bytes_of(&line, sizeof(line)));
+        if (line_read(bytes_trim(row), &line)) buffer_append(lines, bytes_of(&line, sizeof(line)));
     }
 }
 
 void merge_info(const struct bytes *texts, size_t count, struct buffer *into)
 {
     struct buffer all = { 0 };
-    for (size_t i = 0; i < count; i++) take_text(texts[i], &all, into);
+    for (size_t i = 0; i < count; i++) take_text(texts[i], &all);
     struct line *lines = (void *)all.data;
     size_t line_count = all.size / sizeof(*lines);
     if (line_count > 0) qsort(lines, line_count, sizeof(*lines), compare_lines);
-    buffer_append_text(into, TITLE);
     for (size_t first = 0, end = 0; first < line_count; first = end) {
         while (end < line_count && compare_lines(&lines[first], &lines[end]) == 0) end++;
         print_database(lines + first, end - first, into);

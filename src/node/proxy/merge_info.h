@@ -4,8 +4,7 @@
 
 #include "base/buffer.h"
 
-/* What stands before that section in a text is copied. A text that has other sections is this
- * node's, and its own keys are left out: they come again, in a text without others. */
+/* Appends one line for each database, without the section's title. */
 void merge_info(const struct bytes *texts, size_t count, struct buffer *into);
 
 #endif

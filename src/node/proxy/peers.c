@@ -1,24 +1,11 @@
-/* The proxy's view of the cluster: its members, the owner of each slot, and whom to give up.
+/* The proxy's view of the cluster: its members, and the owner of each slot.
  *
  * Safety does not rest on this view. A member runs a request only if it serves the slot under its
- * lease, so a wrong view costs a retry. Giving a member up does have a price, since its outstanding
- * writes are in doubt then and their clients are closed. */
+ * lease, so a wrong view costs a retry. */
 #include "node/proxy/internal.h"
 
 #include "base/memory.h"
-#include "cluster/group_view.h"
 #include "cluster/view.h"
-
-/* A member without slots answers everything at once. One that stays silent was replaced because it
- * hangs, which the voters know long before it is marked as failed. */
-#define SILENCE_MS 2000
-
-static void drop_hops(struct node *node, struct proxy_peer *peer, const char *why)
-{
-    LIST_EACH(&peer->hops, struct proxy_hop, hop, in_peer) proxy_hop_drop(node, hop, why);
-}
-
-/* ---- the slot map -------------------------------------------------------------------------- */
 
 /* Takes the peer out of the former list, in which it usually has the same place. */
 static struct proxy_peer *take_peer(struct proxy *proxy, struct proxy_peer **former, size_t index,
@@ -36,6 +23,7 @@ static struct proxy_peer *take_peer(struct proxy *proxy, struct proxy_peer **for
     peer->number = ++proxy->last_peer_number;
     peer->is_myself = index == 0;
     list_init(&peer->hops);
+    list_init(&peer->parked);
     return peer;
 }
 
@@ -56,6 +44,8 @@ static void compare_owners(struct node *node, struct proxy_peer *const *peers)
         has_moved = !node_id_equal(&view.shard_id, &before->tenure.shard);
     }
     proxy->generation += has_changed;
+    if (has_changed) proxy->broadcasts_ms = 0;
+    doubts_note_changes(node, peers, has_changed);
     proxy->move_count += has_moved;
     memcpy(proxy->owners, owners, SLOT_COUNT * sizeof(*owners));
 }
@@ -91,6 +81,12 @@ static void count_slots(struct node *node)
     }
 }
 
+static void peer_destroy(struct proxy_peer *peer)
+{
+    memory_free(peer->doubt);
+    memory_free(peer);
+}
+
 void proxy_peers_refresh(struct node *node)
 {
     struct proxy *proxy = node->proxy;
@@ -106,24 +102,26 @@ void proxy_peers_refresh(struct node *node)
     for (size_t i = 0; i < count; i++)
         peers[i] = take_peer(proxy, left, i, cluster_peer_id(node->cluster, i));
     compare_owners(node, peers);
-    for (size_t i = 0; i < proxy->peer_count; i++) {
-        if (left[i] == NULL) continue;
-        if (left[i]->slot_count > 0) note_emptied(node, left[i]);
-        drop_hops(node, left[i], "the node was removed from the cluster");
-        memory_free(left[i]);
-    }
-    memory_free(left);
+    size_t former_count = proxy->peer_count;
     memory_free(proxy->peers);
     proxy->peers = peers;
     proxy->peer_count = count;
+    for (size_t i = 0; i < former_count; i++) {
+        if (left[i] == NULL) continue;
+        if (left[i]->slot_count > 0) note_emptied(node, left[i]);
+        proxy->feeds.has_gap |= left[i]->doubt != NULL;
+        contact_drop_hops(node, left[i], "the node was removed from the cluster");
+        peer_destroy(left[i]);
+    }
+    memory_free(left);
     proxy->is_map_stale = false;
     count_slots(node);
-    proxy_peers_review(node);
+    contact_review(node);
 }
 
 void proxy_peers_fini(struct proxy *proxy)
 {
-    for (size_t i = 0; i < proxy->peer_count; i++) memory_free(proxy->peers[i]);
+    for (size_t i = 0; i < proxy->peer_count; i++) peer_destroy(proxy->peers[i]);
     memory_free(proxy->peers);
     memory_free(proxy->owners);
     memory_free(proxy->emptied);
@@ -138,74 +136,22 @@ struct proxy_peer *proxy_peer_of(const struct proxy *proxy, const struct part *p
     return NULL;
 }
 
+bool proxy_peer_owns(const struct proxy *proxy, const struct proxy_peer *peer, int32_t slot)
+{
+    if (slot < 0) return peer->slot_count > 0;
+    return proxy->owners[slot] >= 0 && proxy->peers[proxy->owners[slot]] == peer;
+}
+
+/* The primary that has refused a request least recently, so that a retry tries another. */
 int32_t proxy_any_slot(const struct proxy *proxy)
 {
+    const struct proxy_peer *best = NULL;
     for (size_t i = 0; i < proxy->peer_count; i++) {
         const struct proxy_peer *peer = proxy->peers[i];
-        if (peer->slot_count > 0 && peer->why_not == NULL) return (int32_t)peer->first_slot;
+        if (peer->slot_count == 0 || peer->why_not != NULL || peer->verdict != VERDICT_ANSWERS)
+            continue;
+        if (peer->refusals.first_ms == 0) return (int32_t)peer->first_slot;
+        if (best == NULL || peer->refusals.last_ms < best->refusals.last_ms) best = peer;
     }
-    return 0;
-}
-
-/* ---- members that are gone ----------------------------------------------------------------- */
-
-static const char *why_not_used(struct proxy_peer *peer, const struct cluster_peer_view *view,
-                                const struct metadata *metadata)
-{
-    if (view->flags & (NODE_PFAIL | NODE_FAIL | NODE_HANDSHAKE))
-        return "the primary does not answer";
-    if (peer->slot_count == 0) return NULL;
-    const struct metadata_shard *shard =
-        metadata != NULL ? metadata_shard_of(metadata, &peer->id) : NULL;
-    if (shard == NULL || !node_id_equal(&shard->primary.node, &peer->id))
-        return "the voters have not confirmed the primary";
-    peer->tenure = (struct shard_tenure){ shard->id, shard->primary.version };
-    return shard->state == SHARD_SERVING ? NULL : "the primary is being replaced";
-}
-
-static void drop_stale_hops(struct node *node, struct proxy_peer *peer)
-{
-    LIST_EACH(&peer->hops, struct proxy_hop, hop, in_peer)
-    {
-        time_ms silent_ms = node_waited_ms(node, MAX(hop->active_ms, peer->emptied_ms));
-        if (hop->incarnation == 0) hop->incarnation = peer->incarnation;
-        /* A host that reboots quickly is never marked, and has closed nothing. */
-        if (hop->incarnation != peer->incarnation)
-            proxy_hop_drop(node, hop, "the primary has restarted");
-        else if (peer->slot_count == 0 && !list_is_empty(&hop->sent) && silent_ms >= SILENCE_MS)
-            proxy_hop_drop(node, hop, "the former primary does not answer");
-    }
-}
-
-static void review_peer(struct node *node, struct proxy_peer *peer, size_t index,
-                        const struct metadata *metadata)
-{
-    time_ms now_ms = node->clock.now_ms;
-    struct cluster_peer_view view;
-    cluster_peer_view(node->cluster, index, &view);
-    peer->is_witness = view.is_witness;
-    peer->why_not = why_not_used(peer, &view, metadata);
-    bool is_suspected = view.flags & NODE_PFAIL;
-    if (!is_suspected || peer->suspected_ms == 0) peer->suspected_ms = is_suspected ? now_ms : 0;
-    /* The others may still reach a primary that only this node suspects. */
-    bool is_awaited =
-        peer->slot_count > 0 && node_waited_ms(node, peer->suspected_ms) < proxy_timeout_ms(node);
-    peer->is_failed = view.flags & NODE_FAIL || (is_suspected && !is_awaited);
-    bool has_restarted = view.incarnation != 0 && view.incarnation != peer->incarnation;
-    if (has_restarted) peer->incarnation = view.incarnation;
-    if (peer->is_failed)
-        drop_hops(node, peer, peer->why_not);
-    else if (has_restarted || peer->slot_count == 0)
-        drop_stale_hops(node, peer);
-}
-
-void proxy_peers_review(struct node *node)
-{
-    const struct proxy *proxy = node->proxy;
-    struct group_view group;
-    cluster_group_view(node->cluster, &group);
-    for (size_t i = 0; i < proxy->peer_count; i++) {
-        ptrdiff_t index = cluster_peer_find(node->cluster, &proxy->peers[i]->id);
-        if (index >= 0) review_peer(node, proxy->peers[i], (size_t)index, group.metadata);
-    }
+    return best != NULL ? (int32_t)best->first_slot : 0;
 }

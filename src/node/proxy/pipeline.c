@@ -10,6 +10,7 @@ void pipeline_init(struct pipeline *pipeline)
 {
     *pipeline = (struct pipeline){ .part_count = 0 };
     list_init(&pipeline->requests);
+    list_init(&pipeline->doubted);
     list_init(&pipeline->unsent);
 }
 
@@ -25,7 +26,7 @@ bool pipeline_has_room(const struct pipeline *pipeline, uint32_t flags)
 {
     const struct proxy_request *first = pipeline_first(pipeline);
     if (first == NULL) return true;
-    if ((flags | first->flags) & FORWARD_ALONE || pipeline->is_broken) return false;
+    if ((flags | first->flags) & FORWARD_ALONE || pipeline_is_broken(pipeline)) return false;
     return pipeline->part_count < PIPELINE_PARTS_MAX && pipeline->size < PIPELINE_SIZE_MAX;
 }
 
@@ -86,7 +87,7 @@ static void collect_unsent(struct pipeline *pipeline)
 bool pipeline_may_send(struct pipeline *pipeline, uint64_t generation, time_ms now_ms)
 {
     bool has_new_map = generation != pipeline->generation;
-    if (pipeline->is_broken) return false;
+    if (pipeline_is_broken(pipeline)) return false;
     if (!has_new_map && !pipeline->must_resend) return true;
     if (pipeline->sent_count > 0) return false; /* rules 2 and 3 */
     if (!has_new_map && now_ms < pipeline->resend_ms) return false;
@@ -125,6 +126,7 @@ void pipeline_on_sent(struct pipeline *pipeline, struct part *part, const void *
 void pipeline_on_not_run(struct pipeline *pipeline, struct part *part, time_ms now_ms)
 {
     move_part(pipeline, part, PART_UNSENT);
+    part->has_come_back = true;
     pipeline_note_stall(pipeline, now_ms);
     if (pipeline->must_resend) return;
     pipeline->must_resend = true;
@@ -141,7 +143,7 @@ void pipeline_on_answer(struct pipeline *pipeline, struct part *part)
 void pipeline_on_doubt(struct pipeline *pipeline, struct part *part)
 {
     move_part(pipeline, part, PART_UNSENT);
-    pipeline->is_broken = true;
+    list_append(&pipeline->doubted, &part->link);
 }
 
 void pipeline_note_stall(struct pipeline *pipeline, time_ms now_ms)
@@ -158,7 +160,20 @@ void pipeline_note_progress(struct pipeline *pipeline)
 bool pipeline_is_stuck(const struct pipeline *pipeline)
 {
     const struct proxy_request *first = pipeline_first(pipeline);
-    for (uint32_t i = 0; pipeline->is_broken && first != NULL && i < first->part_count; i++)
+    for (uint32_t i = 0; pipeline_is_broken(pipeline) && first != NULL && i < first->part_count;
+         i++)
         if (first->parts[i].state == PART_UNSENT) return true;
+    return false;
+}
+
+bool pipeline_has_later_write(const struct pipeline *pipeline)
+{
+    LIST_EACH(&pipeline->requests, struct proxy_request, request, link)
+    {
+        if (request == pipeline_first(pipeline) || !(request->flags & FORWARD_WRITES)) continue;
+        for (uint32_t i = 0; i < request->part_count; i++)
+            if (request->parts[i].state != PART_UNSENT && !request->parts[i].has_failed)
+                return true;
+    }
     return false;
 }

@@ -20,13 +20,13 @@
 struct pipeline {
     struct list requests; /* owned; oldest first */
     struct list unsent;   /* parts, in order; of no use while `must_resend` */
+    struct list doubted;  /* parts that may have run. Nothing is sent while there are any */
     uint32_t part_count;
     uint32_t sent_count; /* of outstanding parts */
     size_t size;         /* of the requests */
     uint64_t generation; /* of the slot map that the outstanding parts were sent by */
     const void *member;  /* that has all of them; NULL: several have */
     bool must_resend;
-    bool is_broken;    /* nothing is sent any more: the outcome of a write is unknown */
     unsigned attempts; /* since a request was last answered */
     time_ms resend_ms;
     time_ms stalled_ms; /* since when a part has waited for a member; 0: none does */
@@ -39,6 +39,11 @@ void pipeline_fini(struct pipeline *pipeline);
 static inline struct proxy_request *pipeline_first(const struct pipeline *pipeline)
 {
     return LIST_FIRST(&pipeline->requests, struct proxy_request, link);
+}
+
+static inline bool pipeline_is_broken(const struct pipeline *pipeline)
+{
+    return !list_is_empty(&pipeline->doubted);
 }
 
 /* Whether a request with these flags may be added now. */
@@ -59,7 +64,7 @@ static inline struct part *pipeline_next(const struct pipeline *pipeline)
 }
 bool pipeline_allows(const struct pipeline *pipeline, const struct part *part, const void *member);
 
-/* The part is in no list afterwards. */
+/* The part is in no list afterwards, unless it is in doubt. */
 void pipeline_on_sent(struct pipeline *pipeline, struct part *part, const void *member);
 /* It has not run: no member could be found for it, or it has come back. */
 void pipeline_on_not_run(struct pipeline *pipeline, struct part *part, time_ms now_ms);
@@ -73,5 +78,7 @@ void pipeline_note_stall(struct pipeline *pipeline, time_ms now_ms);
 void pipeline_note_progress(struct pipeline *pipeline);
 /* True if the oldest request will never be answered. */
 bool pipeline_is_stuck(const struct pipeline *pipeline);
+/* True if a write behind the oldest request has a reply, or is about to get one. */
+bool pipeline_has_later_write(const struct pipeline *pipeline);
 
 #endif

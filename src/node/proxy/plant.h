@@ -10,6 +10,9 @@ enum proxy_plant {
     PROXY_PLANT_RUNS_AFTER_NOT_RUN, /* 2: the member goes on with the next request */
     PROXY_PLANT_NEW_MAP_AT_ONCE,    /* 3: although parts are outstanding */
     PROXY_PLANT_WAIT_ANY_TENURE,    /* WAIT counts replicas although the write may be lost */
+    PROXY_PLANT_KEEPS_CACHE,        /* the end of a hop that tracks invalidates nothing */
+    PROXY_PLANT_INVALIDATES_EARLY,  /* an invalidation overtakes the kept reply that it is about */
+    PROXY_PLANT_KEEPS_SUBSCRIBERS,  /* they stay although the bus has lost a message */
 };
 
 #endif

@@ -4,7 +4,7 @@
  *   frame     >3  name  text  request
  *
  * All elements are bulk strings, and numbers are decimal. A reader ignores further numbers, so a
- * later release can add some. */
+ * later release can add some. Those that an earlier release leaves out have a default. */
 #include "node/proxy/protocol.h"
 
 #include "base/digest.h"
@@ -23,6 +23,7 @@ enum {
     AT_DIGEST,
     AT_TENURE,
     AT_WAITED,
+    AT_CLIENT_PORT,
     STATE_NUMBER_COUNT
 };
 enum { IS_USER_OPEN = 1, IS_PINNED = 2, IS_RESP3 = 4, IS_NO_TOUCH = 8, HAS_SLOT = 16 };
@@ -30,20 +31,27 @@ enum { IS_USER_OPEN = 1, IS_PINNED = 2, IS_RESP3 = 4, IS_NO_TOUCH = 8, HAS_SLOT 
 static const struct {
     const char *name;
     uint32_t number_count;
+    uint32_t optional_count; /* of those, at the end */
 } messages[HOP_MESSAGE_TYPE_COUNT] = {
-    [HOP_STATE] = { "state", STATE_NUMBER_COUNT },
+    [HOP_STATE] = { "state", STATE_NUMBER_COUNT, 1 },
     [HOP_MULTI] = { "multi", 0 },
     [HOP_UNWATCH] = { "unwatch", 0 },
     [HOP_SCRIPT] = { "script", 0 },
     [HOP_NO_SOURCE] = { "no-source", 0 },
-    [HOP_SUBSCRIBE] = { "subscribe", 1 },
+    [HOP_TRACK] = { "track", 1 },
+    [HOP_CACHING] = { "caching", 0 },
+    [HOP_CONFIRM] = { "confirm", 0 },
+    [HOP_FIND_SCRIPT] = { "find-script", 0 },
+    [HOP_SUBSCRIBE] = { "subscribe", 2, 1 },
     [HOP_UNSUBSCRIBE] = { "unsubscribe", 1 },
     [HOP_SYNC] = { "sync", 1 },
 };
 
 static const char *const frame_names[FRAME_TYPE_COUNT] = {
-    [FRAME_NOT_RUN] = "not-run", [FRAME_UNBLOCKED] = "unblocked", [FRAME_NO_SCRIPT] = "no-script",
-    [FRAME_CLOSING] = "closing", [FRAME_SYNCED] = "synced",
+    [FRAME_NOT_RUN] = "not-run",     [FRAME_UNBLOCKED] = "unblocked",
+    [FRAME_NO_SCRIPT] = "no-script", [FRAME_CLOSING] = "closing",
+    [FRAME_SYNCED] = "synced",       [FRAME_STALE] = "stale",
+    [FRAME_ALL_STALE] = "all-stale",
 };
 
 /* ---- messages ------------------------------------------------------------------------------ */
@@ -60,6 +68,7 @@ static void state_to_numbers(const struct hop_state *state, uint64_t *numbers)
     numbers[AT_DIGEST] = state->digest;
     numbers[AT_TENURE] = state->tenure;
     numbers[AT_WAITED] = (uint64_t)MIN(state->waited_ms, (time_ms)UINT32_MAX * 1000);
+    numbers[AT_CLIENT_PORT] = state->client_port;
 }
 
 static bool state_of_numbers(const uint64_t *numbers, struct hop_state *state)
@@ -67,6 +76,7 @@ static bool state_of_numbers(const uint64_t *numbers, struct hop_state *state)
     if (numbers[AT_DB] > INT32_MAX || numbers[AT_SYNC] > HOP_SYNC_OFF) return false;
     if (numbers[AT_SLOT] >= SLOT_COUNT || numbers[AT_WAITED] > (uint64_t)UINT32_MAX * 1000)
         return false;
+    if (numbers[AT_CLIENT_PORT] > UINT16_MAX) return false;
     uint64_t flags = numbers[AT_FLAGS];
     *state = (struct hop_state){ .is_user_open = flags & IS_USER_OPEN,
                                  .db = (uint32_t)numbers[AT_DB],
@@ -79,14 +89,21 @@ static bool state_of_numbers(const uint64_t *numbers, struct hop_state *state)
                                  .slot = (uint16_t)numbers[AT_SLOT],
                                  .digest = numbers[AT_DIGEST],
                                  .tenure = numbers[AT_TENURE],
-                                 .waited_ms = (time_ms)numbers[AT_WAITED] };
+                                 .waited_ms = (time_ms)numbers[AT_WAITED],
+                                 .client_port = (uint16_t)numbers[AT_CLIENT_PORT] };
     return true;
+}
+
+static bool has_kind(enum hop_message_type type)
+{
+    return type == HOP_SUBSCRIBE || type == HOP_UNSUBSCRIBE;
 }
 
 void hop_message_write(const struct hop_message *message, struct buffer *into)
 {
     enum hop_message_type type = message->type;
-    uint64_t numbers[STATE_NUMBER_COUNT] = { type == HOP_SYNC ? message->number : message->kind };
+    uint64_t numbers[STATE_NUMBER_COUNT] = { has_kind(type) ? message->kind : message->number,
+                                             message->number };
     if (type == HOP_STATE) state_to_numbers(&message->state, numbers);
     struct bytes argv[AT_NUMBERS + STATE_NUMBER_COUNT] = { MARK, bytes_text(messages[type].name),
                                                            type == HOP_STATE ? message->state.user
@@ -108,16 +125,18 @@ bool hop_message_read(const struct bytes *argv, uint32_t argc, struct hop_messag
     enum hop_message_type type = 0;
     while (type < HOP_MESSAGE_TYPE_COUNT && !bytes_is_word(argv[AT_NAME], messages[type].name))
         type++;
-    if (type == HOP_MESSAGE_TYPE_COUNT || argc < AT_NUMBERS + messages[type].number_count)
-        return false;
-    uint64_t numbers[STATE_NUMBER_COUNT] = { 0 };
-    for (uint32_t i = 0; i < messages[type].number_count; i++)
+    if (type == HOP_MESSAGE_TYPE_COUNT) return false;
+    uint32_t count = MIN(argc - AT_NUMBERS, messages[type].number_count);
+    if (count < messages[type].number_count - messages[type].optional_count) return false;
+    uint64_t numbers[STATE_NUMBER_COUNT] = { 0, type == HOP_SUBSCRIBE };
+    for (uint32_t i = 0; i < count; i++)
         if (!number_parse_unsigned(argv[AT_NUMBERS + i], &numbers[i])) return false;
 
     *message = (struct hop_message){ .type = type, .text = argv[AT_TEXT], .number = numbers[0] };
-    if (type == HOP_SUBSCRIBE || type == HOP_UNSUBSCRIBE) {
-        if (numbers[0] >= PUBSUB_KIND_COUNT) return false;
+    if (has_kind(type)) {
+        if (numbers[0] >= PUBSUB_KIND_COUNT || numbers[1] > UINT32_MAX) return false;
         message->kind = (enum pubsub_kind)numbers[0];
+        message->number = numbers[1];
     }
     if (type == HOP_STATE && !state_of_numbers(numbers, &message->state)) return false;
     message->state.user = argv[AT_TEXT];
@@ -133,6 +152,14 @@ void frame_write(const struct frame *frame, struct output *into)
     resp_bulk_text(&writer, frame_names[frame->type]);
     resp_bulk(&writer, frame->text);
     resp_bulk(&writer, frame->request);
+}
+
+void frame_append(const struct frame *frame, struct buffer *into)
+{
+    size_t start = into->size;
+    struct bytes items[] = { bytes_text(frame_names[frame->type]), frame->text, frame->request };
+    resp_write_command(into, COUNT_OF(items), items);
+    into->data[start] = RESP_PUSH;
 }
 
 /* Returns the number of elements, or 0 unless they are at most `capacity` bulk strings. */

@@ -17,10 +17,25 @@ enum hop_message_type {
     HOP_UNWATCH,
     HOP_SCRIPT,    /* `text` is the source of a script that the member lacked */
     HOP_NO_SOURCE, /* the proxy lacks a script of the next request too: NOSCRIPT is the reply */
-    HOP_SUBSCRIBE, /* `kind` and `text`. It makes the connection a feed, as does HOP_SYNC */
+    /* Since release 0.5. An earlier one closes the hop, so none fails to track unnoticed. */
+    HOP_TRACK,       /* `number` has enum track_flag, and `text` is one more prefix */
+    HOP_CACHING,     /* as CLIENT CACHING */
+    HOP_CONFIRM,     /* a request of its own, whose reply is OK */
+    HOP_FIND_SCRIPT, /* likewise: the reply is the source for the digest in `text`, or an error */
+    /* These make the connection a feed. */
+    HOP_SUBSCRIBE, /* `kind` and `text`, for `number` clients */
     HOP_UNSUBSCRIBE,
     HOP_SYNC, /* `number` comes back in FRAME_SYNCED */
     HOP_MESSAGE_TYPE_COUNT
+};
+
+enum track_flag {
+    TRACK_ON = 1,
+    TRACK_BROADCAST = 2,
+    TRACK_OPT_IN = 4,
+    TRACK_OPT_OUT = 8,
+    TRACK_NO_LOOP = 16,
+    TRACK_LATE = 32, /* changes may have been missed until now: the member sends FRAME_ALL_STALE */
 };
 
 enum hop_sync { HOP_SYNC_DEFAULT, HOP_SYNC_ON, HOP_SYNC_OFF };
@@ -41,6 +56,8 @@ struct hop_state {
     uint64_t digest; /* not 0: only if the member serves exactly these slots */
     uint64_t tenure; /* not 0: WAIT is about writes of this tenure of the shard */
     time_ms waited_ms;
+    /* Not 0: the hop is for another client from now on, with this port at the same address. */
+    uint16_t client_port;
 };
 
 struct hop_message {
@@ -64,9 +81,15 @@ enum frame_type {
     FRAME_UNBLOCKED, /* it had been blocked. `request` is to be sent in its place, if not empty */
     FRAME_NO_SCRIPT, /* `text` is the digest of the script that it needs */
     FRAME_CLOSING,   /* no request without an answer has run or will, and no message was lost */
-    FRAME_SYNCED,    /* `text` is the number of a HOP_SYNC */
+    FRAME_SYNCED,    /* `text` is the number of a HOP_SYNC, `request` the metadata's version */
+    FRAME_STALE,     /* between any replies: `text` is a tracked key that has changed */
+    FRAME_ALL_STALE,
     FRAME_TYPE_COUNT
 };
+
+/* The text of FRAME_UNBLOCKED for a request that has given its connection to others. */
+#define FRAME_WHY_EVICTED                                                                          \
+    BYTES("the nodes are short of connections: raise maxclients, or add nodes")
 
 struct frame {
     enum frame_type type;
@@ -79,6 +102,7 @@ static inline bool frame_is(struct bytes reply)
 }
 
 void frame_write(const struct frame *frame, struct output *into);
+void frame_append(const struct frame *frame, struct buffer *into);
 /* `reply` is one whole RESP value. False: it is malformed. */
 bool frame_read(struct bytes reply, struct frame *frame);
 

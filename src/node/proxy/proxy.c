@@ -7,6 +7,7 @@
 #include "base/memory.h"
 #include "cluster/group_view.h"
 #include "cluster/view.h"
+#include "node/bus/proxy_reports.h"
 #include "node/proxy/internal.h"
 
 #define HOP_IDLE_MS 60000
@@ -17,6 +18,8 @@
 /* Idle hops are closed while less than this part of maxclients is free. */
 #define HEADROOM_PART  8
 #define SHORTAGE_LOOKS 32
+/* While requests fail at once, the return of their member must not wait for the cron. */
+#define LATE_REVIEW_MS 10
 /* A client that has closed its side after waiting so long has given up. It may repeat its requests
  * elsewhere, and they must not run after those. `echo SET a 1 | nc` closes at once. */
 #define HALF_CLOSE_MS 100
@@ -27,9 +30,8 @@ static void client_end_input(struct engine *engine, struct session *session)
 {
     struct node *node = engine_host(engine);
     struct proxy_client *client = session->intercept.state;
-    time_ms stalled_ms = client->pipeline.stalled_ms;
-    if (stalled_ms != 0 && node->clock.now_ms - stalled_ms >= HALF_CLOSE_MS)
-        session_close(engine, session, SESSION_CLOSES_FLUSHED);
+    const struct proxy_request *first = pipeline_first(&client->pipeline);
+    client->has_given_up = first != NULL && node->clock.now_ms - first->since_ms >= HALF_CLOSE_MS;
     forward_make_due(node, client);
 }
 
@@ -47,6 +49,7 @@ static void client_destroy(struct engine *engine, struct session *session)
 static const struct interceptor interceptor = {
     .offer = intake_offer,
     .end_input = client_end_input,
+    .take_tracking = intake_take_tracking,
     .destroy = client_destroy,
 };
 
@@ -61,6 +64,7 @@ static void client_create(struct node *node, struct session *session)
     list_link_init(&client->in_due);
     list_link_init(&client->in_subscribing);
     list_link_init(&client->in_queue);
+    list_link_init(&client->in_broadcasts);
     list_append(&node->proxy->clients, &client->in_proxy);
     node->proxy->client_count++;
     session->flags |= SESSION_INTERCEPTED;
@@ -99,14 +103,23 @@ static void review_quorum(struct node *node)
     const char *why = why_in_doubt(node);
     if (why == NULL || proxy->doubted_ms == 0)
         proxy->doubted_ms = why != NULL ? node->clock.now_ms : 0;
-    if (why != NULL && node->clock.now_ms - proxy->doubted_ms < proxy_timeout_ms(node)) why = NULL;
+    /* What the clients of a removed node publish reaches nobody, and nobody would be told. */
+    bool is_alone = cluster_peer_count(node->cluster) == 1;
+    proxy->had_others |= !is_alone;
+    bool has_left = cluster_has_removed_me(node->cluster) || (is_alone && proxy->had_others);
+    if (!has_left && node->clock.now_ms - proxy->doubted_ms < proxy_timeout_ms(node)) why = NULL;
+    /* A node that is no voter would notice that only after the node timeout. */
+    if (why == NULL && contact_is_cut_off(proxy)) why = "this node has no quorum";
     if (!node->is_stopping) send_clients_away(node, why);
 }
 
-static void refuse_client(struct node *node, struct session *session, const char *error,
-                          const char *reason)
+/* Without an error, the client sees what it would of a server that is down. Every library connects
+ * again then, while an error to its first command ends a Celery worker. */
+static void refuse_client(struct node *node, struct session *session, const char *error)
 {
-    resp_error_format(&session->writer, "%s%s", error, reason);
+    if (error != NULL) resp_error(&session->writer, error);
+    if (error == NULL && proxy_may_warn(node))
+        log_warning("Closing new clients of proxy-port: %s", node->proxy->why_closed);
     session_close(node->engine, session, SESSION_CLOSES_FLUSHED);
     node->traffic.connections_rejected++;
 }
@@ -122,9 +135,9 @@ static void proxy_accepted(struct node *node, struct link *link)
     if (proxy->why_closed != NULL && node->cluster != NULL) review_quorum(node);
     /* If clients took all connections, none of them could open a hop. */
     if ((int64_t)proxy->client_count >= node->config->maxclients - node->config->maxclients / 4)
-        refuse_client(node, session, error_proxy_full, "");
+        refuse_client(node, session, error_proxy_full);
     else if (proxy->why_closed != NULL)
-        refuse_client(node, session, error_no_primary, proxy->why_closed);
+        refuse_client(node, session, NULL);
     else
         client_create(node, session);
     if (link->names.local_ip[0] != '\0')
@@ -133,9 +146,10 @@ static void proxy_accepted(struct node *node, struct link *link)
 
 /* ---- turns --------------------------------------------------------------------------------- */
 
+/* From its first client on, so that one that connects for each request finds current verdicts. */
 static bool is_in_use(const struct proxy *proxy)
 {
-    return proxy->client_count + proxy->hop_count > 0;
+    return proxy->client_count > 0 || proxy->owners != NULL;
 }
 
 static bool can_serve_queue(const struct node *node)
@@ -146,8 +160,17 @@ static bool can_serve_queue(const struct node *node)
 static void settle_clients(struct node *node)
 {
     struct proxy *proxy = node->proxy;
+    if (proxy->client_count == 0) (void)proxy_reports_take_gap(node);
     if (!is_in_use(proxy)) return;
-    if (proxy->is_map_stale) proxy_peers_refresh(node);
+    if (proxy->feeds.count > 0 && doubts_metadata_version(node) != proxy->metadata_version)
+        proxy->is_map_stale = true;
+    if (proxy->is_map_stale) {
+        proxy_peers_refresh(node);
+        review_quorum(node);
+    } else if (proxy->has_late_member &&
+               node->clock.now_ms - proxy->reviewed_ms >= LATE_REVIEW_MS) {
+        contact_review(node);
+    }
     feeds_turn(node);
     struct heap_node *timer;
     while ((timer = heap_take_due(&proxy->timers, node->clock.now_ms)) != NULL)
@@ -158,7 +181,9 @@ static void settle_clients(struct node *node)
         forward_settle(node, LIST_FIRST(&proxy->due, struct proxy_client, in_due));
 }
 
-/* A hop that this node serves is gone only in the next turn, so those are counted here. */
+/* A hop that this node serves is gone only in the next turn, so those are counted here. Workers
+ * that block may wait for a client that needs a connection. So where no idle hop is found, they
+ * give theirs up in turn, and poll. */
 static void make_room(struct node *node)
 {
     const struct proxy *proxy = node->proxy;
@@ -166,9 +191,21 @@ static void make_room(struct node *node)
     bool has_own = proxy->hop_count > 0, has_served = proxy->served_count > 0;
     while ((has_own || has_served) && wanted > 0 && clients_exceed_limit(node, wanted)) {
         has_own = has_own && proxy_hops_close_idle(node, SHORTAGE_LOOKS, 0);
-        has_served = has_served && served_close_idle(node, SHORTAGE_LOOKS);
+        has_served = has_served && (served_close_unneeded(node, SHORTAGE_LOOKS, false) ||
+                                    served_close_unneeded(node, SHORTAGE_LOOKS, !has_own));
         wanted -= has_served;
     }
+}
+
+/* The same for this node's own workers. The cron does this, because their hops close only when the
+ * member has answered. */
+static void evict_blocked(struct node *node)
+{
+    unsigned wanted = (unsigned)(node->config->maxclients / HEADROOM_PART) + 1;
+    if (!clients_exceed_limit(node, wanted)) return;
+    unsigned lacking = 0;
+    while (lacking < wanted && clients_exceed_limit(node, wanted - lacking)) lacking++;
+    forward_evict_blocked(node, lacking);
 }
 
 static void proxy_before_clients(struct node *node)
@@ -187,13 +224,15 @@ static void proxy_before_clients(struct node *node)
 static void proxy_cron(struct node *node)
 {
     struct proxy *proxy = node->proxy;
-    if (node->config->standalone.proxy_port == 0 && !is_in_use(proxy)) return;
-    if (node->cluster != NULL) review_quorum(node);
+    if (proxy->hop_count > 0) evict_blocked(node);
+    if (node->config->standalone.proxy_port == 0 || node->cluster == NULL) return;
+    if (is_in_use(proxy)) (proxy->is_map_stale ? proxy_peers_refresh : contact_review)(node);
+    review_quorum(node);
     if (!is_in_use(proxy)) return;
-    if (proxy->is_map_stale)
-        proxy_peers_refresh(node);
-    else
-        proxy_peers_review(node);
+    contact_send_pings(node);
+    fanout_follow_failovers(node);
+    forward_cover_broadcasts(node);
+    for (size_t i = 0; i < proxy->peer_count; i++) proxy_hops_close_parked(node, proxy->peers[i]);
     proxy_hops_drop_overdue(node);
     for (size_t left = proxy->hop_count / HOP_LOOK_PART + 1; left > 0; left--)
         (void)proxy_hops_close_idle(node, 1, HOP_IDLE_MS);
@@ -221,10 +260,19 @@ bool proxy_prepare_stop(struct node *node)
 struct proxy_view proxy_look(const struct node *node)
 {
     const struct proxy *proxy = node->proxy;
-    return (struct proxy_view){ .client_count = proxy->client_count,
-                                .waiting_count = proxy->timers.count,
-                                .hop_count = proxy->hop_count,
-                                .served_count = proxy->served_count };
+    struct proxy_view view = { .client_count = proxy->client_count,
+                               .waiting_count = proxy->timers.count,
+                               .hop_count = proxy->hop_count,
+                               .served_count = proxy->served_count };
+    LIST_EACH(&proxy->opening, struct proxy_hop, hop, in_proxy)
+    {
+        view.opening_count += !list_is_empty(&hop->sent);
+    }
+    for (size_t i = 0; i < proxy->peer_count; i++) {
+        view.probe_count += proxy->peers[i]->probe != NULL;
+        LIST_EACH(&proxy->peers[i]->parked, struct proxy_hop, hop, in_client) view.parked_count++;
+    }
+    return view;
 }
 
 /* ---- the service --------------------------------------------------------------------------- */
@@ -238,6 +286,7 @@ static void proxy_create(struct node *node)
     list_init(&proxy->opening);
     list_init(&proxy->open);
     list_init(&proxy->served);
+    list_init(&proxy->broadcasts);
     heap_init(&proxy->timers);
     proxy->is_map_stale = true;
     feeds_init(node);
@@ -248,7 +297,10 @@ static void proxy_destroy(struct node *node)
     struct proxy *proxy = node->proxy;
     ensure(proxy->client_count == 0 && proxy->served_count == 0);
     for (size_t i = 0; i < proxy->peer_count; i++)
-        if (proxy->peers[i]->feed != NULL) proxy_hop_destroy(node, proxy->peers[i]->feed);
+        LIST_EACH(&proxy->peers[i]->hops, struct proxy_hop, hop, in_peer)
+        {
+            proxy_hop_destroy(node, hop);
+        }
     ensure(proxy->hop_count == 0);
     feeds_fini(&proxy->feeds);
     proxy_peers_fini(proxy);

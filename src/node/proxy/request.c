@@ -31,7 +31,6 @@ static void draft_clear(struct draft *draft)
         buffers[i]->size = 0;
         if (buffers[i]->capacity > DRAFT_KEPT) buffer_fini(buffers[i]);
     }
-    draft->own_size = 0;
 }
 
 struct proxy_request *proxy_request_create(struct draft *draft)
@@ -48,8 +47,7 @@ struct proxy_request *proxy_request_create(struct draft *draft)
                                        .open_count = (uint32_t)count,
                                        .plan = (const void *)(block + plan_at),
                                        .plan_count = draft->plan.size / sizeof(uint32_t),
-                                       .text = bytes_of(block + text_at, draft->text.size),
-                                       .own_size = draft->own_size };
+                                       .text = bytes_of(block + text_at, draft->text.size) };
     if (draft->plan.size > 0) memcpy(block + plan_at, draft->plan.data, draft->plan.size);
     memcpy(block + text_at, draft->text.data, draft->text.size);
     const struct draft_part *parts = (const void *)draft->parts.data;
@@ -69,6 +67,7 @@ void proxy_request_destroy(struct proxy_request *request)
     for (uint32_t i = 0; i < request->part_count; i++)
         if (request->parts[i].reply.data != NULL) buffer_fini(&request->parts[i].reply);
     if (request->replacement.data != NULL) buffer_fini(&request->replacement);
+    if (request->invalidations.data != NULL) buffer_fini(&request->invalidations);
     memory_waits(MEMORY_QUERIES, -(int64_t)request->size);
     memory_free_sized(request, request->size);
 }

@@ -11,6 +11,7 @@ enum reach {
     REACH_PRIMARIES, /* every primary, for the slots that it has */
     REACH_WRITTEN,   /* the primaries of the shards that the client has written to */
     REACH_MEMBERS,   /* every member that answers */
+    REACH_OWNERS,    /* every member with slots that answers */
 };
 
 enum merge {
@@ -40,6 +41,12 @@ enum forward_flag {
     FORWARD_WATCHED = 1 << 8,     /* an EXEC for the hop whose number is the part's `detail` */
     FORWARD_VOID = 1 << 9,        /* a WAIT for writes that may be lost: it counts no copy */
     FORWARD_RAN_BEFORE = 1 << 10, /* parts of it have run by an earlier slot map */
+    FORWARD_FAILED = 1 << 11,     /* a part of it has found no primary */
+    FORWARD_CACHING = 1 << 12,    /* CLIENT CACHING has preceded it */
+    FORWARD_LOOKUP = 1 << 13,     /* the proxy's own: the reply is for the client's next request */
+    FORWARD_CONFIRMS = 1 << 14,   /* the proxy's own: the reply is that of CLIENT TRACKING */
+    FORWARD_ADDITION = 1 << 15,   /* a member of a release before 0.5 is left out */
+    FORWARD_ANYWHERE = 1 << 16,   /* it has no keys, and any primary can run it */
 };
 
 enum part_state { PART_UNSENT, PART_SENT, PART_ANSWERED };
@@ -47,7 +54,7 @@ enum part_state { PART_UNSENT, PART_SENT, PART_ANSWERED };
 #define PART_NO_SLOT (-1)
 
 struct part {
-    struct list_link link; /* in the pipeline's `unsent`, or its hop's `sent` */
+    struct list_link link; /* in the pipeline's `unsent` or `doubted`, or its hop's `sent` */
     struct proxy_request *request;
     struct bytes text;   /* in the request's block, or in its `replacement` */
     struct buffer reply; /* empty when answered: its member did not */
@@ -57,6 +64,7 @@ struct part {
     int32_t slot;
     uint8_t state;   /* enum part_state */
     bool has_failed; /* the reply is the proxy's own, and the part has not run */
+    bool has_come_back;
 };
 
 /* One block: this, the parts, the plan and the texts. */
@@ -71,17 +79,22 @@ struct proxy_request {
     const uint32_t *plan; /* see split.h */
     size_t plan_count;
     struct bytes text; /* of all parts together */
-    size_t own_size;   /* so much at the end of it is for this node alone */
     struct buffer replacement;
+    struct buffer invalidations; /* frames that the client gets again behind the reply */
     struct part parts[];
 };
+
+/* As BLPOP does, and unlike WAIT. */
+static inline bool proxy_request_awaits_keys(const struct proxy_request *request)
+{
+    return request->flags & FORWARD_BLOCKS && request->reach == REACH_SLOTS;
+}
 
 /* A request in the making. It keeps its memory for the next one. */
 struct draft {
     struct buffer text;
     struct buffer parts; /* of struct draft_part */
     struct buffer plan;  /* of uint32_t */
-    size_t own_size;
 };
 
 struct draft_part {

@@ -76,6 +76,8 @@ static const struct {
     { "punsubscribe", { .kind = ROUTE_CONNECTION } },
     { "sunsubscribe", { .kind = ROUTE_CONNECTION } },
 
+    { "client|tracking", { .kind = ROUTE_TRACKING } },
+    { "publish",         { .kind = ROUTE_PUBLISH, QUEUED } },
     { "ping",            { .kind = ROUTE_CONNECTION, QUEUED } },
     { "echo",            { .kind = ROUTE_CONNECTION, QUEUED } },
     { "unwatch",         { .kind = ROUTE_CONNECTION, QUEUED } },
@@ -100,7 +102,6 @@ static const struct {
     { "cluster|info",   { .kind = ROUTE_SLOT_MAP } },
     { "cluster|myid",   { .kind = ROUTE_SLOT_MAP } },
 
-    { "client|tracking",      { .kind = ROUTE_REFUSED } },
     { "client|import-source", { .kind = ROUTE_REFUSED } },
     { "script|kill",          { .kind = ROUTE_REFUSED } },
     { "function|kill",        { .kind = ROUTE_REFUSED } },

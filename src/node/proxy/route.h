@@ -10,6 +10,8 @@ enum route_kind {
     /* At this node: */
     ROUTE_CONNECTION, /* even while it loads or runs a script */
     ROUTE_HERE,
+    ROUTE_PUBLISH, /* even while it runs a script */
+    ROUTE_TRACKING,
     ROUTE_SUBSCRIBE, /* when the feeds have the subscription */
     ROUTE_USERS,     /* only if users are shared */
     ROUTE_FUNCTIONS, /* only if functions are */

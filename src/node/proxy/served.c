@@ -14,7 +14,9 @@
 #include "engine/acl/acl.h"
 #include "engine/coroutine.h"
 #include "engine/multi.h"
+#include "engine/pubsub/tracking.h"
 #include "engine/wait/synchronous.h"
+#include "engine/wait/uncommitted.h"
 #include "keyspace/hidden.h"
 #include "node/relay/protocol.h"
 #include "node/share/share.h"
@@ -32,7 +34,8 @@ struct served {
      */
     const char *why_not;
     bool has_had_state; /* that was accepted */
-    bool lacks_source;  /* HOP_NO_SOURCE */
+    /* Where the reply begins that HOP_NO_SOURCE is about. Its request may be offered again. */
+    uint64_t sourceless_reply;
     uint64_t digest, tenure;
 };
 
@@ -114,9 +117,21 @@ static void set_flag(struct session *session, uint32_t flag, bool is_set)
     session->flags = is_set ? session->flags | flag : session->flags & ~flag;
 }
 
+/* A WAIT in a transaction must not find a new connection that has written nothing. */
+static void begin_client(struct node *node, struct session *session)
+{
+    session->write_offset = (uint64_t)backlog_lineage(node->backlog)->offset;
+}
+
 static void take_state(struct node *node, struct served *served, const struct hop_state *state)
 {
     struct session *session = served->session;
+    if (state->client_port != 0) {
+        struct link *link = session->host;
+        link->names.remote_port = state->client_port;
+        node_link_print_remote(link, session->address);
+        begin_client(node, session);
+    }
     const struct acl_user *user = acl_users_find(&engine_acl(node->engine)->users, state->user);
     const char *why_not = why_not_assumed(node, served, state, user);
     if (why_not == NULL) why_not = why_no_database(node, state);
@@ -143,34 +158,89 @@ static void take_state(struct node *node, struct served *served, const struct ho
     set_flag(session, SESSION_INTERCEPTED, false);
 }
 
+/* For what no ACL check covers here, because the client's own node has checked it. */
+static bool is_trusted(const struct node *node, const struct served *served)
+{
+    const struct acl_user *anybody = engine_acl(node->engine)->default_user;
+    return served->trust != TRUST_NONE || (acl_user_is_open(anybody) && anybody->may_do_all);
+}
+
+static void invalidate(struct output *into, const struct bytes *keys, size_t count)
+{
+    if (keys == NULL) frame_write(&(struct frame){ .type = FRAME_ALL_STALE }, into);
+    for (size_t i = 0; keys != NULL && i < count; i++)
+        frame_write(&(struct frame){ .type = FRAME_STALE, .text = keys[i] }, into);
+}
+
+/* False: broadcast mode would show the names of keys to a stranger. */
+static bool take_tracking(struct node *node, struct served *served,
+                          const struct hop_message *message)
+{
+    struct session *session = served->session;
+    uint64_t flags = message->number;
+    if (!(flags & TRACK_ON)) {
+        tracking_stop(node->engine, session);
+        return true;
+    }
+    if (flags & TRACK_BROADCAST && !is_trusted(node, served)) return false;
+    struct tracking_mode mode = { .prefixes = &message->text, .prefix_count = 1 };
+    mode.flags = (flags & TRACK_BROADCAST ? SESSION_BROADCAST : 0) |
+                 (flags & TRACK_OPT_IN ? SESSION_OPT_IN : 0) |
+                 (flags & TRACK_OPT_OUT ? SESSION_OPT_OUT : 0) |
+                 (flags & TRACK_NO_LOOP ? SESSION_NO_LOOP : 0);
+    tracking_start(node->engine, session, &mode);
+    if (flags & TRACK_LATE)
+        write_frame(node->engine, session, &(struct frame){ .type = FRAME_ALL_STALE });
+    return true;
+}
+
+/* These two have a reply. They need no data, so they are answered in any state. */
+static void answer_question(struct node *node, struct served *served,
+                            const struct hop_message *message)
+{
+    struct resp_writer *writer = &served->session->writer;
+    struct bytes source;
+    if (message->type == HOP_CONFIRM)
+        resp_simple(writer, "OK");
+    else if (is_trusted(node, served) && scripts_find_source(node->scripts, message->text, &source))
+        resp_bulk(writer, source);
+    else
+        resp_error(writer, "NOSCRIPT No matching script.");
+    session_has_output(node->engine, served->session);
+}
+
 /* False: the connection has been a hop. */
 static bool become_feed(const struct node *node, struct served *served)
 {
     struct session *session = served->session;
     if (session->intercept.origin == ORIGIN_FEED) return true;
     if (served->has_had_state || session->flags & SESSION_MULTI) return false;
-    /* Each subscriber's rights are checked at its own node, so this one must be trusted. */
-    const struct acl_user *anybody = engine_acl(node->engine)->default_user;
-    if (served->trust == TRUST_NONE && !(acl_user_is_open(anybody) && anybody->may_do_all))
-        return false;
+    if (!is_trusted(node, served) || session->flags & SESSION_TRACKING) return false;
     session->intercept.origin = ORIGIN_FEED;
     session->writer.protocol = 2;
     acl_session_assume(session, NULL);
     return true;
 }
 
-static void take_feed_message(struct engine *engine, struct session *session,
+static void answer_sync(struct node *node, struct session *session, uint64_t number)
+{
+    char text[NUMBER_TEXT_MAX], version[NUMBER_TEXT_MAX];
+    size_t version_size = number_print_unsigned(doubts_metadata_version(node), version);
+    write_frame(node->engine, session,
+                &(struct frame){ FRAME_SYNCED, bytes_of(text, number_print_unsigned(number, text)),
+                                 bytes_of(version, version_size) });
+}
+
+static void take_feed_message(struct node *node, struct session *session,
                               const struct hop_message *message)
 {
-    char text[NUMBER_TEXT_MAX];
-    if (message->type == HOP_SUBSCRIBE) {
-        pubsub_subscribe(engine, session, message->kind, message->text);
-    } else if (message->type == HOP_UNSUBSCRIBE) {
-        pubsub_forget(engine, session, message->kind, message->text);
-    } else {
-        struct bytes number = bytes_of(text, number_print_unsigned(message->number, text));
-        write_frame(engine, session, &(struct frame){ FRAME_SYNCED, number, BYTES_EMPTY });
-    }
+    if (message->type == HOP_SUBSCRIBE)
+        pubsub_subscribe(node->engine, session, message->kind, message->text)->client_count =
+            (size_t)message->number;
+    else if (message->type == HOP_UNSUBSCRIBE)
+        pubsub_forget(node->engine, session, message->kind, message->text);
+    else
+        answer_sync(node, session, message->number);
 }
 
 /* False: it makes no sense here. */
@@ -180,21 +250,27 @@ static bool take_message(struct node *node, struct served *served,
     struct session *session = served->session;
     if (message->type >= HOP_SUBSCRIBE) {
         if (!become_feed(node, served)) return false;
-        take_feed_message(node->engine, session, message);
+        take_feed_message(node, session, message);
         return true;
     }
     if (session->intercept.origin == ORIGIN_FEED || session->flags & SESSION_MULTI) return false;
+    if (message->type == HOP_TRACK) return take_tracking(node, served, message);
     if (message->type == HOP_STATE) {
         take_state(node, served, &message->state);
+    } else if (message->type == HOP_CACHING) {
+        set_flag(session, SESSION_CACHING, session->flags & SESSION_TRACKING);
+    } else if (message->type == HOP_CONFIRM || message->type == HOP_FIND_SCRIPT) {
+        answer_question(node, served, message);
     } else if (message->type == HOP_MULTI) {
         session->flags |= SESSION_MULTI | SESSION_KNOWS_MULTI;
         session->queue_db = session->db;
     } else if (message->type == HOP_UNWATCH) {
         multi_discard(node->engine, session);
     } else if (message->type == HOP_NO_SOURCE) {
-        served->lacks_source = true;
+        served->sourceless_reply = session_output_end(session);
     } else if (served->has_had_state && !coroutine_is_unfinished(engine_coroutine(node->engine))) {
-        served->lacks_source = !scripts_add_source(node->scripts, message->text);
+        if (!scripts_add_source(node->scripts, message->text))
+            served->sourceless_reply = session_output_end(session);
     }
     return true;
 }
@@ -235,6 +311,15 @@ static const char *why_not_run(const struct call *call, const struct served *ser
     const struct interception *intercept = &call->session->intercept;
     if (served->why_not != NULL) return served->why_not;
     if (permit->not_admitting != NULL) return permit->not_admitting;
+    /* Subscribers do not listen to a primary that has been replaced. And a script that may write
+     * would get CLUSTERDOWN only when it has begun, too late to be sent again. */
+    uint32_t flags = call->entry != NULL ? call->entry->flags : 0;
+    if (flags & CMD_IS_EXEC) flags = call->session->queue_flags_any;
+    if (flags & CMD_MAY_REPLICATE && flags & (CMD_PUBSUB | CMD_RUNS)) {
+        if (!permit_has_lease(permit, node_of(call)->clock.now_ms))
+            return "the primary has no lease";
+        if (flags & CMD_RUNS && permit->is_cluster_down) return "the cluster is down";
+    }
     if (served->digest != 0 &&
         (served->digest != digest_of_served(permit) || shows_foreign_keys(call, permit)))
         return "slots are moving";
@@ -281,6 +366,7 @@ static bool has_writes_of(const struct node *node, uint64_t tenure)
 
 static enum offer offer_wait(struct node *node, struct call *call, const struct served *served)
 {
+    set_flag(call->session, SESSION_CACHING, false);
     call->session->write_offset = (uint64_t)backlog_lineage(node->backlog)->offset;
     if (served->tenure == 0 || has_writes_of(node, served->tenure)) return OFFER_DECLINED;
     if (TEST_HOOK(node->proxy->plant == PROXY_PLANT_WAIT_ANY_TENURE)) return OFFER_DECLINED;
@@ -304,6 +390,7 @@ static enum offer close_misused(struct call *call)
 static enum offer not_run(struct call *call, enum frame_type type, struct bytes text)
 {
     send_back(call->engine, call->session, type, text);
+    set_flag(call->session, SESSION_CACHING, false);
     if (call->session->flags & SESSION_MULTI) multi_discard(call->engine, call->session);
     return OFFER_TAKEN;
 }
@@ -331,9 +418,8 @@ static enum offer offer(struct call *call, bool is_valid, struct refusal *refusa
         session->flags |= SESSION_REPLY_SKIP;
         return OFFER_UNCHECKED;
     }
-    bool lacks_source = served->lacks_source;
+    bool lacks_source = served->sourceless_reply == session_output_end(session);
     const char *why_not = why_not_run(call, served);
-    served->lacks_source = false;
     if (why_not != NULL) return not_run(call, FRAME_NOT_RUN, bytes_text(why_not));
     if (route == NULL) return OFFER_DECLINED;
     const struct bytes *digest = lacks_source ? NULL : find_missing_script(node, call);
@@ -342,6 +428,32 @@ static enum offer offer(struct call *call, bool is_valid, struct refusal *refusa
 }
 
 /* ---- the life of a hop --------------------------------------------------------------------- */
+
+static void end_block(struct node *node, struct session *session, struct bytes why)
+{
+    enum block_reason reason = session->blocked.reason;
+    if (reason != BLOCK_KEYS && reason != BLOCK_WAIT) return;
+    send_back(node->engine, session, FRAME_UNBLOCKED, why);
+    session_unblock(node->engine, session);
+}
+
+static void send_away(struct node *node, struct session *session, struct bytes why)
+{
+    end_block(node, session, why);
+    write_frame(node->engine, session, &(struct frame){ FRAME_CLOSING, BYTES_EMPTY, BYTES_EMPTY });
+    session_close(node->engine, session, SESSION_CLOSES_FLUSHED);
+}
+
+static bool is_evictable(const struct session *session)
+{
+    return session->close == SESSION_STAYS && session->blocked.reason == BLOCK_KEYS;
+}
+
+/* The proxy needs the connection, or its client has left. It learns that nothing was popped. */
+static void end_input(struct engine *engine, struct session *session)
+{
+    if (is_evictable(session)) send_away(engine_host(engine), session, FRAME_WHY_EVICTED);
+}
 
 static void destroy(struct engine *engine, struct session *session)
 {
@@ -355,6 +467,8 @@ static void destroy(struct engine *engine, struct session *session)
 static const struct interceptor interceptor = {
     .offer = offer,
     .take_refusal = take_refusal,
+    .end_input = end_input,
+    .invalidate = invalidate,
     .destroy = destroy,
 };
 
@@ -366,27 +480,11 @@ void served_adopt(struct node *node, struct session *session, enum hop_trust tru
     node->proxy->served_count++;
     session->intercept =
         (struct interception){ .by = &interceptor, .state = served, .origin = ORIGIN_HOP };
-    /* A WAIT in a transaction must not find a new connection that has written nothing. */
-    session->write_offset = (uint64_t)backlog_lineage(node->backlog)->offset;
+    begin_client(node, session);
     acl_session_assume(session, session->user);
     stop_running(served, "the proxy has sent no state");
     output_append(&session->output, RELAY_ACCEPTED);
     session_has_output(node->engine, session);
-}
-
-static void end_block(struct node *node, struct session *session, const char *why)
-{
-    enum block_reason reason = session->blocked.reason;
-    if (reason != BLOCK_KEYS && reason != BLOCK_WAIT) return;
-    send_back(node->engine, session, FRAME_UNBLOCKED, bytes_text(why));
-    session_unblock(node->engine, session);
-}
-
-static void send_away(struct node *node, struct session *session)
-{
-    end_block(node, session, "the primary is stopping");
-    write_frame(node->engine, session, &(struct frame){ FRAME_CLOSING, BYTES_EMPTY, BYTES_EMPTY });
-    session_close(node->engine, session, SESSION_CLOSES_FLUSHED);
 }
 
 static bool is_idle(const struct node *node, const struct session *session)
@@ -399,15 +497,16 @@ static bool is_idle(const struct node *node, const struct session *session)
            node_waited_ms(node, session->created_ms) >= FIRST_REQUEST_MS;
 }
 
-bool served_close_idle(struct node *node, size_t look_count)
+bool served_close_unneeded(struct node *node, size_t look_count, bool may_be_blocked)
 {
     struct list *all = &node->proxy->served;
     for (; look_count > 0 && !list_is_empty(all); look_count--) {
         struct served *served = LIST_FIRST(all, struct served, link);
         list_remove(&served->link);
         list_append(all, &served->link);
-        if (!is_idle(node, served->session)) continue;
-        send_away(node, served->session);
+        if (!is_idle(node, served->session) && !(may_be_blocked && is_evictable(served->session)))
+            continue;
+        send_away(node, served->session, FRAME_WHY_EVICTED);
         return true;
     }
     return false;
@@ -420,7 +519,8 @@ void served_close_all(struct node *node)
         struct session *session = served->session;
         /* These two have run, and their replies are still to come. */
         if (session->is_suspended || session->blocked.reason == BLOCK_HOST) continue;
-        if (session->close == SESSION_STAYS) send_away(node, session);
+        if (session->close == SESSION_STAYS)
+            send_away(node, session, BYTES("the primary is stopping"));
     }
 }
 
@@ -431,6 +531,6 @@ void served_on_role_changed(struct node *node)
     LIST_EACH(&node->proxy->served, struct served, served, link)
     {
         if (served->session->blocked.reason == BLOCK_WAIT)
-            end_block(node, served->session, "the primary has become a replica");
+            end_block(node, served->session, BYTES("the primary has become a replica"));
     }
 }

@@ -185,13 +185,14 @@ void arrival_close_orphans(struct node *node)
 {
     LIST_EACH(&node->relay->states[RELAYED_WATCHED], struct relayed, relayed, in_state)
     {
-        const struct link *link = node_link_find(node, relayed->served);
+        struct link *link = node_link_find(node, relayed->served);
         const char *why = link != NULL ? arrival_why_orphaned(node, relayed) : NULL;
         if (why != NULL) {
             if (relay_may_warn(node))
                 log_warning("Closing the clients relayed by node %.*s: %s", NODE_ID_SIZE,
                             relayed->member.hex, why);
             session_close(node->engine, link->session, SESSION_CLOSES_NOW);
+            link->watched = NULL;
         }
         if (link == NULL || why != NULL) relayed_destroy(node, relayed);
     }

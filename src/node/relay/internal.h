@@ -1,6 +1,7 @@
 /* What the files of the relay share. Each calls only those below it:
  *
  *   relay.c       the service: who waits, who is served here, and what a new primary changes
+ *   elements.c    on the primary: no element for a blocked client of a silent node
  *   stalled.c     peers that do not take what is queued for them
  *   arrival.c     on the primary: connections from other nodes' relays, until they end
  *   hop.c         on the other nodes: connections to the primary
@@ -72,6 +73,7 @@ struct relay {
     size_t counts[RELAYED_STATE_COUNT];
     struct list held; /* with a side that is not read, because the other one is slow */
     size_t probe_count;
+    struct buffer asked; /* of struct asked_member: elements.c */
 
     bool is_due;            /* the primary may have changed */
     struct node_id primary; /* at the last look */
@@ -125,6 +127,12 @@ void arrival_received(struct node *node, struct link *link, struct bytes bytes);
 const char *arrival_why_orphaned(const struct node *node, struct relayed *relayed);
 /* Closes the WATCHED clients of such members, and forgets those that have ended. */
 void arrival_close_orphans(struct node *node);
+
+/* ---- elements.c ---- */
+
+/* Sends the PINGs that are wanted, and lets waiters go on whose node has answered, or will not. */
+void elements_turn(struct node *node);
+time_ms elements_deadline(const struct node *node);
 
 /* ---- stalled.c ---- */
 

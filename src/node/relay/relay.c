@@ -105,6 +105,7 @@ static void serve_here(struct node *node, struct relayed *relayed)
     relayed->served = link->number;
     relayed->client = NULL;
     link->relayed = NULL;
+    link->watched = node_id_is_none(&relayed->member) ? NULL : relayed;
     struct primary_client client = { .greeting = is_greeted ? RELAY_ACCEPTED : BYTES_EMPTY,
                                      .users = buffer_bytes(&relayed->users),
                                      .is_relayed = is_relayed,
@@ -326,7 +327,8 @@ static time_ms relay_deadline(const struct node *node)
     const struct relay *relay = node->relay;
     if (relay->is_due || (!list_is_empty(&relay->held) && relayed_any_drained(node)))
         return node->clock.now_ms;
-    return has_unplaced(relay) ? node->clock.now_ms + POLL_MS : TIME_NEVER;
+    time_ms poll_ms = has_unplaced(relay) ? node->clock.now_ms + POLL_MS : TIME_NEVER;
+    return MIN(poll_ms, elements_deadline(node));
 }
 
 struct relay_view relay_look(const struct node *node)
@@ -355,6 +357,7 @@ static void relay_destroy(struct node *node)
 {
     for (int state = 0; state < RELAYED_STATE_COUNT; state++)
         EACH_IN(state) relayed_destroy(node, relayed);
+    buffer_fini(&node->relay->asked);
 }
 
 static const struct connection_handler relayed_connections = {
@@ -371,6 +374,7 @@ const struct service relay_service = {
     SERVICE_FIELD(relay),
     .create = relay_create,
     .destroy = relay_destroy,
+    .turn[PHASE_TIMERS] = elements_turn,
     .turn[PHASE_CRON] = relay_cron,
     .turn[PHASE_CLIENTS] = relay_turn,
     .turn[PHASE_AFTER_CLIENTS] = settle_served,

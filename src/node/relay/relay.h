@@ -3,6 +3,7 @@
 #ifndef EIR_NODE_RELAY_RELAY_H
 #define EIR_NODE_RELAY_RELAY_H
 
+#include "engine/engine.h"
 #include "node/core/service.h"
 
 struct auth;
@@ -23,6 +24,9 @@ const struct auth *relay_find_key(struct node *node, const struct node_id *peer,
 /* The next hop of a proxy that has been introduced, or NULL. It is a client now, and awaits
  * RELAY_ACCEPTED unless it was refused as such. */
 struct session *relay_take_hop(struct node *node, enum hop_trust *trust);
+
+/* For the engine's `find_taker`: whether the node of a relayed or forwarded client is there. */
+enum taker relay_find_taker(void *host, const struct session *session);
 
 /* While this node stops: replies are still on their way through it. */
 bool relay_delays_stop(const struct node *node);

@@ -142,16 +142,17 @@ class Lost(Case):
         self.assertIn("name=", client.text("CLIENT", "LIST"))
         last.kill()
         self.assertEqual(client.read_until_closed(), b"")
-        self.assertIn(b"no quorum", connect(entry).read_until_closed())
+        self.assertEqual(connect(entry).read_until_closed(), b"")
+        self.assertIn("clients of proxy-port: this node has no quorum", entry.log())
         lost.start()
         last.start()
         cluster.wait_ok()
-        wait_until(lambda: connect(entry).ask("INCR", KEY) == 1)
+        wait_until(lambda: proxies.ask_anew(entry, "INCR", KEY) == 1)
 
     def test_clients_are_admitted_as_soon_as_the_quorum_is_back(self):
         entry, *others = self.form(3, 1, proxy_timeout=100, hz=1).nodes
         with voters.stopped(*others):
-            wait_until(lambda: "no quorum" in str(connect(entry).ask("PING")))
+            wait_until(lambda: proxies.ask_anew(entry, "PING") is proxies.CLOSED)
         wait_until(lambda: voters.info(entry)["eir_consensus_leader"])  # known only with a quorum
         self.assertEqual(connect(entry).ask("PING"), "PONG")
 

@@ -53,7 +53,7 @@ class Commands(eirtest.TestCase):
         self.assert_error(client.ask("CLUSTER", "SLOTS"), "cluster support disabled")
         client.call("HSET", "h", "a", 1)
         self.assertEqual(client.call("HGETALL", "h"), {b"a": b"1"})
-        self.assertNotIn("db0", client.info("all"))
+        self.assertRegex(client.info("all")["db0"], "^keys=1,")
         self.assertEqual(client.call("RESET"), "RESET")
         self.assertEqual(client.call("HGETALL", "h"), [b"a", b"1"])
 
@@ -77,7 +77,7 @@ class Commands(eirtest.TestCase):
 
     def test_administration_is_refused(self):
         client = self.connect()
-        for request in [("MONITOR",), ("CLIENT", "TRACKING", "ON"), ("CLIENT", "KILL", "ID", 1),
+        for request in [("MONITOR",), ("CLIENT", "KILL", "ID", 1),
                         ("SHUTDOWN",), ("DEBUG", "SLEEP", 0), ("SWAPDB", 0, 1), ("PSYNC", "?", -1)]:
             self.assert_error(client.ask(*request), "own port")
         for request in [("CONFIG", "SET", "maxmemory", 1), ("ACL", "SETUSER", "u"),
@@ -98,6 +98,23 @@ class Commands(eirtest.TestCase):
         self.assertEqual((cursor, len(keys)), (b"0", 5))
         self.assertEqual(self.connect(PINNED + 1).call("DBSIZE"), 0)
         self.assertEqual(client.pipeline([("FLUSHDB",), ("RANDOMKEY",)]), ["OK", None])
+
+    def test_a_client_of_a_pinned_database_is_not_told_to_use_one(self):
+        client = self.connect(PINNED)
+        for before in [], [("WATCH", "k")]:
+            replies = client.pipeline([*before, ("MULTI",), ("SET", "k", 1),
+                                       ("SPUBLISH", "news", 1), ("EXEC",)])
+            self.assert_error(replies[-1], "CROSSSLOT", "Use PUBLISH")
+            self.assertIsNone(client.call("GET", "k"))
+        for script, advice in (("redis.call('SPUBLISH', 'news', 1)", "Use PUBLISH"),
+                               ("redis.call('FLUSHALL')", "outside the script"),
+                               ("redis.call('SELECT', 3) redis.call('GET', 'k')",
+                                "outside the script")):
+            self.assert_error(client.ask("EVAL", script, 0), advice)
+        self.assert_error(client.pipeline([("MULTI",), ("FLUSHALL",), ("DISCARD",)])[1],
+                          "not allowed inside a transaction")
+        self.assertEqual(client.pipeline([("MULTI",), ("SET", "k", 1), ("PUBLISH", "news", 1),
+                                          ("EXEC",), ("SPUBLISH", "news", 1)])[-2:], [["OK", 0], 0])
 
     def test_a_split_database_splits_what_a_cache_sends(self):
         client = self.connect(SPLIT)

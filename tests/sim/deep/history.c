@@ -8,9 +8,10 @@
 #include "copies.h"
 #include "from_redis.h"
 #include "linear.h"
+#include "listeners.h"
 #include "look.h"
+#include "node/proxy/proxy.h"
 #include "operator.h"
-#include "proxy_client.h"
 #include "reshape.h"
 #include "restoring.h"
 #include "scans.h"
@@ -190,11 +191,23 @@ static void write_first_keys(struct deep *deep)
     if (deep->options.has_proxy) scans_write_fillers(deep);
 }
 
+/* A client that closes at once, as `nc` does, has its requests run all the same. To a node with a
+ * slow clock, every client that gives up looks like that. */
+static bool has_unsent_requests(const struct deep *deep)
+{
+    for (unsigned who = 0; deep->options.has_proxy && who < deep->node_count; who++) {
+        if (deep->nodes[who].node == NULL) continue;
+        struct proxy_view view = proxy_look(deep->nodes[who].node);
+        if (view.opening_count + view.waiting_count > 0) return true;
+    }
+    return false;
+}
+
 static bool is_quiet(struct deep *deep)
 {
     for (unsigned who = 0; who < deep->node_count; who++) deep_start(deep, who);
     return clients_are_idle(deep) && sync_clients_are_idle(deep) && proxy_clients_are_idle(deep) &&
-           look_is_at_rest(deep);
+           look_is_at_rest(deep) && !has_unsent_requests(deep);
 }
 
 static void heal_and_audit(struct deep *deep)
@@ -213,6 +226,7 @@ static void heal_and_audit(struct deep *deep)
         if (deep->options.has_proxy) proxy_clients_audit(deep);
         ledger_audit(deep);
         backup_tool_audit(deep);
+        if (deep->options.has_proxy) listeners_audit(deep);
     } else if (operator_heal(deep)) {
         deep_violate(deep, "no recovery: replicas do not catch up, or keys of moved slots stay");
     }

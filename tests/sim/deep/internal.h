@@ -139,6 +139,7 @@ struct deep {
     struct linear *linear;
     struct copies *copies;
     struct proxy_clients *proxy_clients; /* owned; NULL without has_proxy */
+    struct listeners *listeners;         /* likewise */
     struct buffer runs;                  /* see runs.c */
     struct backup_tool *backup_tool; /* owned; NULL: none */
     struct restoring *restoring;   /* owned; NULL unless the options have `restores` */

@@ -57,6 +57,7 @@ struct ledger_counts {
     uint64_t sync_refused, sync_unconfirmed; /* NOREPLICAS, UNCONFIRMED */
     uint64_t sync_excuses; /* of a group in one episode: the promise did not cover it */
     uint64_t proxy_replies, proxy_scans;
+    uint64_t proxy_messages, proxy_cached; /* that have arrived; values that audits have checked */
     uint64_t proxy_timeouts, proxy_closed; /* MASTERDOWN; connections that a running node closed */
 };
 

@@ -87,6 +87,9 @@ static const struct plant {
     { "runs-after-not-run", NULL, "reordered", .proxy_plant = PROXY_PLANT_RUNS_AFTER_NOT_RUN },
     { "new-map-at-once", NULL, "reordered", .proxy_plant = PROXY_PLANT_NEW_MAP_AT_ONCE },
     { "wait-any-tenure", NULL, "confirmed write lost", .proxy_plant = PROXY_PLANT_WAIT_ANY_TENURE },
+    { "keeps-cache", NULL, "stale cache", .proxy_plant = PROXY_PLANT_KEEPS_CACHE },
+    { "invalidates-early", NULL, "stale cache", .proxy_plant = PROXY_PLANT_INVALIDATES_EARLY },
+    { "keeps-subscribers", NULL, "silent gap", .proxy_plant = PROXY_PLANT_KEEPS_SUBSCRIBERS },
 };
 
 struct run {
@@ -420,6 +423,8 @@ static void run_history(struct run *run, struct history_result *result)
     run->counts.sync_excuses += result->counts.sync_excuses;
     run->counts.proxy_replies += result->counts.proxy_replies;
     run->counts.proxy_scans += result->counts.proxy_scans;
+    run->counts.proxy_messages += result->counts.proxy_messages;
+    run->counts.proxy_cached += result->counts.proxy_cached;
     run->counts.proxy_timeouts += result->counts.proxy_timeouts;
     run->counts.proxy_closed += result->counts.proxy_closed;
     if (result->why[0] == 0) return;
@@ -474,6 +479,10 @@ static void print_totals(const struct run *run)
                (unsigned long long)run->counts.proxy_timeouts,
                (unsigned long long)run->counts.proxy_scans,
                (unsigned long long)run->counts.proxy_closed);
+    if (run->plan.has_proxy)
+        printf("%llu messages have arrived; %llu cached values were current\n",
+               (unsigned long long)run->counts.proxy_messages,
+               (unsigned long long)run->counts.proxy_cached);
     if (run->plan.takes_backups)
         printf("%llu valid cuts in %llu attempts\n", (unsigned long long)run->counts.cuts,
                (unsigned long long)run->counts.cut_attempts);

@@ -97,7 +97,9 @@ static void swap_addresses(struct deep *deep, unsigned one, unsigned other)
 /* Two nodes go down together, and one is soon back at the address of the other, as pods do. */
 void fault_reused_address(struct deep *deep, struct episode *episode)
 {
-    unsigned other = harm_draw_node(deep, look_owners(deep) & ~NODE_BIT(episode->primary));
+    node_set others = look_owners(deep) & ~NODE_BIT(episode->primary);
+    if (others == 0) return; /* the cluster has shrunk to one shard */
+    unsigned other = harm_draw_node(deep, others);
     if (prng_chance(&deep->prng, 1, 3)) other = harm_draw_node(deep, look_shard(deep, other));
     harm_apply(deep, HARM_KILL, episode->primary);
     harm_apply(deep, HARM_KILL, other);

@@ -2,7 +2,7 @@
 deep_program = executable('deep', sim_outage,
   files('audit.c', 'backup.c', 'bounds.c', 'client.c', 'commits.c', 'copies.c', 'doubt.c',
     'faults.c', 'fences.c', 'from_redis.c', 'group.c', 'harm.c', 'history.c', 'ledger.c',
-    'linear.c', 'look.c', 'main.c', 'members.c', 'moves.c', 'node.c', 'operator.c',
+    'linear.c', 'listeners.c', 'look.c', 'main.c', 'members.c', 'moves.c', 'node.c', 'operator.c',
     'outages.c', 'proxy_client.c', 'reshape.c', 'restarts.c', 'restoring.c', 'runs.c', 'scans.c',
     'scripts.c', 'sharing.c', 'situations.c', 'storm.c', 'sync_client.c', 'syncs.c', 'trace.c',
     'trap.c', 'way_in.c', 'wire.c', 'world.c'),
@@ -44,6 +44,10 @@ deep_runs = {
     '0'],
   'synchronous clients of proxy-port': ['--proxy', '--sync', '--only', 'maintenance', '--point',
     '1'],
+  'a cache whose primary reboots unknown': ['--proxy', '--sync', '--seed', '3253'],
+  'a client that leaves while its hop opens': ['--proxy', '--sync', '--seed', '3235'],
+  'a client that leaves before its hop opens': ['--proxy', '--sync', '--seed', '12000'],
+  'a script on a hop without a lease': ['--proxy', '--seed', '5043'],
   'restores': ['--restore', '--histories', '12'],
   'JSON documents': ['--documents', '--backup', '--histories', '12'],
   'lost voters and shards': ['--only', 'lost-voters,lost-shard', '--histories', '6'],
@@ -125,10 +129,11 @@ foreach plant : [['asynchronous', 'cut', '1'], ['outsider-elected', 'outsider', 
   deep_runs += {'finds ' + plant[0]: ['--sync', '--plant', plant[0], '--only', plant[1], '--seed',
     plant[2], '--histories', '30']}
 endforeach
-# The same for the retry rules of the proxy, and its WAIT.
+# The same for the retry rules of the proxy, its WAIT, caches and subscribers.
 foreach plant : [['retry-by-error-text', 'maintenance', '1'], ['retry-in-doubt', 'kill', '1'],
     ['runs-after-not-run', 'maintenance', '2'], ['new-map-at-once', 'maintenance', '2'],
-    ['wait-any-tenure', 'cut,partition,cut-one-way', '3']]
+    ['wait-any-tenure', 'cut,partition,cut-one-way', '3'], ['keeps-cache', 'kill', '1'],
+    ['invalidates-early', 'pause', '1'], ['keeps-subscribers', 'cut-bus', '1']]
   deep_runs += {'finds ' + plant[0]: ['--proxy', '--plant', plant[0], '--only', plant[1], '--seed',
     plant[2], '--histories', '30'] + (plant[1] == 'maintenance' ? ['--point', '2'] : [])}
 endforeach

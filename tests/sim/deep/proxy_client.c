@@ -395,8 +395,15 @@ static bool take_error(struct deep *deep, struct proxy_client *client,
         take_size(deep, client, request->write, end);
         return true;
     }
-    bool has_timed_out = resp_value_is_error(error, "MASTERDOWN");
-    bool may_have_run = resp_value_is_error(error, "IOERR");
+    bool is_like_one_server =
+        ledger_database(deep->ledger->keys[request->key]) != 0 || request->type == BLOCKING_POP;
+    bool has_timed_out = bytes_starts_with(
+        error->text, is_like_one_server ? BYTES("LOADING MASTERDOWN ") : BYTES("MASTERDOWN "));
+    /* Only in a split database do later requests run before this one is answered. */
+    bool spares_later = resp_value_is_error(error, "UNCONFIRMED") &&
+                        runs_are_split(deep, client->target, request->key);
+    bool may_have_run = resp_value_is_error(error, "IOERR") || spares_later;
+    deep->proxy_clients->pushes_in_doubt += spares_later && request->type == PUSH;
     deep->ledger->counts.proxy_timeouts += has_timed_out;
     for (unsigned i = 0; i < write_counts[request->type]; i++)
         (may_have_run ? runs_forget : runs_refused)(deep, request->write + i);
@@ -438,10 +445,8 @@ static bool take_result(struct deep *deep, struct proxy_client *client,
 static bool take_reply(struct deep *deep, struct proxy_client *client,
                        const struct resp_value *reply)
 {
-    /* A node that takes no clients says so, and closes the connection. */
-    bool may_be_refusal = resp_value_is_error(reply, "MASTERDOWN");
-    if (client->count == 0) return may_be_refusal;
-    if (--client->requests[0].replies_due > 0) return reply->type == RESP_SIMPLE || may_be_refusal;
+    if (client->count == 0) return false;
+    if (--client->requests[0].replies_due > 0) return reply->type == RESP_SIMPLE;
     deep->ledger->counts.proxy_replies++;
     bool is_valid = (reply->type == RESP_ERROR ? take_error : take_result)(deep, client, reply);
     memmove(client->requests, client->requests + 1, --client->count * sizeof(struct plain_request));

@@ -7,7 +7,7 @@
 #include "backup.h"
 #include "client.h"
 #include "look.h"
-#include "proxy_client.h"
+#include "listeners.h"
 #include "sync_client.h"
 #include <stdio.h>
 #include <string.h>
@@ -353,6 +353,9 @@ void wire_event(struct deep *deep, struct deep_event *event)
         return;
     } else if (end->who == DEEP_CLIENT(DEEP_BACKUP_TOOL)) {
         backup_tool_received(deep, event);
+        return;
+    } else if (end->who >= DEEP_CLIENT(FIRST_LISTENER)) {
+        listener_received(deep, end->who - DEEP_NODES_MAX, event);
         return;
     } else if (end->who >= DEEP_CLIENT(FIRST_PROXY_CLIENT)) {
         proxy_client_received(deep, end->who - DEEP_NODES_MAX, event);

@@ -9,7 +9,7 @@
 #include "copies.h"
 #include "ledger.h"
 #include "linear.h"
-#include "proxy_client.h"
+#include "listeners.h"
 #include "restoring.h"
 #include "sharing.h"
 #include "sync_client.h"
@@ -69,6 +69,7 @@ struct deep *deep_create(const struct deep_options *options)
         copies_init(deep);
     }
     if (options->has_proxy) proxy_clients_create(deep);
+    if (options->has_proxy) listeners_create(deep);
     if (options->shares) sharing_create(deep);
     if (options->restores) restoring_create(deep);
     return deep;
@@ -85,6 +86,7 @@ void deep_destroy(struct deep *deep)
     clients_destroy(deep);
     sync_clients_destroy(deep);
     proxy_clients_destroy(deep);
+    listeners_destroy(deep);
     buffer_fini(&deep->runs);
     linear_destroy(deep);
     copies_fini(deep);
@@ -117,7 +119,9 @@ static void do_event(struct deep *deep, struct deep_event *event)
     case DEEP_ENDED:
     case DEEP_CLOSED: wire_event(deep, event); break;
     case DEEP_CLIENT_TURN:
-        if (event->who >= FIRST_PROXY_CLIENT)
+        if (event->who >= FIRST_LISTENER)
+            listener_turn(deep, event->who);
+        else if (event->who >= FIRST_PROXY_CLIENT)
             proxy_client_turn(deep, event->who);
         else
             (event->who < FIRST_SYNC_CLIENT ? client_turn : sync_client_turn)(deep, event->who);

@@ -75,3 +75,18 @@ TEST(replies_before_a_write_in_doubt_are_still_passed_on)
     answer(first);
     ck_assert(pipeline_is_stuck(&pipeline) && !pipeline_may_send(&pipeline, 1, 0));
 }
+
+TEST(a_later_write_counts_from_when_it_is_sent)
+{
+    struct part *first = add(1, FORWARD_PARALLEL | FORWARD_WRITES);
+    struct part *read = add(1, FORWARD_PARALLEL);
+    struct part *write = add(1, FORWARD_PARALLEL | FORWARD_WRITES);
+    pipeline_on_sent(&pipeline, first, &member);
+    pipeline_on_sent(&pipeline, read, &pipeline);
+    ck_assert(!pipeline_has_later_write(&pipeline));
+    pipeline_on_sent(&pipeline, write, &pipeline);
+    pipeline_on_doubt(&pipeline, first);
+    ck_assert(pipeline_is_broken(&pipeline) && pipeline_has_later_write(&pipeline));
+    answer(first);
+    ck_assert(!pipeline_is_broken(&pipeline));
+}

@@ -1,0 +1,25 @@
+/* What a node tells the proxy of another node, on the bus link that it has opened to that node.
+ * The cluster core never sees this message (node/bus/proxy_reports.c). */
+#ifndef EIR_CLUSTER_CODEC_PROXY_REPORT_H
+#define EIR_CLUSTER_CODEC_PROXY_REPORT_H
+
+#include "base/buffer.h"
+#include "base/err.h"
+
+/* The versions of two tenures of a shard, of which the later has all writes of the earlier. */
+struct planned_failover {
+    uint64_t from, to; /* both 0: there was none */
+};
+
+struct proxy_report {
+    uint64_t run;                     /* names the sender's process; never 0 */
+    uint64_t elsewhere_count;         /* its PUBLISH messages that were not put on this link */
+    struct planned_failover failover; /* that has made it the primary */
+    bool is_last;                     /* the process ends, and has published all that it will */
+};
+
+/* Whole messages, with the bus header. */
+void proxy_report_write(const struct proxy_report *report, struct buffer *into);
+NODISCARD enum err proxy_report_read(struct bytes message, struct proxy_report *report);
+
+#endif

@@ -1,0 +1,253 @@
+/* Reports between the nodes of a cluster with proxy-port.
+ *
+ * The bus drops a PUBLISH when it has no link, and loses those on a link that breaks. Both ends
+ * count the messages of each link, and the sender reports how many others it has published. That
+ * must be the number which the receiver has had on earlier links. So a link can be replaced without
+ * a false alarm, and a message costs one increment.
+ *
+ * A node that stops says that its report is the last. Any other end may have cost messages.
+ * Earlier releases send no reports, so each beginning and end of their links counts as a gap. */
+#include "node/bus/proxy_reports.h"
+
+#include "base/digest.h"
+#include "base/memory.h"
+#include "base/number_map.h"
+#include "cluster/group_view.h"
+#include "cluster/view.h"
+#include "node/auth/admission.h"
+#include "node/core/state.h"
+
+/* A PING that is unanswered for so long is not merely on its way. */
+#define LATE_MS 1000
+
+/* A node that has reported. */
+struct reporter {
+    struct list_link link;
+    struct node_id id;
+    struct proxy_report report;
+    connection_number connection; /* of that report; 0: its messages are in `elsewhere_count` */
+    time_ms noted_ms; /* how long its present silence had lasted at the last gap; 0: none */
+};
+
+struct proxy_reports {
+    struct list reporters;
+    struct number_map by_id;
+    uint64_t publication_count; /* of this process */
+    const char *why_gap;
+};
+
+static uint64_t key_of(const struct node_id *id)
+{
+    return crc64(0, bytes_of(id->hex, NODE_ID_SIZE));
+}
+
+static bool is_outbound(const struct link *link)
+{
+    return (link->bus_link & 1) != 0;
+}
+
+static struct reporter *find_reporter(const struct node *node, const struct node_id *id)
+{
+    return number_map_find(&node->proxy_reports->by_id, key_of(id));
+}
+
+static void note_gap(struct node *node, const char *why)
+{
+    node->proxy_reports->why_gap = why;
+}
+
+const char *proxy_reports_take_gap(struct node *node)
+{
+    const char *why = node->proxy_reports->why_gap;
+    node->proxy_reports->why_gap = NULL;
+    return why;
+}
+
+static struct planned_failover own_failover(const struct node *node)
+{
+    struct group_view group;
+    cluster_group_view(node->cluster, &group);
+    const struct node_id *me = cluster_peer_id(node->cluster, 0);
+    const struct metadata_shard *shard =
+        group.metadata != NULL ? metadata_shard_of(group.metadata, me) : NULL;
+    if (shard == NULL || group.paused_tenure == 0 || !node_id_equal(&shard->primary.node, me))
+        return (struct planned_failover){ 0 };
+    return (struct planned_failover){ group.paused_tenure, shard->primary.version };
+}
+
+struct planned_failover proxy_reports_failover(const struct node *node, size_t index)
+{
+    if (index == 0) return own_failover(node);
+    const struct reporter *reporter = find_reporter(node, cluster_peer_id(node->cluster, index));
+    return reporter != NULL ? reporter->report.failover : (struct planned_failover){ 0 };
+}
+
+/* ---- sending ---- */
+
+void proxy_reports_count_publication(struct node *node)
+{
+    node->proxy_reports->publication_count++;
+}
+
+/* A node without proxy-port reports only if others do, so that most clusters have none of this. */
+static bool sends_reports(const struct node *node)
+{
+    return node->cluster != NULL && (node->config->standalone.proxy_port != 0 ||
+                                     !list_is_empty(&node->proxy_reports->reporters));
+}
+
+static void report_if_changed(struct node *node, struct link *link,
+                              struct planned_failover failover)
+{
+    if (!node_link_is_open_bus(link) || !is_outbound(link) || !link->takes_additions) return;
+    if (link->is_for_heartbeats || admission_holds(node, link)) return;
+    ensure(link->publication_count <= node->proxy_reports->publication_count);
+    struct proxy_report report = {
+        .run = node->run_stamp,
+        .elsewhere_count = node->proxy_reports->publication_count - link->publication_count,
+        .failover = failover,
+        .is_last = node->stop.is_finished,
+    };
+    struct buffer message = { 0 };
+    proxy_report_write(&report, &message);
+    uint64_t digest = crc64(0, buffer_bytes(&message)) | 1;
+    if (digest != link->report_digest) {
+        link->report_digest = digest;
+        output_append(&link->output, buffer_bytes(&message));
+        node_link_wants_send(node, link);
+    }
+    buffer_fini(&message);
+}
+
+static void report_to_all(struct node *node)
+{
+    struct planned_failover failover = own_failover(node);
+    for (uint32_t place = 0; place < node->links.count; place++)
+        report_if_changed(node, node->links.items[place], failover);
+}
+
+/* ---- receiving ---- */
+
+void proxy_reports_on_header(struct node *node, struct link *link)
+{
+    struct node_id id;
+    if (!sends_reports(node) || !cluster_link_peer(node->cluster, link->bus_link, &id)) return;
+    if (!link->is_of_member && !is_outbound(link) && !link->takes_additions)
+        note_gap(node, "a node of an earlier release has opened a new bus link");
+    link->is_of_member = true;
+    /* A node ignores the report of one that it does not know yet. So the report is repeated until
+     * that node has sent its own, and once more then (add_reporter). */
+    if (find_reporter(node, &id) == NULL) link->report_digest = 0;
+    report_if_changed(node, link, own_failover(node));
+}
+
+/* Adds the messages of the link on which it has last reported. */
+static void leave_link(struct reporter *reporter, const struct link *link)
+{
+    reporter->report.elsewhere_count += link->publication_count;
+    reporter->connection = 0;
+}
+
+static struct reporter *add_reporter(struct node *node, const struct node_id *id)
+{
+    struct proxy_reports *reports = node->proxy_reports;
+    for (uint32_t place = 0; place < node->links.count; place++)
+        node->links.items[place]->report_digest = 0;
+    struct reporter *reporter = memory_alloc(sizeof(*reporter));
+    *reporter = (struct reporter){ .id = *id, .report.is_last = true };
+    list_append(&reports->reporters, &reporter->link);
+    number_map_put(&reports->by_id, key_of(id), reporter);
+    return reporter;
+}
+
+void proxy_reports_receive(struct node *node, struct link *link, struct bytes message)
+{
+    struct proxy_report report;
+    struct node_id id;
+    if (is_outbound(link) || proxy_report_read(message, &report)) return;
+    if (!cluster_link_peer(node->cluster, link->bus_link, &id)) return;
+    struct reporter *reporter = find_reporter(node, &id);
+    if (reporter == NULL) reporter = add_reporter(node, &id);
+    if (reporter->connection != 0 && reporter->connection != link->number)
+        leave_link(reporter, node_link_find(node, reporter->connection));
+    bool has_restarted = report.run != reporter->report.run;
+    if (has_restarted && !reporter->report.is_last) note_gap(node, "a node has crashed");
+    if (report.elsewhere_count != (has_restarted ? 0 : reporter->report.elsewhere_count))
+        note_gap(node, "a node has published while its bus link was down");
+    reporter->report = report;
+    reporter->connection = link->number;
+}
+
+void proxy_reports_on_released(struct node *node, const struct link *link)
+{
+    if (is_outbound(link)) return;
+    if (link->is_of_member && !link->takes_additions)
+        note_gap(node, "the bus link of a node of an earlier release has closed");
+    LIST_EACH(&node->proxy_reports->reporters, struct reporter, reporter, link)
+    {
+        if (reporter->connection == link->number) leave_link(reporter, link);
+    }
+}
+
+/* ---- the service ---- */
+
+static void remove_reporter(struct proxy_reports *reports, struct reporter *reporter)
+{
+    number_map_remove(&reports->by_id, key_of(&reporter->id));
+    list_remove(&reporter->link);
+    memory_free(reporter);
+}
+
+static void review_reporter(struct node *node, struct reporter *reporter)
+{
+    ptrdiff_t index = cluster_peer_find(node->cluster, &reporter->id);
+    if (index < 0) {
+        if (!reporter->report.is_last) note_gap(node, "a node was removed that has not stopped");
+        remove_reporter(node->proxy_reports, reporter);
+        return;
+    }
+    time_ms since_ms = cluster_peer_silent_ms(node->cluster, (size_t)index);
+    time_ms silent_ms = since_ms == 0 ? 0 : node_waited_ms(node, since_ms);
+    if (silent_ms < LATE_MS) reporter->noted_ms = 0;
+    if (silent_ms < LATE_MS || reporter->report.is_last) return;
+    /* A node that has failed publishes nothing more. One that only this node suspects goes on. */
+    bool is_suspected = cluster_peer_flags(node->cluster, (size_t)index) & NODE_PFAIL;
+    if (reporter->noted_ms != 0 && !is_suspected) reporter->noted_ms = silent_ms;
+    if (silent_ms - reporter->noted_ms < node->config->standalone.proxy_timeout_ms) return;
+    reporter->noted_ms = silent_ms;
+    note_gap(node, "a node is silent on the bus");
+}
+
+static void proxy_reports_cron(struct node *node)
+{
+    if (!sends_reports(node)) return;
+    report_to_all(node);
+    LIST_EACH(&node->proxy_reports->reporters, struct reporter, reporter, link)
+    review_reporter(node, reporter);
+}
+
+static void report_last(struct node *node)
+{
+    if (node->stop.is_finished && sends_reports(node)) report_to_all(node);
+}
+
+static void proxy_reports_create(struct node *node)
+{
+    list_init(&node->proxy_reports->reporters);
+}
+
+static void proxy_reports_destroy(struct node *node)
+{
+    LIST_EACH(&node->proxy_reports->reporters, struct reporter, reporter, link)
+    remove_reporter(node->proxy_reports, reporter);
+    number_map_fini(&node->proxy_reports->by_id);
+}
+
+const struct service proxy_reports_service = {
+    .name = "proxy_reports",
+    SERVICE_FIELD(proxy_reports),
+    .create = proxy_reports_create,
+    .destroy = proxy_reports_destroy,
+    .turn[PHASE_CRON] = proxy_reports_cron,
+    .turn[PHASE_REPLIES] = report_last,
+};

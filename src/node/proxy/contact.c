@@ -1,0 +1,256 @@
+/* Contact with each member: since when it has been silent, and what follows from that (verdict.h).
+ *
+ * A request may block, so a quiet hop proves nothing. Silence begins with a question that a member
+ * answers at once: a new hop, a feed's HOP_SYNC, or a PING of the bus. It ends with any byte on any
+ * hop. While something is awaited from a quiet member, and while it is silent, a probe asks again:
+ * a hop without a client, which is closed once it has opened.
+ *
+ * Safety does not rest on any of this. A member runs a request only under its lease. */
+#include "node/proxy/internal.h"
+
+#include "cluster/group_view.h"
+#include "cluster/view.h"
+#include "node/bus/bus.h"
+
+/* A member without slots answers everything at once. One that stays silent was replaced because it
+ * hangs, which the voters know long before it is marked as failed. */
+#define SILENCE_MS 2000
+/* A probe is not needed for a question that has only just left. */
+#define PROBE_AFTER_MS 100
+/* One that has not connected is replaced after so long, because TCP would wait ever longer. */
+#define PROBE_PERIOD_MS 1000
+#define QUIET_MAX_MS    2500
+
+static const char why_silent[] = "the primary does not answer on its client port";
+
+time_ms contact_quiet_ms(const struct node *node)
+{
+    return MIN(proxy_timeout_ms(node) / 2, (time_ms)QUIET_MAX_MS);
+}
+
+void contact_drop_hops(struct node *node, struct proxy_peer *peer, const char *why)
+{
+    LIST_EACH(&peer->hops, struct proxy_hop, hop, in_peer) proxy_hop_drop(node, hop, why);
+}
+
+/* ---- members that answer, but run nothing ---- */
+
+void contact_note_refusal(struct node *node, struct proxy_peer *peer)
+{
+    struct refusals *refusals = peer != NULL ? &peer->refusals : &node->proxy->unowned;
+    time_ms now_ms = node->clock.now_ms;
+    if (refusals->first_ms == 0 || now_ms - refusals->last_ms > proxy_timeout_ms(node))
+        refusals->first_ms = now_ms;
+    refusals->last_ms = now_ms;
+}
+
+bool contact_is_lost(const struct node *node, const struct proxy_peer *peer)
+{
+    const struct refusals *refusals = peer != NULL ? &peer->refusals : &node->proxy->unowned;
+    time_ms timeout_ms = proxy_timeout_ms(node);
+    if (peer != NULL && peer->silent_ms != 0 && node_waited_ms(node, peer->silent_ms) >= timeout_ms)
+        return true;
+    return refusals->first_ms != 0 && node->clock.now_ms - refusals->last_ms <= timeout_ms &&
+           node_waited_ms(node, refusals->first_ms) >= timeout_ms;
+}
+
+/* ---- probes ---- */
+
+static void probe_opened(struct node *node, struct proxy_hop *probe)
+{
+}
+
+static bool probe_take(struct node *node, struct proxy_hop *probe, struct bytes reply)
+{
+    return false;
+}
+
+static void probe_ended(struct node *node, struct proxy_hop *probe, enum hop_end end,
+                        const char *why)
+{
+    if (!probe->link->is_up) probe->peer->accepts = false;
+    probe->peer->probe = NULL;
+}
+
+static const struct hop_user probe_hops = { probe_opened, probe_take, NULL, probe_ended };
+
+static void probe_if_due(struct node *node, struct proxy_peer *peer)
+{
+    bool is_due = peer->silent_ms != 0 && node_waited_ms(node, peer->silent_ms) >= PROBE_AFTER_MS &&
+                  node_waited_ms(node, peer->probed_ms) >= PROBE_PERIOD_MS;
+    if (peer->probe != NULL && (peer->silent_ms == 0 || (is_due && !peer->probe->link->is_up)))
+        proxy_hop_drop(node, peer->probe, "");
+    if (!is_due || peer->probe != NULL || node->clock.now_ms < peer->retry_ms) return;
+    const char *why;
+    peer->probed_ms = node->clock.now_ms;
+    peer->probe = proxy_hop_create(node, peer, NULL, &why);
+    if (peer->probe != NULL) peer->probe->user = &probe_hops;
+    /* This node lacks a connection or a key, which is not the member's silence. */
+    if (peer->probe == NULL && !peer->is_silent_on_bus) peer->silent_ms = 0;
+}
+
+/* An idle hop is awaited too if it has to bring invalidations. */
+static bool is_awaited(const struct proxy_peer *peer)
+{
+    LIST_EACH(&peer->hops, struct proxy_hop, hop, in_peer)
+    {
+        if (!list_is_empty(&hop->sent) || hop->guards_cache) return true;
+    }
+    return false;
+}
+
+/* While one member is late, the voters are asked too: it may be this node that is cut off. */
+static void ask_if_quiet(struct node *node, struct proxy_peer *peer, bool is_voter)
+{
+    if (peer->silent_ms != 0) return;
+    if (node_waited_ms(node, MAX(peer->heard_ms, peer->looked_ms)) < contact_quiet_ms(node)) return;
+    bool is_witness_of_cut = is_voter && node->proxy->has_late_member;
+    if (is_witness_of_cut || !list_is_empty(&peer->hops)) peer->looked_ms = node->clock.now_ms;
+    if (is_witness_of_cut) peer->wants_ping = true;
+    if (is_witness_of_cut || is_awaited(peer)) proxy_peer_note_question(peer, node->clock.now_ms);
+}
+
+/* A member that is back on the bus gets a new chance at once, and the requests for it wait anew. */
+static void follow_bus(struct node *node, struct proxy_peer *peer, size_t index, bool has_restarted)
+{
+    time_ms since_ms = cluster_peer_silent_ms(node->cluster, index);
+    bool is_silent = since_ms != 0 && node_waited_ms(node, since_ms) >= VERDICT_LATE_MS;
+    if (has_restarted || (peer->is_silent_on_bus && !is_silent)) {
+        peer->silent_ms = peer->probed_ms = 0;
+        peer->refusals = (struct refusals){ 0 };
+    }
+    peer->is_silent_on_bus = is_silent;
+    if (is_silent && peer->heard_ms <= since_ms) proxy_peer_note_question(peer, since_ms);
+    /* Its hops have brought something since. If they still do, this ends at once. */
+    if (is_silent) proxy_peer_note_question(peer, node->clock.now_ms);
+}
+
+/* ---- the review ---- */
+
+static const char *why_not_used(struct proxy_peer *peer, const struct cluster_peer_view *view,
+                                const struct metadata *metadata)
+{
+    if (view->flags & (NODE_PFAIL | NODE_FAIL | NODE_HANDSHAKE))
+        return "the primary does not answer";
+    if (peer->slot_count == 0) return NULL;
+    const struct metadata_shard *shard =
+        metadata != NULL ? metadata_shard_of(metadata, &peer->id) : NULL;
+    if (shard == NULL || !node_id_equal(&shard->primary.node, &peer->id))
+        return "the voters have not confirmed the primary";
+    peer->tenure = (struct shard_tenure){ shard->id, shard->primary.version };
+    return shard->state == SHARD_SERVING ? NULL : "the primary is being replaced";
+}
+
+static void drop_stale_hops(struct node *node, struct proxy_peer *peer)
+{
+    LIST_EACH(&peer->hops, struct proxy_hop, hop, in_peer)
+    {
+        time_ms since_ms = MAX(hop->active_ms, peer->emptied_ms);
+        bool is_idle = list_is_empty(&hop->sent);
+        /* If the bus had not named the process yet, a quiet hop may lead to an earlier one. */
+        bool is_doubted =
+            hop->guards_cache && node_waited_ms(node, hop->active_ms) >= PROBE_AFTER_MS;
+        if (hop->incarnation == 0 && !is_doubted) hop->incarnation = peer->incarnation;
+        /* A host that reboots quickly is never marked, and has closed nothing. */
+        if (hop->incarnation != peer->incarnation) {
+            proxy_hop_drop(node, hop, "the primary has restarted");
+        } else if (peer->slot_count == 0 && is_idle && hop->is_tracking) {
+            proxy_hop_drop(node, hop, "the primary has changed");
+        } else if (peer->slot_count == 0 && !is_idle &&
+                   node_waited_ms(node, since_ms) >= SILENCE_MS) {
+            proxy_peer_note_question(peer, MAX(since_ms, peer->heard_ms));
+            proxy_hop_drop(node, hop, "the former primary does not answer");
+        }
+    }
+}
+
+static void give_up(struct node *node, struct proxy_peer *peer)
+{
+    LIST_EACH(&peer->hops, struct proxy_hop, hop, in_peer)
+    {
+        if (hop == peer->probe) continue;
+        proxy_hop_drop(node, hop, peer->why_not != NULL ? peer->why_not : why_silent);
+    }
+}
+
+/* The others may still reach a primary that only this node suspects. */
+static void note_suspicion(struct node *node, struct proxy_peer *peer, uint16_t flags)
+{
+    bool is_suspected = flags & NODE_PFAIL;
+    if (!is_suspected || peer->suspected_ms == 0)
+        peer->suspected_ms = is_suspected ? node->clock.now_ms : 0;
+    bool is_awaited =
+        peer->slot_count > 0 && node_waited_ms(node, peer->suspected_ms) < proxy_timeout_ms(node);
+    peer->is_failed = flags & NODE_FAIL || (is_suspected && !is_awaited);
+}
+
+static void review_peer(struct node *node, struct proxy_peer *peer, size_t index,
+                        const struct metadata *metadata)
+{
+    struct cluster_peer_view view;
+    cluster_peer_view(node->cluster, index, &view);
+    peer->is_witness = view.is_witness;
+    peer->is_voter = view.is_voter;
+    peer->lacks_additions = view.lacks_additions;
+    peer->why_not = why_not_used(peer, &view, metadata);
+    note_suspicion(node, peer, view.flags);
+    bool has_restarted = view.incarnation != 0 && view.incarnation != peer->incarnation;
+    if (has_restarted) peer->incarnation = view.incarnation;
+    if (!peer->is_myself) {
+        follow_bus(node, peer, index, has_restarted);
+        ask_if_quiet(node, peer, view.is_voter);
+        probe_if_due(node, peer);
+    }
+    peer->verdict = verdict_decide(&(struct verdict_facts){
+        .silent_ms = peer->silent_ms == 0 ? 0 : node_waited_ms(node, peer->silent_ms),
+        .timeout_ms = proxy_timeout_ms(node),
+        .accepts = peer->accepts,
+        .is_failed = peer->is_failed,
+    });
+    if (peer->verdict == VERDICT_GONE)
+        give_up(node, peer);
+    else if (has_restarted || peer->slot_count == 0)
+        drop_stale_hops(node, peer);
+}
+
+void contact_review(struct node *node)
+{
+    struct proxy *proxy = node->proxy;
+    struct group_view group;
+    cluster_group_view(node->cluster, &group);
+    bool has_late_member = false;
+    for (size_t i = 0; i < proxy->peer_count; i++) {
+        ptrdiff_t index = cluster_peer_find(node->cluster, &proxy->peers[i]->id);
+        if (index >= 0) review_peer(node, proxy->peers[i], (size_t)index, group.metadata);
+        has_late_member |= proxy->peers[i]->verdict != VERDICT_ANSWERS;
+    }
+    proxy->has_late_member = has_late_member;
+    proxy->reviewed_ms = node->clock.now_ms;
+}
+
+void contact_send_pings(struct node *node)
+{
+    for (size_t i = 0; i < node->proxy->peer_count; i++) {
+        struct proxy_peer *peer = node->proxy->peers[i];
+        if (peer->wants_ping && node->has_begun) bus_ping(node, &peer->id);
+        peer->wants_ping = false;
+    }
+}
+
+bool contact_is_cut_off(const struct proxy *proxy)
+{
+    unsigned voter_count = 0, unreached_count = 0;
+    for (size_t i = 0; proxy->has_late_member && i < proxy->peer_count; i++) {
+        const struct proxy_peer *peer = proxy->peers[i];
+        voter_count += peer->is_voter;
+        unreached_count +=
+            peer->is_voter && peer->is_silent_on_bus && peer->verdict == VERDICT_GONE;
+    }
+    return unreached_count * 2 > voter_count;
+}
+
+const char *contact_why_no_hop(const struct proxy_peer *peer)
+{
+    if (peer->verdict < VERDICT_SILENT || peer->silent_ms == 0) return NULL;
+    return peer->retry_ms != 0 ? peer->failure : why_silent;
+}

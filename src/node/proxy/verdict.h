@@ -1,0 +1,30 @@
+/* The verdict on a member: how much of the proxy's traffic its silence stops. It is pure.
+ *
+ * One verdict holds for all clients, so that no request has to find out anew that a member is gone.
+ * Giving up a hop puts its writes in doubt. So a member that may only be busy keeps its hops. */
+#ifndef EIR_NODE_PROXY_VERDICT_H
+#define EIR_NODE_PROXY_VERDICT_H
+
+#include "base/units.h"
+
+/* Each includes the consequences of the one before. */
+enum verdict {
+    VERDICT_ANSWERS,
+    VERDICT_LATE,   /* a request for all members leaves it out */
+    VERDICT_SILENT, /* no hop to it is opened, and a request that has none fails at once */
+    VERDICT_GONE,   /* its open hops are given up */
+};
+
+/* A member that is well answers much sooner, from anywhere. */
+#define VERDICT_LATE_MS 1000
+
+struct verdict_facts {
+    time_ms silent_ms;  /* how long it has owed an answer, and no hop has brought a byte */
+    time_ms timeout_ms; /* proxy-timeout */
+    bool accepts;       /* its host has accepted the last connection */
+    bool is_failed;     /* by the bus */
+};
+
+enum verdict verdict_decide(const struct verdict_facts *facts);
+
+#endif

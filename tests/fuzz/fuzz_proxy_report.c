@@ -1,0 +1,33 @@
+/* Fuzzes reports for the proxy: any bytes are refused or understood, and what is understood is
+ * written again as the same fields. */
+#include "cluster/codec/cursor.h"
+#include "cluster/codec/proxy_report.h"
+
+#define HEADER_SIZE 16
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void check(struct bytes message)
+{
+    struct proxy_report report;
+    if (proxy_report_read(message, &report)) return;
+    struct buffer again = { 0 };
+    proxy_report_write(&report, &again);
+    ensure(bytes_starts_with(bytes_from(message, HEADER_SIZE),
+                             bytes_from(buffer_bytes(&again), HEADER_SIZE)));
+    buffer_fini(&again);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    check(bytes_of(data, size));
+    /* The input as a body too, or few mutations would get past the header's length. */
+    struct buffer message = { 0 };
+    buffer_append_text(&message, "RCmb");
+    put_number(&message, HEADER_SIZE + size, 4);
+    put_number(&message, 0x00010000c5750000, 8);
+    buffer_append(&message, bytes_of(data, size));
+    check(buffer_bytes(&message));
+    buffer_fini(&message);
+    return 0;
+}

@@ -1,0 +1,320 @@
+"""A client of proxy-port sees what a client of a stand-alone server can see: a delay, LOADING or a
+closed connection. Where that cannot be had, just the requests concerned get an error.
+
+No case asserts a time. Where a request must not wait, the wait would outlast the case instead."""
+import signal
+import unittest
+
+import eirtest
+import outages
+import proxies
+import slot_moves
+import voters
+from eirtest import key_in_slot, wait_until
+from proxies import CLOSED, ORDINARY, PINNED, SPLIT, ask_anew, connect, counter, wait_blocked
+
+SLOT = proxies.pinned_slot(PINNED)
+KEY, HEALTHY = key_in_slot(SLOT), key_in_slot(16000)
+NEVER_MS = 600000
+
+HAS_CABLES = outages.enter_own_network()
+
+
+def between(first, second):
+    a, b = outages.address_of(first), outages.address_of(second)
+    return outages.dropped("ip saddr %s ip daddr %s" % (a, b), "ip saddr %s ip daddr %s" % (b, a))
+
+
+class Case(proxies.ProxyCase):
+    def form_shards(self, size, wired=False, **options):
+        """Three shards. The entry node is of the last one: its replica, if it has one."""
+        self.cluster = self.new_cluster(3, size, cluster_require_full_coverage="no", **options)
+        if wired:
+            outages.wire(self.cluster)
+        self.settle(self.cluster.start())
+        self.primary, self.last = self.cluster.primary_of(SLOT), self.cluster.primary_of(16000)
+        self.entry, = self.cluster.replicas_of(self.last) or [self.last]
+
+    def subscribe(self, channel="news"):
+        subscriber = connect(self.entry)
+        subscriber.call("SUBSCRIBE", channel)
+        return subscriber
+
+
+class Away(Case):
+    def test_a_stopping_node_answers_no_new_client(self):
+        self.form_shards(2)
+        replica, = self.cluster.replicas_of(self.last)
+        with voters.stopped(replica):  # so the stop takes a while
+            self.last.call("SET", HEALTHY, 1)
+            self.last.signal(signal.SIGTERM)
+            wait_until(lambda: ask_anew(self.last, "SELECT", PINNED) != "OK")
+            self.assertIs(ask_anew(self.last, "SELECT", PINNED), CLOSED)
+            self.assertIn("new clients of proxy-port: this node is stopping", self.last.log())
+
+    def test_workers_get_loading_and_a_cache_masterdown(self):
+        self.form_shards(1, proxy_timeout=300)
+        worker, other, cache = (connect(self.entry, db) for db in (PINNED, ORDINARY, SPLIT))
+        worker.send("BRPOP", "jobs", 0)
+        wait_blocked(self.primary)
+        self.assertEqual(self.primary.stop(), 0)
+        replies = [worker.read(), worker.ask("LPUSH", "jobs", 1), other.ask("BRPOP", KEY, 0),
+                   worker.pipeline([("MULTI",), ("INCR", "k"), ("EXEC",)])[-1]]
+        for reply in replies:
+            self.assertRegex(str(reply), "^LOADING MASTERDOWN No primary is available: ")
+        self.assertEqual([other.ask("GET", KEY).code, cache.ask("GET", KEY).code],
+                         ["MASTERDOWN"] * 2)
+        self.primary.start()
+        wait_until(lambda: worker.ask("LPUSH", "jobs", 1) == 1)
+
+    def test_requests_for_a_lost_shard_do_not_wait_one_after_the_other(self):
+        self.form_shards(1, proxy_timeout=1000)
+        self.primary.kill()
+        transaction = [("MULTI",), ("INCR", KEY), ("EXEC",)]
+        for database in ORDINARY, SPLIT:
+            client = connect(self.entry, database)
+            replies = client.pipeline([*transaction, ("GET", KEY), ("INCR", HEALTHY)] * 1000)
+            self.assertEqual({reply.code for reply in replies[2::5] + replies[3::5]},
+                             {"MASTERDOWN"})
+            self.assertEqual(replies[4::5], list(range(1, 1001)))
+
+    def test_a_lost_shard_concerns_only_its_own_subscribers_and_no_request_without_keys(self):
+        self.form_shards(1, notify_keyspace_events="KEA", node_timeout_ms=NEVER_MS)
+        healthy = [("SSUBSCRIBE", HEALTHY), ("SUBSCRIBE", "__keyspace@0__:" + HEALTHY)]
+        concerned = [("SSUBSCRIBE", KEY), ("PSUBSCRIBE", "__keyevent@%d__:*" % PINNED),
+                     ("SUBSCRIBE", "__keyevent@0__:set")]
+        subscribers = {words: connect(self.entry) for words in healthy + concerned}
+        for words, subscriber in subscribers.items():
+            subscriber.call(*words)
+        self.primary.kill()
+        for words in concerned:
+            self.assertEqual(subscribers[words].read_until_closed(), b"")
+        client, late = connect(self.entry), connect(self.entry)
+        late.call("SSUBSCRIBE", HEALTHY + "late")
+        self.assertEqual(client.call("EVAL", "return 1", 0), 1)
+        self.primary.start()
+        wait_until(lambda: client.ask("SET", KEY, 1) == "OK")
+        client.pipeline([("SPUBLISH", HEALTHY, "set"), ("SPUBLISH", HEALTHY + "late", "set"),
+                         ("SET", HEALTHY, 1)])
+        for subscriber in late, *map(subscribers.get, healthy):
+            self.assertEqual(subscriber.read()[2], b"set")
+
+    def test_workers_that_leave_a_paused_node_take_no_job(self):
+        self.form_shards(2, node_timeout_ms=NEVER_MS)
+        producer = connect(self.primary, PINNED)
+        for late_seconds in 0.3, 0.3, 0.1, 0.1:
+            workers = [connect(self.entry, PINNED) for _ in range(5)]
+            for worker in workers:
+                worker.send("BRPOP", "jobs", 0)
+            wait_blocked(self.primary, 5)
+            with voters.stopped(self.entry):
+                for worker in workers:
+                    worker.close()
+                producer.call("BLPOP", "nothing", 0.3)  # the node was not heard just now
+                producer.call("LPUSH", "jobs", *range(5))
+                producer.call("BLPOP", "nothing", late_seconds)
+            wait_until(lambda: self.primary.client().info("clients")["blocked_clients"] == "0")
+            self.assertEqual(producer.pipeline([("LLEN", "jobs"), ("DEL", "jobs")]), [5, 1])
+
+    def test_a_promoted_replica_passes_on_a_pop_that_has_waited_for_a_ping(self):
+        """The stream of its former primary has ended with a transaction."""
+        self.form_shards(2, node_timeout_ms=NEVER_MS, repl_ping_replica_period=3600)
+        heir, = self.cluster.replicas_of(self.primary)
+        producer, worker = connect(heir, PINNED), connect(self.entry, PINNED)
+        eirtest.wait_replicated(self.primary)
+        producer.pipeline([("MULTI",), ("SET", "a", 1), ("SET", "b", 1), ("EXEC",)])
+        wait_until(lambda: "db%d:" % PINNED in heir.client().text("INFO", "keyspace"))
+        self.primary.kill()
+        wait_until(lambda: voters.is_primary(heir))
+        self.primary.start()
+        eirtest.wait_replicated(heir)
+        for _ in range(5):
+            worker.send("BRPOP", "jobs", 0)
+            producer.call("BLPOP", "nothing", 0.3)  # the worker's node was not heard just now
+            producer.call("LPUSH", "jobs", 1)
+            self.assertEqual(worker.read(), [b"jobs", b"1"])
+        eirtest.wait_replicated(heir)
+        with self.primary.client() as copy:
+            self.assertEqual(copy.pipeline([("READONLY",), ("SELECT", PINNED), ("LLEN", "jobs")]),
+                             ["OK", "OK", 0])
+
+    def test_a_node_that_was_reset_lets_its_clients_go(self):
+        self.form_shards(2, proxy_timeout=NEVER_MS)
+        subscriber, elsewhere = self.subscribe(), connect(self.primary)
+        elsewhere.call("SUBSCRIBE", "news")
+        self.primary.call("CLUSTER", "FORGET", voters.id_of(self.entry))
+        self.assertEqual(elsewhere.read_until_closed(), b"")  # it may lack that node's last message
+        self.entry.call("CLUSTER", "RESET", "SOFT")
+        self.assertEqual(subscriber.read_until_closed(), b"")
+
+    def test_a_subscriber_is_closed_if_its_node_has_missed_two_failovers(self):
+        self.form_shards(2, node_timeout_ms=NEVER_MS)
+        replica, = self.cluster.replicas_of(self.primary)
+        subscriber = connect(self.entry)
+        subscriber.call("SSUBSCRIBE", KEY)
+        with voters.stopped(self.entry):
+            replica.restart()
+            for node, other in (replica, self.primary), (self.primary, replica):
+                eirtest.wait_replicated(other)
+                node.call("CLUSTER", "FAILOVER")
+                wait_until(lambda: voters.is_primary(node) and not voters.is_primary(other))
+                wait_until(lambda: ask_anew(node, "SPUBLISH", KEY, "missed") in (0, 1))
+        subscriber.read_until_closed()
+
+    def test_a_failover_discards_no_reply_of_another_shard(self):
+        self.form_shards(2)
+        client = connect(self.entry, SPLIT)
+        client.pipeline([("MSET", KEY, 0, HEALTHY, 0), ("WAIT", 1, 0)])
+        with voters.stopped(self.primary):
+            replies = client.pipeline([("INCR", KEY)] + [("INCR", HEALTHY)] * 100)
+        self.assertEqual([replies[0].code, *replies[1:]], ["UNCONFIRMED", *range(1, 101)])
+        self.assertEqual(client.call("GET", HEALTHY), b"100")
+
+    def test_a_silent_replica_is_left_out_until_it_answers(self):
+        self.form_shards(2, node_timeout_ms=NEVER_MS)
+        silent, = self.cluster.replicas_of(self.primary)
+        subscriber, client = connect(silent), connect(self.entry)
+        subscriber.call("SUBSCRIBE", "news")
+        count = ("PUBSUB", "NUMSUB", "news")
+        self.assertEqual(client.call(*count), [b"news", 1])
+        with voters.stopped(silent):
+            self.assertEqual(client.pipeline([count] * 1000), [[b"news", 0]] * 1000)
+        wait_until(lambda: client.call(*count) == [b"news", 1])
+
+    def test_a_busy_primary_keeps_its_open_hops(self):
+        self.form_shards(1, proxy_timeout=200, node_timeout_ms=NEVER_MS)
+        client = connect(self.entry, PINNED)
+        client.call("INCR", "k")
+        sleeper = self.primary.client()
+        sleeper.send("DEBUG", "SLEEP", 4)
+        wait_until(lambda: str(ask_anew(self.entry, "GET", "k", database=PINNED))[:7] == "LOADING")
+        self.assertEqual([client.call("INCR", "k"), sleeper.read()], [2, "OK"])
+
+    def test_blocked_workers_leave_room_for_their_producer(self):
+        self.form_shards(1, maxclients=100, proxy_timeout=NEVER_MS)
+        middle = self.cluster.primary_of(8000)
+        for entries in [self.primary] * 60, [self.entry, middle] * 60:
+            producer = connect(entries[0], PINNED)
+            workers = [connect(entry, PINNED) for entry in entries]
+            for number, worker in enumerate(workers):
+                worker.send("BLPOP", "jobs:%d" % number, 0)
+            wait_until(lambda: counter(entries[0], "retries") > 0)
+            for number, worker in enumerate(workers):
+                self.assertEqual(producer.call("RPUSH", "jobs:%d" % number, number), 1)
+            for number, worker in enumerate(workers):
+                self.assertEqual(worker.read(), [b"jobs:%d" % number, b"%d" % number])
+                worker.close()
+            producer.close()
+
+    def test_a_subscriber_stays_through_restarts_and_is_closed_after_a_crash(self):
+        self.form_shards(2, proxy_timeout=300)
+        other, = self.cluster.replicas_of(self.primary)
+        subscriber = self.subscribe()
+        kill_link = ("DEBUG", "CLUSTERLINK", "KILL", "TO", voters.id_of(self.entry))
+        for change in other.restart, lambda: other.call(*kill_link):
+            change()
+            self.settle(self.cluster)
+            wait_until(lambda: all(row["link"] == "connected"
+                                   for row in eirtest.cluster_nodes(other.client())))
+            other.call("PUBLISH", "news", "still here")
+            self.assertEqual(subscriber.read()[2], b"still here")
+        other.kill()
+        self.assertEqual(subscriber.read_until_closed(), b"")
+
+
+@unittest.skipUnless(HAS_CABLES, "no namespaces or nftables here")
+class Cut(Case):
+    def test_a_node_without_power_takes_no_job(self):
+        self.form_shards(2, wired=True, node_timeout_ms=NEVER_MS)
+        workers = [connect(node, PINNED) for node in (self.entry, self.last, self.primary)]
+        for count, worker in enumerate(workers, 1):
+            worker.send("BRPOP", "jobs", 0)
+            wait_blocked(self.primary, count)
+        with outages.cut(self.entry):
+            self.entry.kill()
+            producer = connect(self.primary, PINNED)
+            producer.call("BLPOP", "nothing", 0.5)  # the loss is no longer news
+            producer.call("LPUSH", "jobs", "first")
+            self.assertEqual(workers[1].read(), [b"jobs", b"first"])
+            producer.call("LPUSH", "jobs", "second", "third")
+            self.assertEqual(workers[2].read(), [b"jobs", b"second"])
+            self.assertEqual(producer.call("LLEN", "jobs"), 1)
+
+    def test_an_open_hop_has_a_bound(self):
+        self.form_shards(1, wired=True, proxy_timeout=500, node_timeout_ms=NEVER_MS)
+        reader, writer, worker = (connect(self.entry, PINNED) for _ in range(3))
+        cache = connect(self.entry, PINNED, protocol=3)
+        cache.call("CLIENT", "TRACKING", "ON")
+        for client in reader, writer, cache:
+            client.call("GET", "k")
+        subscriber = self.subscribe("__keyspace@0__:" + KEY)
+        worker.send("BLPOP", "jobs", 0)
+        wait_blocked(self.primary)
+        with outages.dropped("ip saddr %s tcp dport %d" % (outages.address_of(self.entry),
+                                                           self.primary.port)):
+            writer.send("SET", "k", 1)
+            self.assertEqual(reader.ask("GET", "k").code, "LOADING")
+            for client in writer, worker, subscriber:
+                self.assertEqual(client.read_until_closed(), b"")
+            self.assertEqual(cache.read_push(), [b"invalidate", None])
+        wait_until(lambda: reader.ask("INCR", "other") == 1)
+
+    def test_a_node_that_is_cut_off_lets_its_clients_go(self):
+        self.form_shards(2, wired=True, proxy_timeout=500, node_timeout_ms=NEVER_MS)
+        # A voter would notice by its heartbeats.
+        ids = str(self.primary.client(protocol=3).call("CLUSTER", "CONSENSUS")[b"voters"])
+        entry = next(node for node in self.cluster.nodes if voters.id_of(node) not in ids)
+        client = connect(entry)
+        with outages.cut(entry):
+            self.assertEqual(client.read_until_closed(), b"")
+            self.assertIs(ask_anew(entry, "PING"), CLOSED)
+        wait_until(lambda: ask_anew(entry, "PING") == "PONG")
+
+    def test_a_subscriber_that_has_missed_a_message_is_closed(self):
+        self.form_shards(2, wired=True, proxy_timeout=NEVER_MS)
+        other, = self.cluster.replicas_of(self.primary)
+        subscriber, direct = self.subscribe(), self.entry.client()
+        direct.call("SUBSCRIBE", "news")
+        with between(self.entry, other):
+            other.call("DEBUG", "CLUSTERLINK", "KILL", "TO", voters.id_of(self.entry))
+            other.call("PUBLISH", "news", "lost")
+        self.assertEqual(subscriber.read_until_closed(), b"")
+        self.assertEqual(direct.call("PING"), [b"pong", b""])
+        self.assertIn("published while its bus link was down", self.entry.log())
+
+    def test_a_subscriber_is_closed_again_while_only_its_node_misses_another(self):
+        self.form_shards(2, wired=True, proxy_timeout=300)
+        other, = self.cluster.replicas_of(self.primary)
+        with between(self.entry, other):
+            for _ in range(3):
+                self.assertEqual(self.subscribe().read_until_closed(), b"")
+
+    def test_a_subscriber_is_closed_if_its_next_primary_has_missed_the_subscription(self):
+        self.form_shards(2, wired=True, proxy_timeout=2000, node_timeout_ms=NEVER_MS)
+        heir, = self.cluster.replicas_of(self.primary)
+        earlier, subscriber = connect(self.entry), connect(self.entry)
+        earlier.call("SSUBSCRIBE", HEALTHY)
+        wait_until(lambda: counter(heir, "served_hops") == 1)
+        with outages.dropped("ip saddr %s tcp dport %d" % (outages.address_of(self.entry),
+                                                           heir.port)):
+            subscriber.call("SSUBSCRIBE", KEY)
+            voters.promote(self.cluster, heir)
+            connect(heir).call("SPUBLISH", KEY, "missed")
+        self.assertEqual(subscriber.read_until_closed(), b"")
+        self.assertEqual(earlier.call("PING"), [b"pong", b""])
+
+    def test_messages_of_a_slot_that_moves_keep_their_order(self):
+        self.form_shards(2, wired=True, proxy_timeout=NEVER_MS, node_timeout_ms=NEVER_MS)
+        subscriber, publisher = connect(self.entry), connect(self.last)
+        subscriber.call("SSUBSCRIBE", KEY)
+        with outages.dropped("ip daddr %s tcp sport %d" % (outages.address_of(self.entry),
+                                                           self.primary.port)):
+            publisher.call("SPUBLISH", KEY, "first")
+            slot_moves.move(self.primary, self.last, SLOT, SLOT)
+            publisher.call("SPUBLISH", KEY, "second")
+            self.assertEqual(subscriber.read()[2], b"second")
+        self.assertEqual(subscriber.read_until_closed(), b"")
+
+
+if __name__ == "__main__":
+    eirtest.main()

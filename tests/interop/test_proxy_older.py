@@ -1,0 +1,46 @@
+"""The proxies of release 0.4 and of this one forward to each other's nodes."""
+import eirtest
+import proxies
+from eirtest import key_in_slot, wait_until
+from mixed import EIR, FOURTH_RELEASE, program_of
+from proxies import connect
+
+KEYS = [key_in_slot(slot) for slot in (0, 8000, 16000)]
+
+
+@eirtest.needs_release(4)
+class Mixed(proxies.ProxyCase):
+    def setUp(self):
+        super().setUp()
+        self.cluster = self.form(3, 1, programs=[program_of(kind)
+                                                 for kind in (EIR, FOURTH_RELEASE, EIR)])
+        self.new, self.old, _ = self.cluster.nodes
+
+    def test_each_serves_the_keys_scripts_and_subscribers_of_the_other(self):
+        digest = connect(self.old).call("SCRIPT", "LOAD", "return redis.call('INCR', KEYS[1])")
+        subscribers = [connect(node) for node in (self.new, self.old)]
+        for subscriber in subscribers:
+            subscriber.pipeline([("SUBSCRIBE", "news")] + [("SSUBSCRIBE", key) for key in KEYS])
+        for count, node in enumerate([self.new, self.new, self.old], 1):
+            with connect(node) as client:
+                self.assertEqual(client.pipeline([("EVALSHA", digest, 1, key) for key in KEYS]),
+                                 [count] * 3)
+                self.assertEqual(client.ask("EVALSHA", "0" * 40, 0).code, "NOSCRIPT")
+                self.assertIn("db0:keys=%d," % client.call("DBSIZE"),
+                              client.text("INFO", "keyspace"))
+                for request in [("PUBLISH", "news", 1)] + [("SPUBLISH", key, 1) for key in KEYS]:
+                    client.call(*request)
+                    self.assertEqual([one.read()[1] for one in subscribers],
+                                     [request[1].encode()] * 2)
+
+    def test_nothing_is_missed_unnoticed_because_of_the_older_node(self):
+        client = connect(self.new, protocol=3)
+        self.assertIn("before 0.5", str(client.ask("CLIENT", "TRACKING", "ON")))
+        client.send("SUBSCRIBE", "news")
+        wait_until(lambda: self.new.call("PUBSUB", "NUMSUB", "news")[1] == 1)
+        self.old.call("DEBUG", "CLUSTERLINK", "KILL", "TO", self.new.call("CLUSTER", "MYID"))
+        self.assertEqual(client.read_until_closed().count(b"news"), 1)
+
+
+if __name__ == "__main__":
+    eirtest.main()

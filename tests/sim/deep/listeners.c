@@ -1,0 +1,295 @@
+/* Subscribers, their publisher, and clients with a cache (listeners.h). */
+#include "listeners.h"
+
+#include "client.h"
+#include "ledger.h"
+#include "look.h"
+#include "resp/read.h"
+#include "trace.h"
+
+#define WINDOW 4 /* reads on their way */
+/* After the cluster has healed: a report of the bus, or a probe, and the cron of an idle node. */
+#define NOTICE_MS 1500
+
+enum role { SUBSCRIBER, SHARD_SUBSCRIBER, PUBLISHER, CACHE, BROADCAST_CACHE, ROLE_COUNT };
+
+static const char *const greetings[ROLE_COUNT] = {
+    [SUBSCRIBER] = "SUBSCRIBE news\r\n",
+    [SHARD_SUBSCRIBER] = "SSUBSCRIBE news\r\n",
+    [PUBLISHER] = "PING\r\n",
+    [CACHE] = "HELLO 3\r\nCLIENT TRACKING ON\r\n",
+    [BROADCAST_CACHE] = "HELLO 3\r\nCLIENT TRACKING ON BCAST\r\n",
+};
+
+struct message {
+    enum role subscriber;
+    uint64_t wire; /* of that subscriber, if it had subscribed when the message was sent; else 0 */
+    bool is_accepted, has_arrived;
+};
+
+struct listener {
+    enum role role;
+    uint64_t wire; /* 0: none */
+    unsigned target;
+    uint32_t incarnation;       /* of the target */
+    struct resp_reader *reader; /* owned; NULL until the connection is open */
+    bool is_ready;              /* its greeting is answered */
+    unsigned database;
+    unsigned awaited[2 * WINDOW]; /* oldest first: a key or a message; KEY_COUNT: a SELECT */
+    unsigned count;
+    bool is_cached[KEY_COUNT];
+    size_t sizes[KEY_COUNT];
+};
+
+struct listeners {
+    struct listener all[ROLE_COUNT];
+    struct buffer messages; /* of struct message, by number */
+    size_t audited_count;
+};
+
+static struct message *messages_of(const struct deep *deep, size_t *count)
+{
+    *count = deep->listeners->messages.size / sizeof(struct message);
+    return (void *)deep->listeners->messages.data;
+}
+
+void listeners_create(struct deep *deep)
+{
+    deep->listeners = memory_alloc_zero(sizeof(*deep->listeners));
+    for (enum role role = 0; role < ROLE_COUNT; role++) {
+        deep->listeners->all[role].role = role;
+        deep_schedule(deep, 1, DEEP_CLIENT_TURN)->who = FIRST_LISTENER + role;
+    }
+}
+
+void listeners_destroy(struct deep *deep)
+{
+    if (deep->listeners == NULL) return;
+    for (enum role role = 0; role < ROLE_COUNT; role++)
+        if (deep->listeners->all[role].reader != NULL)
+            resp_reader_destroy(deep->listeners->all[role].reader);
+    buffer_fini(&deep->listeners->messages);
+    memory_free(deep->listeners);
+}
+
+/* ---- the connection ---- */
+
+static bool is_connected(struct deep *deep, const struct listener *listener)
+{
+    const struct wire *wire = wire_find(deep, listener->wire);
+    const struct deep_node *shell = &deep->nodes[listener->target];
+    return wire != NULL && wire->ends[0].is_open && shell->node != NULL &&
+           shell->incarnation == listener->incarnation && shell->membership == MEMBER;
+}
+
+static void disconnect(struct deep *deep, struct listener *listener)
+{
+    struct wire *wire = wire_find(deep, listener->wire);
+    if (wire != NULL && wire->ends[0].is_open) wire_close(deep, wire, 0, CLOSE_BY_PEER);
+    if (listener->reader != NULL) resp_reader_destroy(listener->reader);
+    *listener = (struct listener){ .role = listener->role };
+}
+
+static void connect_anywhere(struct deep *deep, struct listener *listener)
+{
+    unsigned who = (unsigned)prng_below(&deep->prng, deep->node_count);
+    if (deep->nodes[who].membership != MEMBER) return;
+    struct wire *wire = wire_open(deep, DEEP_CLIENT(FIRST_LISTENER + listener->role), 1,
+                                  deep->nodes[who].ip, DEEP_PROXY_PORT);
+    listener->wire = wire->number;
+    listener->target = wire->ends[1].who;
+    listener->incarnation = deep->nodes[listener->target].incarnation;
+}
+
+/* ---- requests ---- */
+
+static void publish(struct deep *deep, struct listener *publisher, struct buffer *text)
+{
+    if (publisher->count > 0) return;
+    enum role role = prng_chance(&deep->prng, 1, 2) ? SUBSCRIBER : SHARD_SUBSCRIBER;
+    const struct listener *subscriber = &deep->listeners->all[role];
+    struct message message = { role, subscriber->is_ready ? subscriber->wire : 0 };
+    /* As for a write, nothing is promised while two primaries serve one slot. */
+    if (role == SHARD_SUBSCRIBER && deep->ledger->has_void_leases) message.wire = 0;
+    size_t number;
+    (void)messages_of(deep, &number);
+    buffer_append(&deep->listeners->messages, bytes_of(&message, sizeof(message)));
+    publisher->awaited[publisher->count++] = (unsigned)number;
+    buffer_printf(text, "%s news %zu\r\n", role == SUBSCRIBER ? "PUBLISH" : "SPUBLISH", number);
+}
+
+/* As a real cache does, it never reads what it has. Values only grow, so a size names one. */
+static void read_missing(struct deep *deep, struct listener *cache, struct buffer *text)
+{
+    for (int left = 2; left > 0 && cache->count < WINDOW; left--) {
+        unsigned key = clients_draw_group(deep) * KEYS_A_GROUP + (unsigned)left;
+        if (left == 2) key = (unsigned)prng_below(&deep->prng, KEY_COUNT);
+        unsigned database = ledger_database(deep->ledger->keys[key]);
+        if (cache->is_cached[key]) continue;
+        /* A SELECT waits for the earlier replies, and so hides most races. */
+        if (database != cache->database && database != 0 && prng_chance(&deep->prng, 9, 10))
+            continue;
+        if (database != cache->database) {
+            buffer_printf(text, "SELECT %u\r\n", cache->database = database);
+            cache->awaited[cache->count++] = KEY_COUNT;
+        }
+        buffer_printf(text, "STRLEN %s\r\n", deep->ledger->keys[key]);
+        cache->awaited[cache->count++] = key;
+    }
+}
+
+void listener_turn(struct deep *deep, unsigned who)
+{
+    struct listener *listener = &deep->listeners->all[who - FIRST_LISTENER];
+    deep_schedule(deep, 2 * clients_draw_pause(deep), DEEP_CLIENT_TURN)->who = who;
+    bool moves_on = listener->role == PUBLISHER && prng_chance(&deep->prng, 1, 20);
+    if (listener->wire != 0 && (moves_on || !is_connected(deep, listener)))
+        disconnect(deep, listener);
+    if (clients_are_paused(deep)) return;
+    if (listener->wire == 0) connect_anywhere(deep, listener);
+    struct wire *wire = wire_find(deep, listener->wire);
+    if (wire == NULL || !wire->is_established) return;
+    struct buffer text = { 0 };
+    if (listener->reader == NULL) {
+        listener->reader = resp_reader_create(&RESP_LIMITS_DEFAULT);
+        buffer_append_text(&text, greetings[listener->role]);
+    }
+    if (listener->is_ready && listener->role == PUBLISHER) publish(deep, listener, &text);
+    if (listener->is_ready && listener->role >= CACHE) read_missing(deep, listener, &text);
+    if (text.size > 0 && deep->options.trace == TRACE_CLIENTS)
+        trace_note(deep, "l%u > n%u %.*s", listener->role, listener->target, (int)text.size,
+                   text.data);
+    if (text.size > 0) wire_send(deep, wire, 0, buffer_bytes(&text));
+    buffer_fini(&text);
+}
+
+/* ---- replies ---- */
+
+static void take_message(struct deep *deep, const struct listener *subscriber, struct bytes text)
+{
+    size_t count;
+    struct message *messages = messages_of(deep, &count);
+    uint64_t number;
+    ensure(number_parse_unsigned(text, &number) && number < count);
+    if (messages[number].wire != subscriber->wire) return;
+    if (messages[number].has_arrived)
+        deep_violate(deep, "duplicate: message %llu has arrived twice", (unsigned long long)number);
+    messages[number].has_arrived = true;
+}
+
+static void take_invalidation(struct deep *deep, struct listener *cache,
+                              const struct resp_value *keys)
+{
+    for (unsigned key = 0; key < KEY_COUNT; key++) {
+        if (keys->type == RESP_NULL) cache->is_cached[key] = false;
+        for (size_t i = 0; keys->type != RESP_NULL && i < keys->count; i++)
+            if (bytes_equal(keys->items[i].text, bytes_text(deep->ledger->keys[key])))
+                cache->is_cached[key] = false;
+    }
+}
+
+static void take_reply(struct deep *deep, struct listener *listener, const struct resp_value *reply)
+{
+    ensure(listener->count > 0);
+    unsigned awaited = listener->awaited[0];
+    memmove(listener->awaited, listener->awaited + 1, --listener->count * sizeof(awaited));
+    if (reply->type != RESP_INTEGER) return;
+    size_t count;
+    if (listener->role == PUBLISHER) {
+        messages_of(deep, &count)[awaited].is_accepted = true;
+        return;
+    }
+    listener->is_cached[awaited] = true;
+    listener->sizes[awaited] = (size_t)reply->integer;
+}
+
+/* False: its greeting has failed. */
+static bool take_value(struct deep *deep, struct listener *listener, const struct resp_value *value)
+{
+    if (value->type == RESP_PUSH)
+        take_invalidation(deep, listener, &value->items[1]);
+    else if (!listener->is_ready && value->type == RESP_ERROR)
+        return false;
+    else if (!listener->is_ready)
+        listener->is_ready = value->type != RESP_MAP;
+    else if (listener->role < PUBLISHER)
+        take_message(deep, listener, value->items[2].text);
+    else
+        take_reply(deep, listener, value);
+    return true;
+}
+
+void listener_received(struct deep *deep, unsigned who, const struct deep_event *event)
+{
+    struct listener *listener = &deep->listeners->all[who - FIRST_LISTENER];
+    if (event->wire != listener->wire || listener->reader == NULL) return;
+    if (deep->options.trace == TRACE_CLIENTS)
+        trace_note(deep, "l%u < n%u %.*s", listener->role, listener->target,
+                   (int)MIN(event->bytes.size, 120), event->bytes.data);
+    resp_reader_feed(listener->reader, buffer_bytes(&event->bytes));
+    struct resp_value *value;
+    bool stays = true;
+    while (stays && resp_reader_next(listener->reader, &value) == RESP_READY) {
+        stays = take_value(deep, listener, value);
+        resp_value_destroy(value);
+    }
+    if (!stays) listener->incarnation = 0; /* so its next turn disconnects it */
+}
+
+/* ---- the audit ---- */
+
+static bool find_gap(struct deep *deep, size_t *number)
+{
+    size_t count;
+    const struct message *messages = messages_of(deep, &count);
+    for (*number = deep->listeners->audited_count; *number < count; ++*number) {
+        const struct message *message = &messages[*number];
+        const struct listener *subscriber = &deep->listeners->all[message->subscriber];
+        if (message->is_accepted && !message->has_arrived && message->wire != 0 &&
+            message->wire == subscriber->wire && is_connected(deep, subscriber))
+            return true;
+    }
+    return false;
+}
+
+static const struct listener *find_stale(struct deep *deep, unsigned *key)
+{
+    for (enum role role = CACHE; role < ROLE_COUNT; role++) {
+        const struct listener *cache = &deep->listeners->all[role];
+        for (*key = 0; *key < KEY_COUNT && is_connected(deep, cache); ++*key) {
+            if (!cache->is_cached[*key]) continue;
+            unsigned owner = look_owner(deep, deep->ledger->slots[*key / KEYS_A_GROUP]);
+            if (look_value(deep, owner, deep->ledger->keys[*key]).size != cache->sizes[*key])
+                return cache;
+        }
+    }
+    return NULL;
+}
+
+static bool all_are_told(struct deep *deep)
+{
+    size_t number;
+    unsigned key;
+    return !find_gap(deep, &number) && find_stale(deep, &key) == NULL;
+}
+
+void listeners_audit(struct deep *deep)
+{
+    size_t number;
+    unsigned key;
+    (void)deep_run_until(deep, all_are_told, NOTICE_MS);
+    if (find_gap(deep, &number))
+        deep_violate(deep, "silent gap: a subscriber lacks message %zu, and is connected", number);
+    const struct listener *cache = find_stale(deep, &key);
+    if (cache != NULL)
+        deep_violate(deep, "stale cache: l%u at n%u has an old value of %s", cache->role,
+                     cache->target, deep->ledger->keys[key]);
+    size_t count;
+    const struct message *messages = messages_of(deep, &count);
+    for (size_t i = deep->listeners->audited_count; i < count; i++)
+        deep->ledger->counts.proxy_messages += messages[i].has_arrived;
+    deep->listeners->audited_count = count;
+    for (enum role role = CACHE; role < ROLE_COUNT; role++)
+        for (key = 0; key < KEY_COUNT; key++)
+            deep->ledger->counts.proxy_cached += deep->listeners->all[role].is_cached[key];
+}
