@@ -4,8 +4,10 @@ A driver in queues/ is called with ROUTE SETTINGS DATABASE PORT...: the route is
 `address`, the settings are the library's `defaults` or the `timeouts` of docs/standalone.md. It
 sends a numbered job every PAUSE_SECONDS, and prints "sent N" for each that the server has
 acknowledged and "done N" for each that its worker has run. Odd jobs run at once; even ones stay in
-the server until a line of input releases them. A driver never reconnects by itself: that is left to
-the library. For a cache, a job is a set of entries, and is done when all have been read back.
+the server until the input says "release". On "pause" the driver of a queue prints "paused N" in
+place of sending job N, until "resume". A driver never reconnects by itself: that is left to the
+library. It ends when its worker does, or a thread of that. For a cache, a job is a set of entries,
+and is done when all have been read back.
 
 EIR_FRAMEWORKS is the directory that find_frameworks of tools/prepare prints. EIR_CLIENT_PYTHON may
 name another Python with Celery and redis-py, to try other versions of them."""
@@ -14,6 +16,7 @@ import glob
 import os
 import subprocess
 import threading
+import time
 
 from eirtest import wait_until
 from forwarder import Forwarder
@@ -26,6 +29,7 @@ PYTHON = os.environ.get("EIR_CLIENT_PYTHON", UNPACKED + "/bin/python3.13")
 RUBY = UNPACKED + "/bin/ruby3.3"
 OF_NODE = ("bullmq", "ioredis", "node-redis")
 COMMANDS = {"celery": [PYTHON, "with_celery.py"], "redis-py": [PYTHON, "with_redis_py.py"],
+            "plain-celery": [PYTHON, "with_plain_celery.py"],
             "rq": [PYTHON, "with_rq.py"], "django": [PYTHON, "with_django.py"],
             "sidekiq": [RUBY, "with_sidekiq.rb"], "rails": [RUBY, "with_rails.rb"],
             **{name: ["node", "with_node.js", name] for name in OF_NODE}}
@@ -94,18 +98,21 @@ class Driver(Program):
     """It ends by itself when its input does."""
 
     def __init__(self, name, route, settings, database, ports, pause_seconds=0.25):
-        self.library, self.settings = name, settings
+        self.library, self.settings, self.database = name, settings, database
         self.name = "%s by %s, with %s" % (name, route, settings)
         self.sent, self.done, self.lines = [], set(), []
         self.repeated = set()  # jobs that have run more than once
+        self.is_paused = False
         super().__init__([*COMMANDS[name], route, settings, str(database), *map(str, ports)],
                          {**environment_of(name), "PAUSE_SECONDS": str(pause_seconds)}, DRIVERS)
 
     def read(self):
         for line in self.process.stdout:
             word, _, number = line.strip().partition(" ")
-            if word not in ("sent", "done") or not number.isdigit():
+            if word not in ("sent", "done", "paused") or not number.isdigit():
                 self.lines.append(line)
+            elif word == "paused":
+                self.is_paused = True
             elif word == "sent":
                 self.sent.append(int(number))
             elif int(number) in self.done:
@@ -119,15 +126,72 @@ class Driver(Program):
         return not self.done.isdisjoint(jobs) and any(number % 2 == 0 for number in jobs)
 
     def release(self):
-        print(file=self.process.stdin, flush=True)
+        self.order("release")
+
+    def resume(self):
+        self.is_paused = False
+        self.order("resume")
+
+    def order(self, word):
+        with contextlib.suppress(BrokenPipeError):  # wait_for says that it has ended, and why
+            os.write(self.process.stdin.fileno(), word.encode() + b"\n")
+
+    def waiting_live_jobs(self):
+        return {number for number in self.sent if number % 2} - self.done
 
     def report(self):
-        return "---- %s: status %s, last sent %s, last done %s\n%s" % (
+        return "---- %s: status %s, last sent %s, last done %s, odd and not done %s\n%s" % (
             self.name, self.process.poll(), self.sent[-1:], sorted(self.done)[-1:],
-            "".join(self.lines[-15:]))
+            sorted(self.waiting_live_jobs())[:10], "".join(self.lines[-15:]))
 
 
 def wait_for(drivers, condition, what, seconds=30):
-    """Asks each driver every time. A failure shows those that do not meet the condition."""
-    wait_until(lambda: all([condition(driver) for driver in drivers]), seconds,
+    """Asks each driver every time. A failure shows those that do not meet the condition. A driver
+    that has ended fails at once."""
+    def do_all_meet_it():
+        ended = [driver.report() for driver in drivers if not driver.reader.is_alive()]
+        assert not ended, "\n".join(["a worker has ended before: " + what, *ended])
+        return all([condition(driver) for driver in drivers])
+    wait_until(do_all_meet_it, seconds,
                lambda: "\n".join([what, *(one.report() for one in drivers if not condition(one))]))
+
+
+def wait_working(drivers, when):
+    """Each runs a job that it sends from now on. Returns how many it had sent before."""
+    began = time.monotonic()
+    counts = {driver: len(driver.sent) + 1 for driver in drivers}  # one may be on its way
+    wait_for(drivers, lambda driver: driver.works_since(counts[driver]), "all work " + when, 60)
+    print("All work %s: %.1f s" % (when, time.monotonic() - began))
+    return counts
+
+
+def pause_until_idle(drivers, primary):
+    """Ends when the workers have finished their jobs, and wait at the primary for the next."""
+    def is_idle(driver):
+        if not driver.is_paused or driver.waiting_live_jobs():
+            return False
+        with primary.client() as client:
+            client.call("SELECT", driver.database)
+            if client.call("EXISTS", "unacked"):  # Celery would run these jobs again
+                return False
+            rows = [dict(field.split("=", 1) for field in line.split())
+                    for line in client.text("CLIENT", "LIST").splitlines()]
+        return any(row["db"] == str(driver.database) and "b" in row["flags"] for row in rows)
+    for driver in drivers:
+        driver.order("pause")
+    wait_for(drivers, is_idle, "all are idle")
+
+
+def check_jobs_run_once(jobs):
+    """Releases the jobs that wait in the server. `jobs` has a set for each driver."""
+    released = {}
+
+    def has_run_all(driver):
+        if time.monotonic() > released.get(driver, 0) + 2:  # a release may meet an error
+            released[driver] = time.monotonic()
+            driver.release()
+        return jobs[driver] <= driver.done
+    wait_for(list(jobs), has_run_all, "all jobs have run", 60)
+    for driver in jobs:
+        repeated = driver.repeated & jobs[driver]
+        assert not repeated, "%s has repeated the jobs %s" % (driver.name, sorted(repeated))

@@ -2,7 +2,6 @@
 in and loses a primary. The address is plain round robin over the proxy-port of all nodes."""
 import os
 import subprocess
-import time
 
 import eirtest
 import frameworks
@@ -10,11 +9,11 @@ import planner
 import proxies
 import voters
 from eirtest import wait_until
-from frameworks import Driver, RoundRobin, wait_for
+from frameworks import Driver, RoundRobin
 from node_libraries import SCRIPTS, modules
 
 # A shard gives away its highest slots, and these databases are among them.
-QUEUES = {"sidekiq": 6, "celery": 14, "rq": 7, "bullmq": 15}
+QUEUES = {"sidekiq": 6, "plain-celery": 14, "rq": 7, "bullmq": 15}
 DATABASES = {**QUEUES, "django": proxies.SPLIT, "rails": proxies.SPLIT}
 SOCKET_IO = ("ioredis@5.11.1", "socket.io@4.8.4", "@socket.io/redis-adapter@8.3.0")
 
@@ -35,13 +34,7 @@ class Applications(proxies.ProxyCase):
                 for name, database in QUEUES.items()}
 
     def wait_working(self, when):
-        """Each runs a job that it sends from now on. Returns how many it had sent before."""
-        began = time.monotonic()
-        counts = {driver: len(driver.sent) + 1 for driver in self.drivers}  # one may be on its way
-        wait_for(self.drivers, lambda driver: driver.works_since(counts[driver]),
-                 "all work " + when, 60)
-        print("All work %s: %.1f s" % (when, time.monotonic() - began))
-        return counts
+        return frameworks.wait_working(self.drivers, when)
 
     def scale(self, shards):
         before = self.owners()
@@ -51,30 +44,23 @@ class Applications(proxies.ProxyCase):
         stayed = [name for name, owner in self.owners().items() if owner is before[name]]
         self.assertEqual(stayed, [], "these queues have not moved")
 
-    def check_jobs_run_once(self, jobs):
-        """Releases the jobs that wait in the cluster. `jobs` has a set for each driver."""
-        released = {}
-
-        def has_run_all(driver):
-            if time.monotonic() > released.get(driver, 0) + 2:  # a release may meet an error
-                released[driver] = time.monotonic()
-                driver.release()
-            return jobs[driver] <= driver.done
-        wait_for(self.drivers, has_run_all, "all jobs have run", 60)
-        for driver in self.drivers:
-            self.assertEqual(driver.repeated & jobs[driver], set(), driver.name)
-
     def kill_primary(self):
         """Returns the jobs that a crash may lose or repeat: those sent after the last that is known
         to be replicated, and before a replica has taken over. One being popped is among them."""
+        # RQ's worker quits if it loses any server in the middle of a job.
+        rq, = (driver for driver in self.drivers if driver.library == "rq")
+        frameworks.pause_until_idle([rq], self.owners()["rq"])
         # Workers take jobs in order, so they are then done with the jobs before these counts.
-        first = self.wait_working("before the crash")
+        first = frameworks.wait_working([driver for driver in self.drivers if driver is not rq],
+                                        "before the crash")
+        first[rq] = len(rq.sent)
         victim = self.owners()["sidekiq"]
         heir, = self.cluster.replicas_of(victim)
         with proxies.connect(victim, QUEUES["sidekiq"]) as client:
             self.assertEqual(client.pipeline([("INCR", "barrier"), ("WAIT", 1, 0)]), [1, 1])
         victim.kill()
         wait_until(lambda: voters.is_primary(heir), what="the replica takes over")
+        rq.resume()
         last = self.wait_working("after the crash")
         return {driver: set(driver.sent[first[driver]:last[driver]]) for driver in self.drivers}
 
@@ -105,7 +91,7 @@ class Applications(proxies.ProxyCase):
         jobs = {driver: set(driver.sent) - in_doubt[driver] for driver in self.drivers}
         for driver in self.drivers:
             self.assertFalse([number for number in list(driver.done) if number % 2 == 0])
-        self.check_jobs_run_once(jobs)
+        frameworks.check_jobs_run_once(jobs)
         for driver in self.drivers:
             print("%s: %d jobs ran once; of %d around the crash, %d were lost and %d repeated" % (
                 driver.library, len(jobs[driver]), len(in_doubt[driver]),

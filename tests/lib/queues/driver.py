@@ -1,12 +1,15 @@
 """What the drivers in Python share. frameworks.py says how a driver is called, and what it says."""
+import ctypes
 import itertools
 import os
+import signal
 import sys
 import threading
 import time
 
 ROUTE, SETTINGS, DATABASE, *PORTS = sys.argv[1:]
 HOST = "127.0.0.1"
+PR_SET_PDEATHSIG = 1
 
 
 def say(word, number):
@@ -25,15 +28,43 @@ def persist(work, *words):
 
 
 def start(send, release):
+    may_send = threading.Event()
+    may_send.set()
+
     def produce():
         for number in itertools.count(1):
+            if not may_send.is_set():
+                say("paused", number)
+                may_send.wait()
             if persist(send, "live" if number % 2 else "held", number):
                 say("sent", number)
             time.sleep(float(os.environ["PAUSE_SECONDS"]))
 
     def obey():
-        for _ in sys.stdin:
-            persist(release)
+        orders = {"pause": may_send.clear, "resume": may_send.set, "release": release}
+        for line in sys.stdin:
+            persist(orders[line.strip()])
         os._exit(0)
     for work in produce, obey:
         threading.Thread(target=work, daemon=True).start()
+
+
+def start_apart(send, release):
+    """For a worker that forks, which is not safe beside the threads of a producer. Only the
+    worker's process returns. The others, its own children too, end with the driver's."""
+    prctl = ctypes.CDLL(None).prctl
+    os.register_at_fork(after_in_child=lambda: prctl(PR_SET_PDEATHSIG, signal.SIGKILL))
+    if worker := os.fork():
+        start(send, release)
+        os.waitpid(worker, 0)
+        os.write(2, b"the worker has ended\n")
+        os._exit(1)
+
+
+def end_with_thread(event):
+    """A worker that has lost a thread may still run jobs, and no test would notice."""
+    threading.__excepthook__(event)
+    os._exit(1)
+
+
+threading.excepthook = end_with_thread

@@ -1,4 +1,4 @@
-"""A Celery worker, and a producer beside it.
+"""A Celery worker for the ports of stand-alone mode, and a producer beside it.
 
 When redis-py finds a connection of its pool closed, it connects again and raises nothing. If kombu
 5.5 has polled any connection by then, it takes that for the end of all and never polls again

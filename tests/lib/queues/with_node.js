@@ -36,8 +36,13 @@ const libraries = {
         const { Queue, Worker } = require('bullmq');
         const connection = ioredisOptions();
         const queue = new Queue('jobs', { connection }).on('error', report);
-        new Worker('jobs', async (job) => console.log(`done ${job.data}`), { connection })
-            .on('error', report);
+        const worker = new Worker('jobs', async (job) => console.log(`done ${job.data}`), { connection })
+            .on('error', report); // without a listener it prints the same, with a stack
+        setInterval(() => { // its process outlives its loop
+            if (worker.isRunning()) return;
+            report('the worker has ended');
+            process.exit(1);
+        }, 100);
         return {
             send: (name, number) => queue.add(name, number, name === 'held' ? { delay: 864e5 } : {}),
             release: () => queue.promoteJobs(),
@@ -71,9 +76,19 @@ const libraries = {
 
 (async () => {
     const { send, release } = await libraries[library]();
+    let pause, resume;
+    const orders = {
+        pause: () => { pause = new Promise((resolve) => { resume = resolve; }); },
+        resume: () => { pause = null; resume(); },
+        release: () => persist(release),
+    };
     readline.createInterface({ input: process.stdin })
-        .on('line', () => persist(release)).on('close', () => process.exit(0));
+        .on('line', (order) => orders[order]()).on('close', () => process.exit(0));
     for (let number = 1; ; number++) {
+        if (pause) {
+            console.log(`paused ${number}`);
+            await pause;
+        }
         await persist(async () => {
             await send(number % 2 ? 'live' : 'held', number);
             console.log(`sent ${number}`);

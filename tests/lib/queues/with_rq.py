@@ -1,14 +1,14 @@
-"""An RQ worker, and a producer beside it. The worker does not fork, since there are threads.
+"""An RQ worker, and a producer beside it.
 
-It quits if it loses its connection in the middle of a job, and is started again as a supervisor
-would start it."""
+The worker quits if it loses its server in the middle of a job, with Valkey too. Nothing starts it
+again, so a test lets it become idle before a fault."""
 import datetime
 import time
 
 import redis
 import rq
 
-from driver import DATABASE, HOST, PORTS, persist, start
+from driver import DATABASE, HOST, PORTS, start_apart
 
 client = redis.Redis(HOST, int(PORTS[0]), int(DATABASE))
 held, live = (rq.Queue(name, connection=client) for name in ("held", "live"))
@@ -28,6 +28,6 @@ def release():
         held.scheduled_job_registry.requeue(job)
 
 
-start(send, release)
-while True:  # it empties the first queue first, or live jobs could starve the released ones
-    persist(lambda: rq.SimpleWorker([held, live], connection=client).work(logging_level="ERROR"))
+start_apart(send, release)
+# It empties the first queue first, or live jobs could starve the released ones.
+rq.Worker([held, live], connection=client).work(logging_level="WARNING")

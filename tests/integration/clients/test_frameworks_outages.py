@@ -1,0 +1,125 @@
+"""Sidekiq, Celery, RQ and BullMQ are told nothing but the address of proxy-port. Their workers go
+on through a restart and a power loss, of the node that they come through and of their primary.
+
+The measure is a stand-alone Valkey with an AOF. If it stops or is killed while the workers are
+idle, all go on when it is back, and each acknowledged job runs once. A fault in the middle of a job
+can end RQ's worker there, and lose or repeat the job, so these faults wait for idle workers."""
+import contextlib
+import time
+import unittest
+
+import eirtest
+import frameworks
+import outages
+import proxies
+from eirtest import OutOfTime
+from frameworks import Driver, RoundRobin
+
+# All are in the second of three shards.
+QUEUES = {"sidekiq": 6, "plain-celery": 14, "rq": 9, "bullmq": 5}
+PROXY_TIMEOUT_SECONDS = 5  # the default
+
+MISSING = next(filter(None, map(frameworks.why_missing, QUEUES)), None)  # while there is a network
+HAS_CABLES = outages.enter_own_network()
+needs_cables = unittest.skipUnless(HAS_CABLES, "no namespaces or nftables here")
+
+
+@contextlib.contextmanager
+def without_power(node):
+    """No packet tells the other nodes. Clients at 127.0.0.1 lose their connections, as they do
+    behind a balancer that checks its nodes."""
+    # Or the kernel would keep the dead node's sockets, and send their FIN when the cable is back.
+    with open("/proc/sys/net/ipv4/tcp_orphan_retries", "w", encoding="ascii") as setting:
+        setting.write("1")
+    with outages.cut(node):
+        node.kill()
+        yield
+
+
+@unittest.skipIf(MISSING, "skipped: %s" % MISSING)
+class Outages(proxies.ProxyCase):
+    def form_shards(self, size):
+        """The entry node is in another shard than the queues: a replica, if there are any."""
+        self.cluster = self.new_cluster(3, size, appendonly="yes",
+                                        cluster_require_full_coverage="no")
+        if HAS_CABLES:
+            outages.wire(self.cluster)
+        self.settle(self.cluster.start())
+        first = self.cluster.primary_of(0)
+        self.entry, = self.cluster.replicas_of(first) or [first]
+        self.primary, = {self.cluster.primary_of(proxies.pinned_slot(database))
+                         for database in QUEUES.values()}
+        self.assertIsNot(first, self.primary)
+
+    def start_idle_workers(self, port):
+        """They have run some jobs, and others wait for them in the primary."""
+        self.drivers = []
+        for name, database in QUEUES.items():
+            self.drivers.append(Driver(name, "address", "defaults", database, [port]))
+            self.addCleanup(self.drivers[-1].cleanup)
+        frameworks.wait_working(self.drivers, "once loaded")
+        frameworks.pause_until_idle(self.drivers, self.primary)
+
+    def resume(self):
+        for driver in self.drivers:
+            driver.resume()
+
+    def let_pass(self, seconds):
+        """This time is part of the fault. More of it, on a busy machine, does no harm."""
+        end = time.monotonic() + seconds
+        frameworks.wait_for(self.drivers, lambda _: time.monotonic() > end, "the outage is over")
+
+    def check_all_go_on(self):
+        frameworks.wait_working(self.drivers, "afterwards")
+        jobs = {driver: set(driver.sent) for driver in self.drivers}
+        try:
+            frameworks.wait_for(self.drivers, lambda driver: not driver.waiting_live_jobs()
+                                & jobs[driver], "the earlier jobs have run", 5)
+        except OutOfTime as error:  # later jobs have run, so this is no case to try again
+            raise AssertionError("jobs are lost: %s" % error) from None
+        frameworks.check_jobs_run_once(jobs)
+
+    def test_the_entry_node_restarts(self):
+        self.form_shards(2)
+        self.start_idle_workers(proxies.proxy_port(self.entry))
+        self.assertEqual(self.entry.stop(), 0)
+        self.resume()
+        self.entry.start()
+        self.check_all_go_on()
+
+    def test_a_primary_without_a_replica_restarts_slowly(self):
+        self.form_shards(1)
+        self.start_idle_workers(proxies.proxy_port(self.entry))
+        self.assertEqual(self.primary.stop(), 0)
+        self.resume()
+        self.let_pass(PROXY_TIMEOUT_SECONDS + 3)
+        self.primary.start()
+        self.check_all_go_on()
+
+    @needs_cables
+    def test_the_entry_node_loses_power(self):
+        """The workers come back through another node, and their old pops still wait at the primary.
+        Jobs of the first quarter of a second can go to those, as an AOF loses its last second."""
+        self.form_shards(2)
+        other, = self.cluster.replicas_of(self.primary)
+        balancer = self.enterContext(RoundRobin([proxies.proxy_port(self.entry)]))
+        self.start_idle_workers(balancer.port)
+        balancer.ports = [proxies.proxy_port(other)]
+        with without_power(self.entry):
+            self.let_pass(1)
+            self.resume()
+            self.check_all_go_on()
+
+    @needs_cables
+    def test_a_primary_without_a_replica_loses_power(self):
+        self.form_shards(1)
+        self.start_idle_workers(proxies.proxy_port(self.entry))
+        with without_power(self.primary):
+            self.resume()
+            self.let_pass(2 * PROXY_TIMEOUT_SECONDS)  # it takes a while to ask a quiet primary
+        self.primary.start()
+        self.check_all_go_on()
+
+
+if __name__ == "__main__":
+    eirtest.main()
