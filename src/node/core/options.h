@@ -42,9 +42,9 @@ void options_await_aof(struct node *node, struct session *session, uint32_t area
                        struct config *before);
 void options_aof_switched(struct node *node, bool is_done);
 void options_forget_change(struct node *node);
-/* Applies script-memory-limit and maxmemory-scripts. */
 /* Clients must authenticate: the default user has a password, or is off. */
 bool options_has_password(const struct node *node);
+/* Applies script-memory-limit and maxmemory-scripts. */
 void options_limit_scripts(struct node *node);
 
 #endif
