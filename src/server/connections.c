@@ -381,6 +381,20 @@ static void connection_lost(struct server *server, struct connection *connection
 /* A firewall or NAT can forget one hop while the member answers on all others, and TCP would try
  * for a quarter of an hour. The voters wait as long as this for a primary that reads nothing. */
 #define HOP_LIMIT_MS 30000
+/* A relay ends an idle hop 20 to 30 s into a cut, and the primary after 9 to 18 s. Otherwise the
+ * primary would give jobs to clients that are gone. A user timeout would end slow readers too. */
+#define RELAYED_KEEPALIVE_S 9
+
+void connection_watch_path(struct server *server, connection_number number)
+{
+    struct connection *connection = connection_find(server, number);
+    if (connection == NULL || !connection->is_up) return;
+    connection->needs_watch = connection->must_return = connection->thread != 0;
+    if (connection->must_return)
+        io_order_send(server, connection);
+    else if (connection->handle != LOOP_HANDLE_NONE)
+        loop_set_keepalive(server->loop, connection->handle, RELAYED_KEEPALIVE_S);
+}
 
 static void connection_made(struct server *server, struct connection *connection,
                             const struct loop_event *event)

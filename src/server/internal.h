@@ -54,6 +54,7 @@ struct connection {
     struct dialing *dialing; /* owned; NULL unless a name is being tried */
 
     bool is_held, is_preferred; /* as the node has asked */
+    bool needs_watch;           /* NODE_WATCH_PATH is still to be done */
     bool stays_on_main;         /* once it is there: it is preferred, or ends */
     uint8_t thread;             /* the I/O thread that has its socket; 0: none */
     bool is_encrypted_by_thread;
@@ -182,6 +183,7 @@ void connection_end_secure(struct server *server, connection_number number);
 void connection_close_flushed(struct server *server, connection_number number);
 void connection_end_output(struct server *server, connection_number number);
 void connection_hold(struct server *server, connection_number number, bool is_held);
+void connection_watch_path(struct server *server, connection_number number);
 void connection_prefer(struct server *server, connection_number number);
 /* NODE_RESPOND: it goes to the thread that answers heartbeats. */
 void connection_to_responder(struct server *server, const struct node_effect *effect);

@@ -140,6 +140,7 @@ void io_moves_on_return(struct server *server, struct connection *connection,
     if (socket->link != NULL) secure_put_link(connection, socket->link);
     if (socket->allows_half_close) loop_allow_half_close(server->loop, connection->handle);
     if (connection->is_preferred) loop_prefer(server->loop, connection->handle);
+    if (connection->needs_watch) connection_watch_path(server, connection->number);
     loop_hold(server->loop, connection->handle, connection->is_held);
     connection_send(server, connection->number);
 }

@@ -1,4 +1,4 @@
-/* Contact with each member: since when it has been silent, and what follows from that (verdict.h).
+/* Contact with each member: since when it has been silent, and the verdict (relay/verdict.h).
  *
  * A request may block, so a quiet hop proves nothing. Silence begins with a question that a member
  * answers at once: a new hop, a feed's HOP_SYNC, or a PING of the bus. It ends with any byte on any

@@ -14,7 +14,7 @@
  *   contact.c   since when a member has been silent, and when it counts as gone
  *   hop.c       one connection to a member, up to whole replies
  *
- * and the pure ones: pipeline, route, split, merge, request, protocol and verdict. */
+ * and the pure ones: pipeline, route, split, merge, request and protocol. */
 #ifndef EIR_NODE_PROXY_INTERNAL_H
 #define EIR_NODE_PROXY_INTERNAL_H
 

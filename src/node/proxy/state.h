@@ -9,7 +9,7 @@
 #include "node/proxy/pipeline.h"
 #include "node/proxy/plant.h"
 #include "node/proxy/route.h"
-#include "node/proxy/verdict.h"
+#include "node/relay/verdict.h"
 #include "resp/read.h"
 
 #define PROXY_WHY_SIZE 160 /* of a reason: a clause in lower case, or a member's error */

@@ -110,6 +110,7 @@ static void begin_passing(struct node *node, struct relayed *relayed, struct byt
 {
     struct link *hop = relayed->hop;
     relayed_move(node, relayed, RELAYED_OPEN);
+    silence_end(node->relay);
     node->traffic.relay_connections++;
     relayed_pass(node, relayed, relayed->client, replies);
     relayed_pass(node, relayed, hop, buffer_bytes(&relayed->early));
@@ -172,6 +173,7 @@ static void hop_received(struct node *node, struct link *hop, struct bytes bytes
     }
     if (relayed->state == RELAYED_OPEN || relayed->state == RELAYED_DRAINING) {
         relayed->since_ms = node->clock.now_ms;
+        silence_end(node->relay);
         relayed_pass(node, relayed, relayed->client, bytes);
         return;
     }

@@ -5,8 +5,10 @@
  *   stalled.c     peers that do not take what is queued for them
  *   arrival.c     on the primary: connections from other nodes' relays, until they end
  *   hop.c         on the other nodes: connections to the primary
+ *   silence.c     on the other nodes: since when the primary has been silent
  *   connection.c  one client's state, and the flow of its bytes
- *   protocol.c    what is said before those bytes (pure) */
+ *   protocol.c    what is said before those bytes (pure)
+ *   verdict.c     what follows from a silence, for the proxy too (pure) */
 #ifndef EIR_NODE_RELAY_INTERNAL_H
 #define EIR_NODE_RELAY_INTERNAL_H
 
@@ -37,7 +39,6 @@ enum relayed_state {
     RELAYED_STATE_COUNT
 };
 
-/* One client on its way to the primary. */
 /* The question whether a blocked client is still there: see elements.c. */
 struct client_ping {
     time_ms due_ms;
@@ -45,6 +46,7 @@ struct client_ping {
     bool is_late; /* the clients behind this one go ahead */
 };
 
+/* One client on its way to the primary. */
 struct relayed {
     enum relayed_state state;
     struct list_link in_state;
@@ -77,6 +79,11 @@ struct relayed {
     char why[128]; /* the last attempt has failed; empty: none has */
 };
 
+struct silence {
+    time_ms since_ms; /* 0: the primary owes no answer */
+    time_ms gone_ms;  /* when this silence last ended a client's wait; 0: it has not */
+};
+
 struct relay {
     struct list states[RELAYED_STATE_COUNT];
     size_t counts[RELAYED_STATE_COUNT];
@@ -89,6 +96,7 @@ struct relay {
     time_ms doubted_ms;     /* since when that one has been in doubt; 0: it is not */
     time_ms asked_ms;       /* for login_find_key */
     time_ms warned_ms;
+    struct silence silence;
     struct auth own_key; /* for hops from this node to itself; made when first needed */
 };
 
@@ -118,6 +126,18 @@ void relayed_refuse(struct node *node, struct relayed *relayed, const char *code
 void relayed_lose(struct node *node, struct link *link);
 /* True at most once in ten seconds: a failure of the relay repeats for each client. */
 bool relay_may_warn(struct node *node);
+
+/* ---- silence.c ---- */
+
+/* `is_awaited`: some client waits for the primary. */
+void silence_review(struct node *node, bool is_awaited);
+/* Whether the client has waited in vain. `accepts`: the primary may only be busy. */
+bool silence_ends_wait(struct node *node, const struct relayed *relayed, bool accepts);
+
+static inline void silence_end(struct relay *relay)
+{
+    relay->silence = (struct silence){ 0 };
+}
 
 /* ---- hop.c ---- */
 

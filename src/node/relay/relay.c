@@ -12,11 +12,10 @@
 #include "node/auth/login.h"
 #include "node/core/effects.h"
 #include "node/relay/internal.h"
+#include "node/relay/verdict.h"
 
 /* Doubts end and retries fall due without an input. */
 #define POLL_MS 10
-/* For a hop to a trusted primary, which may run a long command: as long as the voters give that. */
-#define BUSY_WAIT_MS 30000
 /* A former primary that sends nothing for so long has nothing left to send, or is frozen. */
 #define DRAIN_MS 1000
 /* Between a client's requests and the end of its output, if it still wants the replies. */
@@ -100,6 +99,8 @@ static void serve_here(struct node *node, struct relayed *relayed)
     bool is_relayed = relayed->state == RELAYED_ADMITTED;
     bool is_greeted = is_relayed && config_hides_cluster(node->config);
     relayed_move(node, relayed, RELAYED_SERVED);
+    silence_end(node->relay);
+    if (is_greeted) node_add_effect(node, NODE_WATCH_PATH)->connection = link->number;
     relayed_read_again(node, link);
     list_remove(&relayed->in_held);
     relayed->served = link->number;
@@ -176,7 +177,7 @@ static void place_waiting(struct node *node, const struct shard_primary *primary
             serve_here(node, relayed);
         else if (why_not == NULL && is_first)
             hop_open(node, relayed, &primary->peer);
-        else if (has_waited(node, relayed, RELAY_WAIT_MS))
+        else if (silence_ends_wait(node, relayed, false))
             give_up(node, relayed, why_not != NULL ? why_not : relayed->why);
         else if (why_not == NULL && node->clock.now_ms >= relayed->retry_ms)
             hop_open(node, relayed, &primary->peer);
@@ -207,7 +208,7 @@ static void check_attempts(struct node *node, const struct shard_primary *primar
         bool is_busy = primary->doubt == NULL && relayed->hop->is_up;
         if (!node_id_equal(&relayed->primary, &primary->peer.id))
             hop_try_later(node, relayed, BYTES("the primary has changed"));
-        else if (has_waited(node, relayed, is_busy ? BUSY_WAIT_MS : RELAY_WAIT_MS))
+        else if (silence_ends_wait(node, relayed, is_busy))
             give_up(node, relayed, primary->doubt != NULL ? primary->doubt : why_slow);
     }
 }
@@ -260,6 +261,8 @@ static void follow_primary(struct node *node, const struct shard_primary *primar
     time_ms now_ms = node->clock.now_ms;
     bool has_changed = !node_id_equal(&relay->primary, &primary->peer.id);
     relay->primary = primary->peer.id;
+    /* A primary that is new, or back on the bus, gets the whole wait again. */
+    if (has_changed || (primary->doubt == NULL && relay->doubted_ms != 0)) silence_end(relay);
     if (primary->doubt == NULL || has_changed) relay->doubted_ms = 0;
     if (primary->doubt != NULL && relay->doubted_ms == 0) relay->doubted_ms = now_ms;
     bool is_lost = primary->doubt != NULL && now_ms - relay->doubted_ms >= RELAY_WAIT_MS;
@@ -288,6 +291,7 @@ static void relay_turn(struct node *node)
     struct shard_primary primary;
     shard_primary_find(node, &primary);
     follow_primary(node, &primary);
+    silence_review(node, relay_look(node).waiting_count > 0);
     check_draining(node);
     check_attempts(node, &primary, RELAYED_CONNECTING);
     check_attempts(node, &primary, RELAYED_INTRODUCED);
@@ -317,7 +321,7 @@ static void relay_cron(struct node *node)
     if (node->config->timeout_s > 0)
         close_overdue(node, RELAYED_SILENT, node->config->timeout_s * 1000);
     close_overdue(node, RELAYED_ARRIVING, RELAY_WAIT_MS);
-    close_overdue(node, RELAYED_CHALLENGED, BUSY_WAIT_MS);
+    close_overdue(node, RELAYED_CHALLENGED, VERDICT_BUSY_MS);
     if (!config_hides_cluster(node->config)) close_overdue(node, RELAYED_ADMITTED, RELAY_WAIT_MS);
     relay_check_stalled(node);
 }

@@ -76,7 +76,31 @@ class Relays(Case):
         wait_until(lambda: Client(self.lost.options["primary-port"]).call("PING") == "PONG", 30)
         self.assertIsNone(self.primary.call("GET", "k"))
 
-    def test_nor_does_one_that_has_restarted(self):
+    def test_the_primary_ends_a_cut_connection_although_the_bus_answers(self):
+        """The relay will give the connection up, and its reset would not arrive."""
+        self.start(cluster_node_timeout=60000)
+        self.start_workers()
+        with self.without_goodbyes():
+            wait_until(lambda: blocked_count(self.primary) == 3, 40, "the cut workers are closed")
+        self.primary.call("LPUSH", "jobs", *"abc")
+        self.assertEqual([worker.read()[1] for worker in self.workers[3:]], [b"a", b"b", b"c"])
+
+    def test_clients_share_one_wait_for_a_silent_primary(self):
+        self.start(cluster_node_timeout=60000)
+        port = self.lost.options["primary-port"]
+        for number, fault in enumerate((self.without_goodbyes(), outages.cut(self.lost))):
+            wait_until(lambda: Client(port).call("PING") == "PONG", 30)
+            before = int(self.lost.client().info()["eir_relay_failures"])
+            with self.subTest(number), fault:
+                first = Client(port, timeout=60)
+                self.primary.call("BLPOP", "nothing", 1)
+                second = Client(port, timeout=60)
+                self.assertIn(b"-MASTERDOWN", first.read_until_closed())
+                self.assertEqual(int(self.lost.client().info()["eir_relay_failures"]), before + 2)
+                self.assertIn(b"-MASTERDOWN", second.read_until_closed())
+        wait_until(lambda: Client(port).call("PING") == "PONG", 30)
+
+    def test_a_member_that_has_restarted_takes_no_jobs(self):
         self.start(cluster_node_timeout=60000)
         self.start_workers()
         with self.without_goodbyes():
@@ -85,7 +109,7 @@ class Relays(Case):
             self.expect_no_lost_job("has restarted")
         self.assertEqual(Client(self.lost.options["primary-port"]).call("PING"), "PONG")
 
-    def test_nor_one_that_was_removed(self):
+    def test_a_member_that_was_removed_takes_no_jobs(self):
         self.start(cluster_node_timeout=60000)
         self.start_workers()
         with self.without_goodbyes():

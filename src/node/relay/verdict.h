@@ -1,9 +1,9 @@
-/* The verdict on a member: how much of the proxy's traffic its silence stops. It is pure.
+/* The verdict on a member: what traffic of proxy or relay its silence stops. It is pure.
  *
  * One verdict holds for all clients, so that no request has to find out anew that a member is gone.
  * Giving up a hop puts its writes in doubt. So a member that may only be busy keeps its hops. */
-#ifndef EIR_NODE_PROXY_VERDICT_H
-#define EIR_NODE_PROXY_VERDICT_H
+#ifndef EIR_NODE_RELAY_VERDICT_H
+#define EIR_NODE_RELAY_VERDICT_H
 
 #include "base/units.h"
 
@@ -17,10 +17,13 @@ enum verdict {
 
 /* A member that is well answers much sooner, from anywhere. */
 #define VERDICT_LATE_MS 1000
+/* The kernel accepts connections for a process that runs a long command. The voters give such a
+ * primary this long. */
+#define VERDICT_BUSY_MS 30000
 
 struct verdict_facts {
     time_ms silent_ms;  /* how long it has owed an answer, and no hop has brought a byte */
-    time_ms timeout_ms; /* proxy-timeout */
+    time_ms timeout_ms; /* proxy-timeout, or the relay's fixed wait */
     bool accepts;       /* its host has accepted the last connection */
     bool is_failed;     /* by the bus */
 };

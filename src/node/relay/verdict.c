@@ -1,15 +1,12 @@
 /* The one rule of the verdict on a member. */
-#include "node/proxy/verdict.h"
+#include "node/relay/verdict.h"
 
 /* However short proxy-timeout is: TCP repeats a lost SYN only after a second. */
 #define UNREACHED_MIN_MS 2000
-/* The kernel accepts connections for a process that runs a long command. The voters give such a
- * primary this long. */
-#define BUSY_MS 30000
 
 enum verdict verdict_decide(const struct verdict_facts *facts)
 {
-    time_ms gone_ms = MAX(facts->timeout_ms, facts->accepts ? BUSY_MS : UNREACHED_MIN_MS);
+    time_ms gone_ms = MAX(facts->timeout_ms, facts->accepts ? VERDICT_BUSY_MS : UNREACHED_MIN_MS);
     if (facts->is_failed || facts->silent_ms >= gone_ms) return VERDICT_GONE;
     if (facts->silent_ms >= facts->timeout_ms) return VERDICT_SILENT;
     return facts->silent_ms >= VERDICT_LATE_MS ? VERDICT_LATE : VERDICT_ANSWERS;

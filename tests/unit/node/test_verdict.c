@@ -1,6 +1,6 @@
 /* The verdict on a member, for each kind of silence. */
 #include "lib/unit.h"
-#include "node/proxy/verdict.h"
+#include "node/relay/verdict.h"
 
 static const struct {
     struct verdict_facts facts;
