@@ -34,47 +34,47 @@ static int by_bytes(const void *left, const void *right)
     return bytes_compare(*(const struct bytes *)left, *(const struct bytes *)right);
 }
 
-struct survey {
-    size_t documents_size;
-    bool repeats_key;
-};
-
-/* Of JSON.MGET or JSON.MSET. */
-static struct survey survey_keys(const struct call *call)
+bool json_each_document(const struct call *call, uint32_t key_index, json_document_visit visit,
+                        void *context)
 {
-    struct survey survey = { 0 };
+    bool repeats_key = false;
     struct bytes *names = memory_alloc(call->argc * sizeof(*names));
     struct access access = *call->access;
     access.ignores_expiry = true; /* the caller holds an entry, which must not move */
     size_t count = 0;
-    for (uint32_t at = 1; at + 1 < call->argc; at += (uint32_t)call->command->keys[0].step)
+    for (uint32_t at = key_index; at + 1 < call->argc; at += (uint32_t)call->command->keys[0].step)
         names[count++] = call_arg(call, at);
     qsort(names, count, sizeof(*names), by_bytes);
     for (size_t i = 0; i < count; i++) {
         if (i > 0 && bytes_equal(names[i - 1], names[i])) {
-            survey.repeats_key = true;
+            repeats_key = true;
             continue;
         }
         struct key key = keyspace_key(call->keyspace, (uint32_t)call->session->db, names[i]);
-        const struct entry *entry = keyspace_peek(call->keyspace, &access, &key);
-        if (entry != NULL && entry_type(entry) == VALUE_JSON)
-            survey.documents_size += json_document_size(entry_value(entry));
+        struct entry *entry = keyspace_peek(call->keyspace, &access, &key);
+        if (entry != NULL && entry_type(entry) == VALUE_JSON) visit(context, &key, entry);
     }
     memory_free(names);
-    return survey;
+    return repeats_key;
+}
+
+static void add_size(void *context, const struct key *key, struct entry *entry)
+{
+    *(size_t *)context += json_document_size(entry_value(entry));
 }
 
 bool json_repeats_key(const struct call *call)
 {
-    return survey_keys(call).repeats_key;
+    size_t size = 0;
+    return json_each_document(call, 1, add_size, &size);
 }
 
-static size_t documents_size(struct json_request *request)
+size_t json_documents_size(struct json_request *request)
 {
     struct json_budget *budget = &request->budget;
     bool has_many_keys = request->call->command->keys[0].last < 0;
     if (has_many_keys && budget->documents_size == 0)
-        budget->documents_size = survey_keys(request->call).documents_size;
+        (void)json_each_document(request->call, 1, add_size, &budget->documents_size);
     /* An earlier triple of JSON.MSET may have made the document larger. */
     budget->documents_size = MAX(budget->documents_size, json_document_size(request->document));
     return budget->documents_size;
@@ -83,7 +83,7 @@ static size_t documents_size(struct json_request *request)
 int64_t json_work_left(struct json_request *request)
 {
     if (request->budget.is_unlimited) return JSON_ANY_WORK;
-    return json_work_allowed(documents_size(request) + request->argument.size) -
+    return json_work_allowed(json_documents_size(request) + request->argument.size) -
            request->budget.work_done;
 }
 
@@ -93,5 +93,5 @@ size_t json_reply_size_max(struct json_request *request)
     size_t memory_max = engine_settings(request->call->engine)->memory_max;
     size_t room = MIN(call_output_room(request->call), JSON_SELECTED_SIZE_MAX);
     if (memory_max != 0) room = MIN(room, memory_max);
-    return MIN(documents_size(request) + MAX(room, JSON_REPLY_SMALL), JSON_SELECTED_SIZE_MAX);
+    return MIN(json_documents_size(request) + MAX(room, JSON_REPLY_SMALL), JSON_SELECTED_SIZE_MAX);
 }

@@ -24,5 +24,12 @@ enum json_fault json_charge_growth(struct json_request *request);
 
 /* Whether the command names a key more than once. */
 bool json_repeats_key(const struct call *call);
+/* Visits each document of a JSON.MGET or JSON.MSET once, from the key at this argument on. Returns
+ * whether one of those keys is named twice. */
+typedef void (*json_document_visit)(void *context, const struct key *key, struct entry *entry);
+bool json_each_document(const struct call *call, uint32_t key_index, json_document_visit visit,
+                        void *context);
+/* The size of the command's distinct documents. The request must have one. */
+size_t json_documents_size(struct json_request *request);
 
 #endif

@@ -3,7 +3,10 @@
  * The stream has only what release 0.4 reads as this release does, so it needs no version. With
  * json.peers-have-module it has only portable writes: those that valkey-json 1.0 reads alike too.
  * Any other write goes as its effect. A replayed write is passed on unchanged, so one that is not
- * portable is counted, and node/repl/json.c keeps it from replicas with the module. */
+ * portable is counted, and node/repl/json.c keeps it from replicas with the module.
+ *
+ * Each triple of a JSON.MSET may have the same large object as its effect. So once the effects have
+ * outgrown the command's documents, the remaining triples go as their documents, each one once. */
 #include "commands/json_replication.h"
 
 #include "base/number.h"
@@ -110,6 +113,7 @@ static bool propagate_as_sent(const struct json_request *request)
     if (!is_for_module || (request->writer == JSON_BY_EIR && !is_portable(request)))
         engine_counters(call->engine)->unportable_json_writes++;
     if (request->writer == JSON_BY_EIR) return true;
+    if (request->budget.unsent_index != 0) return true; /* left to json_propagate_documents */
     if (needs_effect(request)) return false;
     bool is_triple = call->command->keys[0].last < 0;
     propagate(request, call->command->name, &call->argv[request->key_index + 1],
@@ -137,27 +141,26 @@ void json_propagate(struct json_request *request)
     if (propagate_as_sent(request)) return;
     struct json_effect_sink sink = { peers_have_module(request), request->key.bytes.size,
                                      propagate_write, request };
-    json_plan_effect(&request->plan, request->document, &sink);
+    struct json_budget *budget = &request->budget;
+    budget->effects_size += json_plan_effect(&request->plan, request->document, &sink);
+    if (budget->effects_size > json_documents_size(request))
+        budget->unsent_index = request->key_index + 3;
 }
 
-static void count_write(void *context, const struct json_write *write)
+static void propagate_document(void *context, const struct key *key, struct entry *entry)
 {
-    struct json_budget *budget = context;
-    budget->work_done += (int64_t)write->words[write->word_count - 1].size;
+    struct json_request request = { .call = context, .key = *key, .entry = entry };
+    struct json_value root = json_root(entry_value(entry));
+    struct buffer text = { 0 };
+    json_value_print(&root, &text);
+    struct json_write write = { "json.set", { BYTES("$"), buffer_bytes(&text) }, 2 };
+    propagate_write(&request, &write);
+    buffer_fini(&text);
 }
 
-enum json_fault json_charge_effect(struct json_request *request)
+void json_propagate_documents(struct call *call, uint32_t key_index)
 {
-    /* At a plain path the effect is no larger than the argument. */
-    if (request->budget.is_unlimited || request->path.is_plain ||
-        json_plan_is_empty(&request->plan) || !needs_effect(request))
-        return JSON_OK;
-    struct json_effect_sink sink = { peers_have_module(request), request->key.bytes.size,
-                                     count_write, &request->budget };
-    int64_t *work_done = &request->budget.work_done, before = *work_done;
-    json_plan_effect(&request->plan, request->document, &sink);
-    *work_done = MAX(before, *work_done - (int64_t)request->argument.size);
-    return json_work_left(request) < 0 ? JSON_TOO_COSTLY : JSON_OK;
+    (void)json_each_document(call, key_index, propagate_document, call);
 }
 
 void json_propagate_root(struct json_request *request, struct bytes text)

@@ -13,9 +13,8 @@ bool json_may_be_unclear(const struct call *call);
 void json_propagate(struct json_request *request);
 /* The same for a write that makes this text the document, without an expiry. */
 void json_propagate_root(struct json_request *request, struct bytes text);
-/* Counts each byte by which a checked plan's effect exceeds its value as work. Every triple of
- * JSON.MSET may have to send the same large object. */
-enum json_fault json_charge_effect(struct json_request *request);
+/* After the writes of a JSON.MSET: sends the documents of the triples from this argument on. */
+void json_propagate_documents(struct call *call, uint32_t key_index);
 
 /* For a write of valkey-json whose matches are selected: whether it may have had another result
  * there than it would have here. */

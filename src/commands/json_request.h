@@ -18,6 +18,8 @@ struct json_budget {
     int64_t work_done;
     size_t documents_size; /* of its distinct keys; 0: not needed yet */
     size_t growth;         /* of all documents of a JSON.MSET, beyond the size of its values */
+    size_t effects_size;   /* sent to replicas so far */
+    uint32_t unsent_index; /* the first triple of a JSON.MSET that is not sent by itself; or 0 */
     bool is_unlimited;
 };
 

@@ -103,8 +103,7 @@ static bool check_triple(struct json_request *request, uint32_t at, struct buffe
     if (request->entry == NULL) return json_is_ok(call, check_root(request, request->argument));
     enum json_fault fault = select_places(request, call_arg(call, at + 1));
     if (!fault) fault = plan_set(request);
-    if (!fault) fault = json_charge_growth(request);
-    return json_is_ok(call, fault ? fault : json_charge_effect(request));
+    return json_is_ok(call, fault ? fault : json_charge_growth(request));
 }
 
 /* To take itself back, a rehearsal may keep as much as a document may have, or this. */
@@ -181,6 +180,7 @@ static bool each_triple(struct call *call,
         json_request_fini(&request);
     }
     take_back(&undo);
+    if (budget.unsent_index != 0) json_propagate_documents(call, budget.unsent_index);
     return goes_on;
 }
 

@@ -300,8 +300,8 @@ static void hand_out(const struct effect *effect, struct pending *pending,
     buffer_fini(&room);
 }
 
-void json_plan_effect(const struct json_plan *plan, const struct json_document *document,
-                      const struct json_effect_sink *sink)
+size_t json_plan_effect(const struct json_plan *plan, const struct json_document *document,
+                        const struct json_effect_sink *sink)
 {
     ensure(plan->is_checked);
     ensure(!json_plan_is_empty(plan));
@@ -314,4 +314,5 @@ void json_plan_effect(const struct json_plan *plan, const struct json_document *
     buffer_fini(&effect.path);
     buffer_fini(&effect.paths);
     buffer_fini(&effect.pendings);
+    return effect.size;
 }

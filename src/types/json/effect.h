@@ -20,9 +20,9 @@ struct json_effect_sink {
 };
 
 /* Of a checked plan that is not applied yet. Together the writes are not much larger than the
- * smallest value that will hold all changes. */
-void json_plan_effect(const struct json_plan *plan, const struct json_document *document,
-                      const struct json_effect_sink *sink);
+ * smallest value that will hold all changes. Returns about their size in a stream. */
+size_t json_plan_effect(const struct json_plan *plan, const struct json_document *document,
+                        const struct json_effect_sink *sink);
 
 /* Whether valkey-json may misread a name on the way down from `outer` to any of these values, which
  * are in the order of the text. */

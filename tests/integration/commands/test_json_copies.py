@@ -23,11 +23,15 @@ def logged(server):
 
 
 class OwnWrites(eirtest.TestCase):
-    def write_at_random(self, **options):
+    def start_pair(self, **options):
         primary = self.start_server(appendonly="yes", repl_diskless_sync_delay=0, **options)
         replica = self.start_server(replicaof="127.0.0.1 %d" % primary.port)
         primary.call("CONFIG", "SET", "auto-aof-rewrite-percentage", 0)
         eirtest.wait_replicated(primary)
+        return primary, replica
+
+    def write_at_random(self, **options):
+        primary, replica = self.start_pair(**options)
         json_writes.write_rounds(primary.client(), ROUNDS)
         eirtest.wait_replicated(primary)
         written, commands = documents(primary), logged(primary)
@@ -65,17 +69,57 @@ class OwnWrites(eirtest.TestCase):
         server.call("CONFIG", "SET", "json.peers-have-module", "yes")
         self.assertEqual(self.sent_for(server, *write), ['jSoN.set d $["o"] {"a/b":1}'])
 
-    def test_many_triples_do_not_send_one_object_without_a_limit(self):
-        server = self.start_server(appendonly="yes", **MODULE)
-        for document, value in ({"rows": ROWS}, 1), ({}, text("x" * 1000)):
-            server.call("JSON.SET", "d", "$", text(document))
-            triples = [word for number in range(500) for word in ("d", "$['/%d']" % number, value)]
-            self.assertEqual(server.client().ask("JSON.MSET", *triples).code, "LIMIT")
-            self.assertEqual(server.call("JSON.GET", "d"), text(document))
-            self.assertEqual(server.call("JSON.MSET", *triples[:90]), "OK")
-        server.client().pipeline([("JSON.SET", key, "$", "{}") for key in range(300)])
-        pages = [word for key in range(300) for word in (key, "$['a/b']", text("x" * 20000))]
-        self.assertEqual(server.call("JSON.MSET", *pages), "OK")
+    def check_mset(self, stored, triples, options=MODULE):
+        """It sends a few times its own size and its documents at most, and all copies agree."""
+        primary, replica = self.start_pair(**options)
+        client = primary.client()
+        for key, document in stored.items():
+            client.call("JSON.SET", key, "$", text(document))
+            client.call("PEXPIREAT", key, json_writes.EXPIRY_MS)
+        command = ["JSON.MSET", *(word for triple in triples for word in triple)]
+        for attempt in "adds", "overwrites":
+            before = int(client.info("replication")["master_repl_offset"])
+            self.assertEqual(client.call(*command), "OK")
+            sent = int(client.info("replication")["master_repl_offset"]) - before
+            eirtest.wait_replicated(primary)
+            written = documents(primary)
+            size = sum(len(document) for document, _ in written.values())
+            self.assertLess(sent, len(encode(*command)) + 3 * size, attempt)
+            self.assertEqual(differences(written, documents(replica)), [])
+        commands, module = logged(primary), json_writes.StrictModule()
+        self.assertEqual((commands.count([b"MULTI"]), commands[-1]), (2, [b"EXEC"]))
+        for words in commands:
+            module.run(*words)
+        self.assertEqual(differences(written, module.documents()), [])
+        primary.restart()
+        self.assertEqual(differences(written, documents(primary)), [])
+        return sent
+
+    def test_many_triples_do_not_send_one_object_many_times(self):
+        for document, path, count, size in (({}, "$['a/%d']", 10, 100_000),
+                                            ({}, "$['a/%d']", 640, 10),
+                                            ({"rows": ROWS}, "$['/%d']", 500, 1),
+                                            ({"p/q": {}}, "$['p/q'].n%d", 39, 10_000)):
+            with self.subTest(path=path, count=count):
+                self.check_mset({"d": document},
+                                [("d", path % number, text("x" * size)) for number in range(count)])
+
+    def test_nor_do_they_for_release_4(self):
+        self.check_mset({"d": {"rows": ROWS}}, [("d", "$rows[*].id", n) for n in range(9)], {})
+
+    def test_documents_sent_in_place_of_triples_have_all_writes_and_their_expiry(self):
+        triples = [(key, path % number, text("x" * 100))
+                   for number in range(50) for path in ("$['~%d']", "$.n%d") for key in "def"]
+        triples += [("e", "$", "{}"), ("new", "$", 1), ("e", "$.last", 2)]
+        self.check_mset({key: {} for key in "def"}, triples)
+
+    def test_one_triple_for_each_of_many_keys_is_accepted(self):
+        self.check_mset({key: {} for key in range(300)},
+                        [(key, "$['a/b']", text("x" * 20000)) for key in range(300)])
+
+    def test_a_few_small_triples_do_not_send_a_large_document(self):
+        triples = [("d", "$.o['a/%d']" % number, 1) for number in range(5)]
+        self.assertLess(self.check_mset({"d": {"o": {}, "rows": ROWS}}, triples), 1000)
 
     def test_long_names_and_keys_do_not_multiply_an_effect(self):
         server = self.start_server(appendonly="yes", **MODULE)
