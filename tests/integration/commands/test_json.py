@@ -158,6 +158,13 @@ class Commands(eirtest.TestCase):
         self.assertEqual(self.after([[1, 3], 7], "DEL", "$[*][?(@>2)]"), (1, [[1, 3]]))
         self.assertEqual(self.after({"x": 1, "y": 3}, "DEL", "$.*.[?(@>2)]"), (1, {"x": 1}))
 
+    def test_a_step_behind_a_union_skips_a_scalar_as_in_release_4(self):
+        rows = [{"b": 1}, 2]
+        for path in "$[1,0].b", "$[0,1].b":
+            self.assertEqual(self.after(rows, "GET", path), (b"[1]", rows))
+            self.assertEqual(self.after(rows, "SET", path, 3), ("OK", [{"b": 3}, 2]))
+            self.assertEqual(self.after(rows, "DEL", path), (1, [{}, 2]))
+
     def test_a_backslash_that_begins_no_escape_stands_for_itself(self):
         for spelled, name in (r"C:\dir\new", "C:\\dir\\new"), (r"a\d\'", "a\\d'"), (r"a\n", "a\n"):
             self.assertEqual(self.after({}, "SET", "$['%s']" % spelled, 1), ("OK", {name: 1}))

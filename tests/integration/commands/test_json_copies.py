@@ -69,6 +69,11 @@ class OwnWrites(eirtest.TestCase):
         server.call("CONFIG", "SET", "json.peers-have-module", "yes")
         self.assertEqual(self.sent_for(server, *write), ['jSoN.set d $["o"] {"a/b":1}'])
 
+    def test_the_module_does_not_get_a_union_that_it_refuses(self):
+        server = self.start_server(appendonly="yes", **MODULE)
+        self.assertEqual(self.sent_for(server, [{"b": 1}, 2], "SET", "$[1,0].b", 3),
+                         ['jSoN.set d $[0]["b"] 3'])
+
     def check_mset(self, stored, triples, options=MODULE):
         """It sends a few times its own size and its documents at most, and all copies agree."""
         primary, replica = self.start_pair(**options)
