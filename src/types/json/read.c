@@ -3,6 +3,8 @@
 #include "types/json/internal.h"
 #include <stdlib.h>
 
+#define CACHE_LINE 64
+
 struct json_value json_value_of(struct bytes text)
 {
     return (struct json_value){ .text = text.data, .size = (uint32_t)text.size };
@@ -53,6 +55,13 @@ bool json_stored_string_has_zero(const struct json_value *string)
     return may_have && json_text_has_zero(json_value_text(string));
 }
 
+/* A run of a large document is rarely in the cache, and a scan would wait for each line in turn. */
+static inline __attribute__((always_inline)) void prefetch_run(const struct json_run *run)
+{
+    for (size_t at = 0; at < MIN(run->text_size, RUN_SIZE); at += CACHE_LINE)
+        __builtin_prefetch(run->text + at);
+}
+
 /* `place` is of the run to begin with, if the container has runs. */
 static void cursor_begin(struct json_cursor *cursor, const struct json_value *container,
                          struct json_place place)
@@ -73,7 +82,10 @@ void json_cursor_init(struct json_cursor *cursor, const struct json_value *conta
 {
     struct json_place place = { 0 };
     struct json_value skipped;
-    if (container->node != NULL) place = json_tree_find_index(&container->node->tree, index);
+    if (container->node != NULL) {
+        place = json_tree_find_index(&container->node->tree, index);
+        prefetch_run(&container->node->tree.runs[place.id]);
+    }
     cursor_begin(cursor, container, place);
     index -= place.before.count;
     while (index-- > 0 && json_cursor_next(cursor, &skipped)) continue;
@@ -141,6 +153,7 @@ bool json_member(const struct json_value *object, struct bytes name, struct json
     if (node == NULL) return find_member(object, place, name, member);
     struct json_probe probe = json_index_probe(node->index, name);
     while (json_index_next(node->index, &probe, &place.id)) {
+        prefetch_run(&node->tree.runs[place.id]);
         place = json_tree_place(&node->tree, place.id);
         if (find_member(object, place, name, member)) return true;
     }
