@@ -109,7 +109,7 @@ class OwnWrites(eirtest.TestCase):
                 self.check_mset({"d": document},
                                 [("d", path % number, text("x" * size)) for number in range(count)])
 
-    def test_nor_do_they_for_release_4(self):
+    def test_many_paths_that_release_4_lacks_do_not_send_one_array_many_times(self):
         self.check_mset({"d": {"rows": ROWS}}, [("d", "$rows[*].id", n) for n in range(9)], {})
 
     def test_documents_sent_in_place_of_triples_have_all_writes_and_their_expiry(self):
