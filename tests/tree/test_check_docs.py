@@ -26,7 +26,8 @@ class Faults(unittest.TestCase):
         rule = check_docs.check_citations
         for path in ("src/main.c", "tools/chaos", "packaging/debian/eir.conf", "valkey.conf"):
             self.expect(rule, path, "See %s." % NO_PAGE, NO_PAGE)
-        self.expect(rule, "README.md", "`tools/none`", "tools/none")
+        for path in ("README.md", "tests/README.md", "tools/README.md"):
+            self.expect(rule, path, "`tools/none`", "tools/none")
 
     def test_a_new_clusterdown_reason(self):
         for path, code in (("src/main.c", 'f("CLUSTERDOWN A new "\n "reason");'),
