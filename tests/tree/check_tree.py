@@ -8,6 +8,7 @@ C: comments and strings are blanked out first, and the tree's own layout (a func
 in column one) does the rest. A rule that must be broken somewhere gets its exception here, by
 name and with its reason, never a looser rule.
 """
+import glob
 import os
 import re
 import sys
@@ -541,7 +542,7 @@ def check_names(tree: Tree, page: str) -> Iterator[Problem]:
     known = {file.path for file in tree.files}
     for number, line in enumerate(text.split("\n"), 1):
         for name in re.findall(r"`([^`\s]+)`", line):
-            is_path = re.fullmatch(r"[\w./-]+\.(?:c|h|py|md)|[\w-]+(?:/[\w.-]+)*/", name)
+            is_path = re.fullmatch(r"[\w./-]+\.(?:c|h|def|py|md)|[\w-]+(?:/[\w.-]+)*/", name)
             if is_path:
                 places = [name, "src/" + name]
                 exists = any(os.path.exists(os.path.join(tree.root, place)) for place in places) \
@@ -554,7 +555,10 @@ def check_names(tree: Tree, page: str) -> Iterator[Problem]:
 
 
 def check_tour(tree: Tree) -> Iterator[Problem]:
-    yield from check_names(tree, "src/README.md")
+    """Every name exists in the tour, the walks beside the code, the recipes and the style."""
+    walks = sorted(glob.glob("src/**/README.md", root_dir=tree.root, recursive=True))
+    for page in (*walks, "docs/internals/recipes.md", "docs/internals/style.md"):
+        yield from check_names(tree, page)
 
 
 DESIGN = "docs/internals/design.md"

@@ -183,6 +183,12 @@ class Rules(unittest.TestCase):
                     "src/README.md:2", "do_that")
         self.expect(dict(files, **{"src/README.md": "`base/b.c`\n"}), "no file is called base/b.c")
 
+    def test_every_name_in_the_walks_the_recipes_and_the_style_exists(self) -> None:
+        for page in ("src/node/README.md", "src/node/proxy/README.md",
+                     "docs/internals/recipes.md", "docs/internals/style.md"):
+            self.expect({page: "`do_that`\n"}, page + ":1", "do_that")
+            self.expect({page: "`base/b.def`\n"}, page + ":1", "no file is called base/b.def")
+
     def test_every_section_that_is_cited_exists(self) -> None:
         page = "docs/internals/design.md"  # apart from the numbers: this file is checked, too
         files = {"src/base/a.c": "/* A file (%s, 2).\n *\n * More (%s,\n * 1). */\n" % (page, page),
