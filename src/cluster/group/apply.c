@@ -11,14 +11,14 @@
 struct application {
     const struct metadata *metadata;
     const struct metadata_shard *mine; /* NULL for a witness, and a node that was removed */
-    struct peer **primaries;           /* owned; by shard. NULL: it was forgotten */
+    struct peer **primaries;           /* owned; by shard. NULL: the primary was forgotten */
     struct slot_set lost;              /* slots of this node that another shard has now */
-    struct peer *taker;                /* the primary of that shard */
+    struct peer *taker;                /* the primary that has the lost slots */
 };
 
 /* --- members --- */
 
-/* Gossip brings the address. */
+/* A member that is not known yet is added without an address, which gossip brings later. */
 static struct peer *find_or_add(struct cluster *cluster, const struct node_id *id)
 {
     struct peer *peer = peers_find(cluster, id);
@@ -44,9 +44,9 @@ static void apply_members(struct cluster *cluster, const struct metadata *metada
     }
 }
 
-/* The metadata do not say why a member was removed. If an operator has forgotten a dead one, the
- * node that took the command makes the tombstone. Half the time allows for a node that has
- * restarted. */
+/* The metadata do not say why a member was removed. If an operator has forgotten a dead member, the
+ * node that took the command makes the tombstone. Testing for only half the removal timeout allows
+ * for a node that has restarted. */
 static const char *why_removed_by_itself(const struct cluster *cluster, const struct peer *peer)
 {
     if (tombstone_exists(cluster, &peer->id)) return NULL;
@@ -164,7 +164,7 @@ static void lead(struct cluster *cluster, const struct metadata_shard *shard)
     me->config_epoch = MIN(me->config_epoch, shard->config_epoch);
     if (!is_successor) {
         role_lead(cluster);
-        /* REPLICATE NO ONE: alone in a shard of its own, without data. */
+        /* After REPLICATE NO ONE this node is alone in a new shard, and keeps no data. */
         if (!metadata_shard_has_slots(group->committed.metadata, shard))
             effects_add(cluster, CLUSTER_FLUSH);
         return;
@@ -229,7 +229,8 @@ static void apply_slots(struct cluster *cluster, struct application *application
     if (has_changed) cluster_save_later(cluster);
 }
 
-/* A mark ends with the move of its slot, and ASK must name the partner's successor. */
+/* A MIGRATING or IMPORTING mark ends with the move of its slot, and ASK must name the partner's
+ * successor. */
 static void apply_open_slots(struct cluster *cluster)
 {
     const struct peer *mine = peer_shard_primary(cluster->me);

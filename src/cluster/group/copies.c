@@ -7,12 +7,12 @@
 
 #include "cluster/liveness/rules.h"
 
-#define REPORT_MS 1000 /* so long a report for an in-sync set counts: ten are sent meanwhile */
+#define REPORT_MS 1000 /* how long a GROUP_COPY report counts; ten are sent meanwhile */
 
-/* In the token of GROUP_COPY. */
+/* These flags travel in the token of GROUP_COPY. */
 enum copy_flag { COPY_IS_COMPLETE = 1, COPY_MAY_STAND = 2 };
 
-/* In classic mode this includes a former primary that does not follow yet: it has data. */
+/* In classic mode the shard includes a former primary that does not follow yet: it has data. */
 static bool is_in_shard(const struct cluster *cluster, const struct peer *peer)
 {
     const struct peer *primary = peer_shard_primary(cluster->me);
@@ -88,7 +88,7 @@ void copies_on_report(struct cluster *cluster, const struct peer *sender,
         recovery->reports =
             memory_realloc(recovery->reports, (recovery->report_count + 1) * sizeof(*row));
         row = &recovery->reports[recovery->report_count++];
-        recovery->told_ms = 0; /* it may have missed this node's */
+        recovery->told_ms = 0; /* the sender may have missed this node's report */
     }
     *row = (struct copy_report){ .process = { sender->id, sender->incarnation },
                                  .revision = message->shard.revision,
@@ -115,7 +115,7 @@ static void describe_in_set(const struct cluster *cluster, const struct peer *pe
     copy->may_stand = row->may_stand;
 }
 
-/* --- without one --- */
+/* --- without an in-sync set --- */
 
 /* The voters are asked too, for the offset that makes a replica up to date. A primary that plays
  * dead for a Valkey replica must not be heard by them. */
@@ -130,7 +130,7 @@ static void ask_for_positions(struct cluster *cluster)
         bool is_replica = peer->primary == cluster->me;
         COVERAGE_MARK("unheard-replica-is-pinged-again",
                       is_replica && is_ending && peer->answered_ms == 0 && peer_is_connected(peer));
-        /* It may have ignored the first PING as a duplicate's (gossip/duplicate_id.c). */
+        /* The replica may have ignored the first PING as a duplicate's (gossip/duplicate_id.c). */
         if (is_replica && is_ending && peer->answered_ms == 0) peer_ping_soon(cluster, peer);
         if (peer == cluster->me || !peer_is_heard(peer) || !position_is_spoken_by(peer)) continue;
         if (!is_replica && (voters_left == 0 || !peer_is_voter(peer))) continue;
@@ -166,7 +166,8 @@ void group_on_position(struct cluster *cluster, struct peer *sender,
     if (is_of_shard) group_review_at(cluster, cluster->now_ms);
     if (told->purpose == POSITION_QUESTION) {
         bool is_my_primary = is_of_shard && sender == cluster->me->primary;
-        /* It would serve without the writes that this replica is about to apply. It asks again. */
+        /* A draining replica does not answer, or its primary would serve without the writes that
+         * are about to be applied here. The primary asks again. */
         COVERAGE_MARK("draining-replica-is-asked", is_my_primary && election_is_draining(cluster));
         if (is_my_primary && election_is_draining(cluster)) return;
         /* An earlier release takes no answer to mean that this node is loading. */
@@ -188,7 +189,8 @@ bool copies_is_stopped(const struct peer *primary)
     return watch->tenure != 0 && watch->report.state == TENURE_STOPPED;
 }
 
-/* A sibling has told of more, or has told nothing although it was well as long as the primary. */
+/* Whether another replica has reported more data, or has reported nothing although it was healthy
+ * for as long as the primary. */
 static bool may_sibling_have_more(const struct cluster *cluster, const struct peer *primary)
 {
     struct position mine = position_of_me(cluster);
@@ -203,7 +205,7 @@ static bool may_sibling_have_more(const struct cluster *cluster, const struct pe
     return false;
 }
 
-/* A quick verdict shows only that some replica was up to date. The voters keep one that lags
+/* A quick verdict shows only that some replica was up to date. The voters keep a replica that lags
  * waiting for the node timeout, so a long wait beside a sibling that may have more means a lag. */
 static bool is_kept_waiting(const struct cluster *cluster, const struct peer *primary)
 {
@@ -215,21 +217,24 @@ static bool is_kept_waiting(const struct cluster *cluster, const struct peer *pr
            may_sibling_have_more(cluster, primary);
 }
 
-/* Where heartbeats are much faster than the node timeout, the voters wait for the latter only if
- * no replica is up to date. Elsewhere only the primary's last header can show that. */
+/* Where heartbeats are much faster than the node timeout, the voters wait for the node timeout only
+ * if no replica is up to date. Elsewhere only the primary's last header can show that a replica is
+ * up to date. */
 static bool is_up_to_date(const struct cluster *cluster, const struct position *position)
 {
     const struct peer *primary = cluster->me->primary;
     uint64_t needed = cluster->group->recovery.needed_offset;
     if (primary == NULL) return needed > 0 && position->is_attached && position->offset >= needed;
     if (primary->crashed_load_ms != 0 && !primary->failed_hard) return false;
-    /* Its last header has its last offset, and no voter has judged this replica yet. */
+    /* A stopped primary's last header has its last offset, and no voter has judged this replica
+     * yet. */
     if (copies_is_stopped(primary) && !peer_is_failed(primary))
         return position->offset >= primary->offset;
     time_ms timeout_ms = cluster->options.node_timeout_ms;
     time_ms silent_ms = primary->failed_ms - primary->data_received_ms;
     bool has_failed_early = silent_ms < timeout_ms;
-    /* Its last words may have waited in a socket, so that it has been silent for longer. */
+    /* The primary's last messages may have waited in a socket, so it may have been silent for
+     * longer than it seems. */
     bool is_stale =
         silent_ms + failure_input_delay_ms(cluster, primary->data_received_ms) >= timeout_ms;
     COVERAGE_MARK("paused-replica-misjudges-failure",
@@ -238,7 +243,7 @@ static bool is_up_to_date(const struct cluster *cluster, const struct position *
         return !is_kept_waiting(cluster, primary);
     bool is_fast = cluster->terms.silence_ms > 0 && 2 * cluster->terms.silence_ms < timeout_ms;
     if (is_fast || position->offset < primary->offset) return false;
-    return !may_sibling_have_more(cluster, primary); /* that header may be seconds old */
+    return !may_sibling_have_more(cluster, primary); /* the last header may be seconds old */
 }
 
 /* Keys that this shard never wrote were put here by an operator, who restores a backup. */
@@ -284,8 +289,8 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
     if (may_load_again(cluster, peer)) copy->presence = COPY_LOADING;
     if (!peer_is_heard(peer)) return;
     const struct position_report *report = position_report_find(cluster, peer);
-    /* A new link may lead to a new process with less data, which would take over when asked. Its
-     * first answer shows that, and removes the report. */
+    /* A new link may lead to a new process with less data, which would take over when asked. The
+     * first answer on the link reveals a restart, and removes the old report. */
     bool may_be_stale =
         mine->is_primary && report != NULL && peer->answered_ms < peer->outbound->created_ms;
     COVERAGE_MARK("report-is-older-than-link", may_be_stale);
@@ -294,7 +299,7 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
         if (has_left_shard(cluster, peer, mine)) copy->presence = COPY_GONE;
     } else if (report == NULL && position_is_spoken_by(peer)) {
         if (mine->is_primary && !(peer->eir_capabilities & EIR_CAN_RECOVERY))
-            copy->presence = COPY_LOADING; /* it answers PINGs meanwhile, and no questions */
+            copy->presence = COPY_LOADING; /* a loading older release answers only PINGs */
     } else if (report != NULL && report->is_loading) {
         copy->presence = COPY_LOADING;
     } else {
@@ -303,7 +308,7 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
         if (mine->is_primary && replaces_by_backup(&mine->position, &copy->position))
             copy->position = (struct position){ 0 };
         copy->needs_election = mine->is_primary && !peer->is_eir;
-        /* Without a report nothing tells whether it has restarted, from old files. */
+        /* Without a report nothing tells whether the replica has restarted, from old files. */
         bool seems_running = mine->is_primary && !lineage_is_ahead_of(cluster, &copy->position);
         copy->is_eligible =
             copy->position.exists && (report != NULL ? report->is_eligible : seems_running);
@@ -336,7 +341,7 @@ void copies_note_age(struct cluster *cluster)
                                     copies_is_stopped(primary));
 }
 
-/* --- both --- */
+/* --- with or without an in-sync set --- */
 
 static struct copy describe(const struct cluster *cluster, const struct peer *peer,
                             const struct copy *mine)
@@ -361,7 +366,7 @@ static struct copy describe(const struct cluster *cluster, const struct peer *pe
     if (copy.presence == COPY_UNHEARD && copies_is_gone(cluster, peer)) copy.presence = COPY_GONE;
     copy.has_left_address = peer->evidence.refused_first_ms != 0 || (peer->flags & NODE_NOADDR);
     copy.is_up_to_date = is_up_to_date(cluster, &copy.position);
-    /* A process of the set also stands if it has never had this primary's stream. */
+    /* A process of the in-sync set also stands if it has never had this primary's stream. */
     if (has_set && peer == cluster->me && !copy.is_primary)
         copy.is_up_to_date &= position_has_caught_up(cluster);
     copy.is_below_minimum =
@@ -369,9 +374,10 @@ static struct copy describe(const struct cluster *cluster, const struct peer *pe
     return copy;
 }
 
-/* Files of Valkey record no epoch. Such a copy can beat one of its own history by offset, and lose
- * to a third by epoch, so that each node finds another winner. But a copy that is beyond another in
- * one history has passed that one's epoch too, and with this the order is the same everywhere. */
+/* Files of Valkey record no epoch. Such a copy can beat another of its own history by offset, and
+ * lose to a third by epoch, so that each node finds another winner. But a copy that is beyond
+ * another in one history has passed the other's epoch too, and with this the order is the same
+ * everywhere. */
 static void complete_epochs(struct copy *copies, size_t count)
 {
     for (struct copy *copy = copies; copy < copies + count; copy++) {

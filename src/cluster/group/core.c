@@ -1,7 +1,7 @@
 /* The consensus core inside the cluster core: its events, and its effects as those of the cluster.
  *
- * What it accepts and commits takes effect later in the same step (switch_absorb), before any of
- * its messages leaves the process. */
+ * What the consensus core accepts and commits takes effect later in the same step (switch_absorb),
+ * before any of its messages leaves the process. */
 #include "cluster/group/internal.h"
 
 #define WATCHES_PER_TIMEOUT 20
@@ -54,7 +54,7 @@ void core_destroy(struct cluster *cluster)
 static void save(struct cluster *cluster, struct buffer *file)
 {
     struct cluster_effect *effect = effects_add(cluster, CLUSTER_SAVE_METADATA);
-    effect->needs_save = false; /* it is answered whatever becomes of nodes.conf */
+    effect->needs_save = false; /* the save is answered whatever becomes of nodes.conf */
     effect->file = *file;
     *file = (struct buffer){ 0 };
     cluster->group->saves_running++;
@@ -75,7 +75,7 @@ void core_save_last(struct cluster *cluster, struct consensus_value *value)
     cluster->group->saves_unwanted++;
 }
 
-/* It belongs to the time before a rescue that this node has voted for (rescue.c). */
+/* Whether the message dates from before a rescue that this node has voted for (rescue.c). */
 static bool is_superseded(const struct cluster *cluster, const struct consensus_message *message)
 {
     if (IS_PLANTED(cluster, PLANT_HEARING_THE_GONE) && message->type == CONSENSUS_RELAY)
@@ -168,7 +168,9 @@ static bool awaits_setting_aside(struct cluster *cluster, const struct consensus
     if ((cluster->positions.has_facts && !may_have_own) || !removes_me(cluster, value))
         return false;
     if (!cluster->positions.has_facts) return true;
-    if (cluster->losses.set_aside_awaited != 0) return true; /* that one counts even if it fails */
+    /* A recorded loss is already setting the data aside, and that attempt counts even if it
+     * fails. */
+    if (cluster->losses.set_aside_awaited != 0) return true;
     if (group->set_aside_awaited == 0) {
         group->set_aside_awaited = facts->set_aside_count + 1;
         effects_add(cluster, CLUSTER_SET_ASIDE)->needs_save = false;

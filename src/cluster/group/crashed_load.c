@@ -27,7 +27,7 @@ static void set_crashed(struct cluster *cluster, struct peer *peer, bool has_cra
     if (has_crashed == (peer->crashed_load_ms != 0)) return;
     peer->crashed_load_ms = has_crashed ? cluster->now_ms : 0;
     if (has_crashed) cluster_emit(cluster, EVENT_LOAD_HAS_CRASHED, .node = event_peer(peer));
-    if (!has_crashed) peer_ping_soon(cluster, peer); /* its answer counts again */
+    if (!has_crashed) peer_ping_soon(cluster, peer); /* the peer's answers count again */
 }
 
 void crashed_load_on_status(struct cluster *cluster, struct peer *sender)
@@ -35,16 +35,16 @@ void crashed_load_on_status(struct cluster *cluster, struct peer *sender)
     set_crashed(cluster, sender, group_peer_says(cluster, sender, GROUP_HAS_CRASHED_LOAD));
 }
 
-/* Such a primary answers, so no voter would suspect it, and it may be the sole voter itself. So
- * each node that hears it marks it as failed, after the node timeout that any primary gets to
- * return. */
+/* A primary whose load has crashed still answers, so no voter would suspect it, and it may be the
+ * sole voter itself. So each node that hears it marks it as failed, after the node timeout that any
+ * primary gets to return. */
 static void review_primary(struct cluster *cluster, struct peer *primary)
 {
     const struct metadata *metadata = group_metadata(cluster);
     const struct metadata_shard *shard =
         metadata != NULL ? metadata_shard_of(metadata, &primary->id) : NULL;
     if (shard == NULL || primary->group.status_ms == 0) return;
-    /* It serves, and its newer status is held up on a link. */
+    /* The primary serves already, and its newer status is held up on a link. */
     if (shard->primary.incarnation == primary->incarnation) set_crashed(cluster, primary, false);
     if (primary->crashed_load_ms == 0 || group_peer_is_silent(cluster, primary)) return;
     time_ms due_ms = primary->crashed_load_ms + cluster->options.node_timeout_ms;
@@ -54,8 +54,9 @@ static void review_primary(struct cluster *cluster, struct peer *primary)
         group_review_at(cluster, due_ms);
 }
 
-/* The quorum may need this voter's report, and its process may never last for a node timeout. So it
- * agrees with another voter about a primary that has not answered it for a heartbeat timeout. */
+/* The quorum may need the report of a voter whose load keeps crashing, and whose process may never
+ * last for a node timeout. So this voter seconds another's report about a primary that has not
+ * answered it for a heartbeat timeout. */
 static void second_reports(struct cluster *cluster)
 {
     PEERS_EACH(cluster, peer)

@@ -17,7 +17,7 @@ void declarations_keep(struct cluster *cluster, enum group_standing standing)
                            standing == STANDING_ABANDONED ? group->last_value : NULL);
 }
 
-/* The other nodes have been in a later group while this one was away. */
+/* Whether the other nodes have been in a later group while this node was away. */
 static bool is_outdated(const struct cluster *cluster, const struct metadata *old)
 {
     PEERS_EACH(cluster, peer)
@@ -37,7 +37,8 @@ static uint16_t count_shards_with_slots(const struct metadata *metadata)
     return count;
 }
 
-/* A shard that was lost is still wanted. One that was added by hand since must not be emptied. */
+/* A shard that was lost is still wanted. A shard that was added by hand since must not be
+ * emptied. */
 static void inherit_shape(const struct metadata *old, struct metadata *metadata)
 {
     struct metadata_shape *shape = &metadata->shape;

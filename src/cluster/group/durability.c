@@ -35,14 +35,15 @@ static bool has_loaded_all(const struct cluster *cluster, const struct durable_r
     if (cluster->lineage.loaded_offset > 0) loaded.offset = cluster->lineage.loaded_offset;
     if (!position_exists(cluster) || !position_reaches(loaded, record->floor)) return false;
     if (!record->needs_aof) return true;
-    /* A power cut tears a write that was not acknowledged. Without one, the cause is unknown. */
+    /* A power cut tears a write that was not acknowledged. Without a reboot, the cause of a torn
+     * AOF is unknown. */
     bool is_same_boot = cluster->options.boot_id != 0 && !cluster->lineage.is_boot_unsaved;
     if (cluster->facts.lacks_aof || (cluster->facts.has_torn_aof && is_same_boot)) return false;
     /* A full sync from a later primary can lower the offset. */
     return loaded.offset >= record->synced.offset || loaded.epoch > record->synced.epoch;
 }
 
-/* The first facts are those of the files. */
+/* The first facts after loading describe the files, so the record is checked against them. */
 void durability_on_facts(struct cluster *cluster)
 {
     struct durability *durability = &cluster->group->durability;
@@ -88,7 +89,8 @@ static void refresh_record(struct cluster *cluster)
     cluster_save_later(cluster);
 }
 
-/* A process that cannot vouch removes the record, or the next one's range would span it. */
+/* A process that cannot vouch for its files removes the record. Otherwise the range of incarnations
+ * that the next process records would include this process. */
 void durability_review(struct cluster *cluster)
 {
     struct durability *durability = &cluster->group->durability;

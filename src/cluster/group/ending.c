@@ -6,7 +6,7 @@
 
 #define LOOK_MS 250
 
-/* The pause also keeps two nodes from answering each other for ever. */
+/* The pause between replies also keeps two nodes from answering each other for ever. */
 void ending_on_message(struct cluster *cluster, struct peer *sender,
                        const struct group_message *message)
 {
@@ -73,8 +73,8 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
 {
     const struct group *group = cluster->group;
     struct outlook outlook = { .are_all_heard = true };
-    /* Nodes that trust this one as their leader do not know that its proposal cannot commit,
-     * nor that it has restarted since. A later leader would have a newer value. */
+    /* Nodes that trust this node as their leader do not know that its proposal cannot commit, nor
+     * that it has restarted since. A later leader would have a newer value. */
     const struct metadata *committed = group->committed.metadata;
     bool is_leader = consensus_view(group->core).is_leader ||
                      (committed != NULL && node_id_equal(&committed->leader, &cluster->me->id));
@@ -90,7 +90,7 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
             continue;
         }
         if (knows_members ? !peer->is_member : (peer->flags & NODE_HANDSHAKE) != 0) continue;
-        /* All of a crowd without a quorum must not ask all others. */
+        /* In a large cluster only the voters are asked, or every node would ask every other. */
         if (cluster->peer_count <= CROWD || peer_is_voter(peer)) status_ask(cluster, peer, LOOK_MS);
         const struct group_peer *its = &peer->group;
         if (its->status_ms < since_ms || group_peer_is_silent(cluster, peer)) {
@@ -111,7 +111,7 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
     return outlook;
 }
 
-/* So many voters are gone, or run without their stores, that the others are no majority. */
+/* Whether so many voters are gone, or run without their stores, that the others are no majority. */
 static bool are_voters_lost(const struct cluster *cluster, bool must_be_classic)
 {
     const struct voter_config *config = group_electing_config(cluster);
@@ -158,7 +158,8 @@ static void give_up(struct cluster *cluster)
     }
 }
 
-/* With every member heard, no primary can be serving out of reach, so nothing is given up. */
+/* The group is given up only when every member is heard: no primary can then be serving out of
+ * reach. */
 static void review_without_quorum(struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -178,7 +179,8 @@ static void review_without_quorum(struct cluster *cluster)
 static void log_quorum(struct cluster *cluster, bool has_quorum)
 {
     struct group *group = cluster->group;
-    /* A proposal that cannot commit may name fewer voters, and those are the ones to bring back. */
+    /* A proposal that cannot commit may name fewer voters, and those are the voters to bring
+     * back. */
     const struct voter_config *config = group_electing_config(cluster);
     time_ms lost_ms = cluster->now_ms - group->quorum_ms;
     if (has_quorum && group->is_quorum_loss_logged)
@@ -200,8 +202,8 @@ static void log_quorum(struct cluster *cluster, bool has_quorum)
                  .node = missing);
 }
 
-/* A group that is required goes on. A primary that obeys other rules must be replaced,
- * although it answers. */
+/* A required group goes on when a member is downgraded. A downgraded primary obeys the rules of
+ * classic mode, so it must be replaced although it answers. */
 static void fail_downgraded_primaries(struct cluster *cluster)
 {
     bool is_required = group_is_required(cluster);

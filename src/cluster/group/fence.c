@@ -10,7 +10,7 @@
 
 /* --- the voter --- */
 
-/* The process has stopped serving, whatever leases it has. */
+/* Whether the process of the ended tenure has stopped serving, whatever leases it has. */
 static bool has_stopped(const struct cluster *cluster, const struct metadata_shard *shard,
                         const struct peer *primary)
 {
@@ -85,7 +85,7 @@ bool fence_is_complete(const struct cluster *cluster, const struct metadata_shar
     return count >= voter_config_majority(config);
 }
 
-/* --- both --- */
+/* --- the voter and the leader --- */
 
 static void confirm(struct cluster *cluster, const struct metadata_shard *shard,
                     struct peer *leader)
@@ -109,7 +109,7 @@ void fence_review(struct cluster *cluster)
     /* Restarted with an earlier value, this voter would grant to the ended tenure again, and could
      * complete a majority with grants that still run. */
     if (stamp_compare(consensus_view(group->core).saved, committed->value->stamp) < 0) return;
-    /* Each is sent when it becomes possible, and all of them again now and then. */
+    /* Each confirmation is sent when it becomes possible, and all of them again now and then. */
     uint64_t version = committed->value->stamp.version;
     bool is_repeated =
         version != group->confirmed_version || cluster->now_ms - group->confirmed_ms >= TICK_MS;

@@ -13,7 +13,8 @@
 
 static bool is_wanted(const struct cluster *cluster)
 {
-    if (cluster->cluster_id != 0 && cluster->size < 3) return true; /* classic mode cannot help */
+    /* Too few for classic failover. */
+    if (cluster->cluster_id != 0 && cluster->size < 3) return true;
     return group_find_saying(cluster, GROUP_SAYS_YES | GROUP_IS_WITNESS | GROUP_IS_SELF_FORMED);
 }
 
@@ -34,7 +35,7 @@ static const char *objection_of(const struct cluster *cluster, const struct peer
     return has_spoken && !peer_speaks_consensus(peer) ? is_incapable : NULL;
 }
 
-/* What every node can see. */
+/* Returns a reason against founding a group that every node can see, or NULL. */
 static const char *why_not(struct cluster *cluster)
 {
     const char *reason = NULL;
@@ -57,7 +58,7 @@ static const char *why_not(struct cluster *cluster)
     return cluster->slots_assigned < SLOT_COUNT ? "not all slots are assigned" : reason;
 }
 
-/* What the founder learns by asking. */
+/* Returns a reason to wait that the founder learns by asking the other nodes, or NULL. */
 static const char *why_not_yet(struct cluster *cluster, uint64_t digest, time_ms pause_ms)
 {
     const char *const is_busy = "a failover, a slot move or a restart is under way";
@@ -74,7 +75,8 @@ static const char *why_not_yet(struct cluster *cluster, uint64_t digest, time_ms
     return reason;
 }
 
-/* Above all that are known, with a random part so that two founders differ. */
+/* Returns a group number above all known numbers, with a random part so that two founders
+ * differ. */
 static uint64_t next_number(struct cluster *cluster)
 {
     uint64_t highest = cluster->group->answered;
@@ -96,7 +98,7 @@ static void add_members(struct cluster *cluster, struct metadata *metadata)
     }
 }
 
-/* Owners come first: a node that was reset has kept the id of its former shard. */
+/* Slot owners get their shards first: a node that was reset has kept the id of its former shard. */
 static void add_shards(struct cluster *cluster, struct metadata *metadata, bool with_slots)
 {
     PEERS_EACH(cluster, peer)
@@ -207,7 +209,7 @@ void founding_review(struct cluster *cluster)
         group_review_at(cluster, due_ms);
 }
 
-/* --- the others --- */
+/* --- the nodes other than the founder --- */
 
 static const char *why_not_prepare(const struct cluster *cluster, const struct metadata *metadata,
                                    const struct metadata_member *member)
@@ -297,7 +299,8 @@ static bool has_refused(const struct cluster *cluster, const struct metadata_mem
     if (status->store_id != member->identity.store_id &&
         !IS_PLANTED(cluster, PLANT_REFUSAL_BY_NEW_STORE))
         return false;
-    /* A store serves one group. That one's number is lower if its founder never heard of this. */
+    /* A store serves only one group, so a node in another group has refused. The other group's
+     * number is lower if its founder never heard of this group. */
     bool is_taken = status->standing == STANDING_PREPARED || status->standing == STANDING_IN;
     return peer->group.status_number != cluster->group->number &&
            (status->answered >= cluster->group->number || is_taken);

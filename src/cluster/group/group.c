@@ -5,7 +5,7 @@
 
 #define IDLE_REVIEW_MS 1000
 #define FETCH_PAUSE_MS 50
-/* A new cluster waits so long for consensus mode, and then serves in classic mode. */
+/* A new cluster waits this long for consensus mode, and then serves in classic mode. */
 #define AWAITED_MS 3000
 
 /* --- start and end --- */
@@ -21,7 +21,8 @@ void group_init(struct cluster *cluster)
 {
     struct group *group = cluster->group;
     if (IS_CLASSIC(cluster)) *group = (struct group){ .reason = "this node runs Valkey" };
-    /* Not from the generator: a cluster that never uses consensus draws the same as without it. */
+    /* The store id does not come from the random generator, so that a cluster which never uses
+     * consensus draws the same numbers as without this code. */
     if (group->store_id == 0) group->store_id = hash_integer(cluster->incarnation) | 1;
     group->answered = MAX(group->answered, group->number);
     member_reports_clear(cluster);
@@ -59,7 +60,7 @@ void group_load(struct cluster *cluster, struct bytes file)
         may_have_successor(cluster, file)) {
         lineage_await_replicas(cluster);
         COVERAGE_MARK("only-primary-returns-from-downgrade", true);
-        group->is_store_saved = true; /* or every later start would look like this one */
+        group->is_store_saved = true; /* or every later start would look like a downgrade */
     }
     if (group->standing == STANDING_NONE) return;
     struct consensus_store store;
@@ -121,7 +122,7 @@ void group_destroy(struct cluster *cluster)
 
 /* --- the review --- */
 
-/* Each part may end the group, or begin consensus mode. */
+/* Each part of the review may end the group, or begin consensus mode. */
 static void review_group(struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -225,7 +226,8 @@ static void on_consensus(struct cluster *cluster, struct peer *sender,
     consensus_message_fini(&inner);
 }
 
-/* A node enters by a value that names its store, and it may have missed that. */
+/* A node enters the group by a value that names its store. Send that value again to a member that
+ * may have missed it. */
 static void invite(struct cluster *cluster, struct peer *peer)
 {
     const struct group *group = cluster->group;
@@ -255,7 +257,7 @@ static void on_message_of_group(struct cluster *cluster, struct peer *sender,
     bool is_on = cluster->group->standing == STANDING_IN;
     switch (message->type) {
     case GROUP_STATUS: ending_on_status(cluster, sender); break;
-    case GROUP_CONSENSUS: break; /* it may come from outside the group */
+    case GROUP_CONSENSUS: break; /* handled earlier, since it may come from outside the group */
     case GROUP_DELTA: on_delta(cluster, sender, message->body); break;
     case GROUP_FETCH: on_fetch(cluster, sender); break;
     case GROUP_REQUEST: requests_on_message(cluster, sender, message); break;
@@ -312,7 +314,8 @@ void group_on_message(struct cluster *cluster, struct peer *sender, struct bytes
         ending_on_status(cluster, sender);
     }
     if (!is_same) return;
-    if (is_newer && group->accepted.value != NULL) group_review_soon(cluster); /* for a fence */
+    /* The sender's newer version may let this voter confirm a fence. */
+    if (is_newer && group->accepted.value != NULL) group_review_soon(cluster);
     on_message_of_group(cluster, sender, &message);
     switch_absorb(cluster);
     if (!group_is_active(group) || message.type == GROUP_CONSENSUS) return;
@@ -355,7 +358,7 @@ void group_on_facts(struct cluster *cluster, const struct cluster_facts *before)
     if (is_news || is_requesting || has_loaded) group_review_soon(cluster);
     durability_on_facts(cluster);
     member_reports_on_facts(cluster);
-    /* The replies show a newer value, which this node now takes. */
+    /* The data are set aside, so this node can take a newer value. The replies show who has it. */
     if (before->set_aside_count != facts->set_aside_count)
         PEERS_EACH(cluster, peer) status_ask(cluster, peer, 0);
 }

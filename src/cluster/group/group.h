@@ -8,7 +8,7 @@
 
 /* --- group.c --- */
 void group_create(struct cluster *cluster); /* before nodes.conf is read */
-void group_init(struct cluster *cluster);   /* after that */
+void group_init(struct cluster *cluster);   /* after nodes.conf is read */
 void group_load(struct cluster *cluster, struct bytes file);
 void group_begin(struct cluster *cluster); /* in the first step */
 void group_destroy(struct cluster *cluster);
@@ -23,24 +23,27 @@ bool group_note_exit(struct cluster *cluster); /* see cluster_note_exit */
 void group_on_peer(struct cluster *cluster, struct peer *peer);
 void group_on_peer_restarted(struct cluster *cluster, struct peer *peer);
 void group_on_peer_removed(struct peer *peer);
-void group_on_link(struct cluster *cluster, const struct peer *peer); /* one has closed */
+void group_on_link(struct cluster *cluster, const struct peer *peer); /* when a link closes */
 
 /* --- peers.c --- */
 void group_review_soon(struct cluster *cluster);
 bool group_has_quorum(const struct cluster *cluster);
-/* The cluster-accept-loss in force: that of the metadata, or without any this node's option. */
+/* The cluster-accept-loss in force: that of the metadata, or without metadata this node's
+ * option. */
 enum loss_policy group_loss_policy(const struct cluster *cluster);
 /* With a declared shape the planner places all nodes, and none moves by itself. */
 bool group_has_shape(const struct cluster *cluster);
 const char *group_classic_reason(const struct cluster *cluster); /* a clause in lower case */
 
 /* --- status.c --- */
-/* This replica would not stand by itself. Other nodes say so by GROUP_IS_UNSYNCED. */
+/* Whether this replica would not stand for election by itself, because it has not synced. Other
+ * nodes say so by GROUP_IS_UNSYNCED. */
 bool status_is_unsynced(const struct cluster *cluster, const struct cluster_facts *facts);
 
 /* --- serving.c --- */
 bool group_serves(const struct cluster *cluster, const char **why_not);
-const char *group_why_restarting(const struct cluster *cluster); /* unless lineage_serves */
+/* Returns why this restarted primary does not serve, while lineage_serves is false. */
+const char *group_why_restarting(const struct cluster *cluster);
 bool group_may_move_slots(const struct cluster *cluster);
 
 /* --- copies.c and recovery.c --- */
@@ -62,7 +65,7 @@ void group_on_keys_checked(struct cluster *cluster, const struct cluster_event *
 void group_on_load(struct cluster *cluster, const struct cluster_event *event);
 
 /* --- switch.c --- */
-/* Both do nothing in classic mode, and the first returns false then. */
+/* group_abandon and group_reset leave the group. In classic mode group_abandon returns false. */
 bool group_abandon(struct cluster *cluster, const char *cause);
 void group_reset(struct cluster *cluster);
 
@@ -72,32 +75,33 @@ void group_reset(struct cluster *cluster);
 struct group_order {
     struct cluster_order order; /* its slots point to `slots` */
     struct slot_set slots;
-    time_ms began_ms;         /* when its turn came; 0: it has not */
-    time_ms quorum_ms;        /* when there was last a quorum since */
-    time_ms asked_ms;         /* when the voters were asked for their versions; 0: not yet */
-    time_ms passed_ms;        /* when it was last passed to the owner of its slots */
-    bool came_in_group;       /* it was given in consensus mode */
-    bool has_acted;           /* something was requested for it */
-    uint64_t old_epoch;       /* BUMPEPOCH: the config epoch that is to be raised */
-    uint64_t old_version;     /* of the metadata, when a change of the shape was first requested */
-    struct node_id new_shard; /* REPLICATE NO ONE */
+    time_ms began_ms;     /* when the order's turn came; 0: not yet */
+    time_ms quorum_ms;    /* when the order last saw a quorum */
+    time_ms asked_ms;     /* when the voters were asked for their versions; 0: not yet */
+    time_ms passed_ms;    /* when the order was last passed to the owner of its slots */
+    bool came_in_group;   /* the order was given in consensus mode */
+    bool has_acted;       /* a change was requested for the order */
+    uint64_t old_epoch;   /* BUMPEPOCH: the config epoch that is to be raised */
+    uint64_t old_version; /* the metadata's version when a change of shape was first requested */
+    struct node_id new_shard; /* REPLICATE NO ONE: the id of this node's new shard */
 
-    uint64_t committed_version; /* SHARE: the first that was seen to hold the change; 0: none */
+    uint64_t committed_version; /* SHARE: the first version seen to hold the change; 0: none */
     time_ms committed_ms;
 };
 
 enum order_progress {
     ORDER_WAITS,
     ORDER_IS_DONE,    /* `answer` is final */
-    ORDER_IS_CLASSIC, /* the handler of classic mode carries it out */
+    ORDER_IS_CLASSIC, /* the handler of classic mode carries the order out */
 };
 
-/* Whether such an order goes through group_order_step now. */
+/* Whether this order goes through group_order_step now. */
 bool group_takes_order(const struct cluster *cluster, const struct cluster_order *order);
-/* Call it for one order at a time, again after each commit and every few milliseconds. */
+/* Advances the order. Call this for one order at a time, again after each commit and every few
+ * milliseconds. */
 enum order_progress group_order_step(struct cluster *cluster, struct group_order *order,
                                      struct cluster_answer *answer);
-/* True, and answered, for an order that the handler of classic mode must not carry out. */
+/* Returns true, with `answer` final, if the handler of classic mode must not run the order. */
 bool group_refuses_order(const struct cluster *cluster, const struct cluster_order *order,
                          struct cluster_answer *answer);
 

@@ -35,17 +35,17 @@
 #include "cluster/group/group.h"
 #include "cluster/group/state.h"
 
-#define REPEAT_MS             25   /* of a message whose answer something waits for */
-#define RELAY_PAUSE_MS        200  /* between two whole values to one node that has not asked */
-#define MEMBERS_MS            1000 /* an order waits so long for the answers of connected members */
-#define FOUNDING_PAUSE_MAX_MS 10000  /* before the next attempt to found a group */
-#define DEAD_MS               600000 /* a failed node is no longer expected back */
+#define REPEAT_MS             25     /* between repeats of an unanswered message */
+#define RELAY_PAUSE_MS        200    /* between two whole values to one node that has not asked */
+#define MEMBERS_MS            1000   /* how long an order waits for connected members' answers */
+#define FOUNDING_PAUSE_MAX_MS 10000  /* longest pause between attempts to found a group */
+#define DEAD_MS               600000 /* after this, a failed node is no longer expected back */
 
 #define REFUSE(answer, ...) (order_refuse(answer, __VA_ARGS__), ORDER_IS_DONE)
 
 /* A proposal in the making. */
 struct draft {
-    const struct metadata *base; /* accepted */
+    const struct metadata *base; /* the accepted metadata */
     struct metadata *metadata;   /* owned; NULL until something is to be changed */
     struct request_context context;
     bool has_changed;
@@ -60,7 +60,7 @@ static inline struct metadata *draft_edit(struct draft *draft)
 /* --- peers.c --- */
 
 bool group_hears_majority(const struct cluster *cluster, const struct voter_config *config);
-bool group_hears_all(const struct cluster *cluster); /* of the committed voters */
+bool group_hears_all(const struct cluster *cluster); /* whether all committed voters are heard */
 
 static inline bool group_is_active(const struct group *group)
 {
@@ -69,8 +69,8 @@ static inline bool group_is_active(const struct group *group)
 struct voter_identity group_identity(const struct cluster *cluster);
 /* The committed metadata, if the view is made from them; otherwise NULL. */
 struct metadata *group_metadata(const struct cluster *cluster);
-struct metadata_shard *group_my_shard(const struct cluster *cluster); /* in those; may be NULL */
-/* The same, but NULL while the group only prepares. */
+struct metadata_shard *group_my_shard(const struct cluster *cluster); /* committed, or NULL */
+/* Returns this node's shard like group_my_shard, but NULL while the group only prepares. */
 const struct metadata_shard *group_my_active_shard(const struct cluster *cluster);
 const struct voter_config *group_config(const struct cluster *cluster); /* committed, or NULL */
 time_ms group_silence_ms(const struct cluster *cluster);
@@ -78,18 +78,19 @@ time_ms group_silence_wanted_ms(const struct cluster *cluster);
 struct shape_size group_size_of_options(const struct cluster *cluster);
 bool group_tenure_is_mine(const struct cluster *cluster, const struct tenure *tenure);
 bool group_is_started(const struct cluster *cluster);
-uint64_t group_version(const struct cluster *cluster); /* of the value that it can pass on */
-/* This node has voted for a rescue, and does not have its value yet. */
+uint64_t group_version(const struct cluster *cluster); /* of the value this node can pass on */
+/* Whether this node has voted for a rescue, and does not have the rescue's value yet. */
 bool group_is_closed(const struct cluster *cluster);
 void group_review_at(struct cluster *cluster, time_ms due_ms); /* at the latest */
-/* Fills in the common part. Nothing is sent if `peer` is NULL, this node, or cannot be reached. */
+/* Fills in the message's common part and sends it, unless `peer` is NULL, this node or
+ * unreachable. */
 void group_send(struct cluster *cluster, struct peer *peer, struct group_message *message);
 void group_send_value(struct cluster *cluster, struct peer *peer, struct consensus_value *value);
 bool group_peer_is_silent(const struct cluster *cluster, const struct peer *peer);
-/* After so long a dead member is removed. */
+/* Returns the time after which a dead member is removed. */
 time_ms group_removal_ms(const struct cluster *cluster);
 time_ms group_peer_absent_ms(const struct cluster *cluster, const struct peer *peer);
-/* It is suspected, and nothing was heard of it for so long in this run. */
+/* Whether the peer is suspected, and this process has heard nothing from it for `for_ms`. */
 bool group_peer_is_dead(const struct cluster *cluster, const struct peer *peer, time_ms for_ms);
 /* The process that has the voter's store; NULL if there is none, as far as is known. */
 struct peer *group_find_voter(const struct cluster *cluster, const struct voter_identity *voter);
@@ -97,7 +98,7 @@ bool group_names_voter(const struct known_value *known, const struct node_id *no
 bool group_peer_is_incapable(const struct cluster *cluster, const struct peer *peer);
 bool group_peer_says(const struct cluster *cluster, const struct peer *peer, enum group_flag flag);
 struct peer *group_find_saying(const struct cluster *cluster, enum group_flag flag);
-/* A member says cluster-consensus yes, or synchronous copies are wanted: it must stay on. */
+/* Whether consensus must stay on: a member says cluster-consensus yes, or sync copies are set. */
 bool group_is_required(const struct cluster *cluster);
 /* The voters that a new leader needs: those of a proposal that this voter has accepted, if any. */
 const struct voter_config *group_electing_config(const struct cluster *cluster);
@@ -109,13 +110,13 @@ void core_create(struct cluster *cluster, struct consensus_store *store);
 void core_create_empty(struct cluster *cluster);
 void core_destroy(struct cluster *cluster);
 void core_step(struct cluster *cluster, struct consensus_event event);
-void core_perform(struct cluster *cluster, struct consensus_effects *effects); /* and frees them */
+void core_perform(struct cluster *cluster, struct consensus_effects *effects); /* frees `effects` */
 bool core_is_of_group(const struct cluster *cluster, const struct consensus_value *value);
 /* Drops a message whose value is no metadata of this group. */
 void core_receive(struct cluster *cluster, const struct consensus_message *message);
 void core_hand_over(struct cluster *cluster, const struct voter_identity *preferred);
 void core_review(struct cluster *cluster);
-/* Replaces the file without a core: with this value, or with nothing. */
+/* Replaces the metadata file while there is no core: with `value`, or with nothing if NULL. */
 void core_save_last(struct cluster *cluster, struct consensus_value *value);
 
 /* --- status.c --- */
@@ -133,32 +134,32 @@ uint64_t status_digest_of_metadata(const struct metadata *metadata);
 
 /* --- names.c --- */
 void names_review(struct cluster *cluster);
-/* A member that this node has succeeded is not removed yet. */
+/* Whether a member that this node has succeeded is not removed yet. */
 bool names_has_predecessor(const struct cluster *cluster);
-/* The name of the process that runs now; empty if it has shown none. */
+/* Returns the member name of the peer's current process; empty if it has shown none. */
 const char *group_peer_name(const struct cluster *cluster, const struct peer *peer);
 /* The member that has this name and no successor; NULL if there is none. */
 struct metadata_member *names_find_holder(const struct metadata *metadata, const char *name);
-/* Gives it that name; none, if another member holds it. True if this has changed its name. */
+/* Gives the member `name`, or no name if another member holds it. True if its name changed. */
 bool names_give(struct metadata *metadata, struct metadata_member *member, const char *name);
 /* A member is gone, as this node sees it, if a fresh node with its name is heard while it is not,
  * or it has returned in this group with another store. Returns that node, or NULL. */
 struct peer *group_find_successor(const struct cluster *cluster,
                                   const struct metadata_member *member);
-/* It is gone, and no process with its node id runs any more. Needs no quorum. */
+/* Whether the member is gone, and no process with its node id runs any more. Needs no quorum. */
 bool names_member_has_vanished(const struct cluster *cluster, const struct metadata_member *member);
 
 /* --- requests.c --- */
 struct shard_revision request_name(const struct metadata_shard *shard); /* may be NULL */
-/* Sends it until it is settled, or replaced by another one of that purpose. */
+/* Repeats the request until it is settled, or replaced by another with the same purpose. */
 void request_submit(struct cluster *cluster, enum request_purpose purpose,
                     const struct metadata_request *request);
-/* The same for an order, which then waits. */
+/* Submits a request for an order, and returns ORDER_WAITS. */
 enum order_progress request_for_order(struct cluster *cluster, struct group_order *pending,
                                       const struct metadata_request *request);
 void request_join(struct cluster *cluster, const struct metadata_shard *target);
 void request_cancel(struct cluster *cluster, const struct metadata_shard *shard);
-/* Sends it no more. A copy may still be committed. */
+/* Stops repeating the request with this purpose. A copy already sent may still be committed. */
 void request_withdraw(struct cluster *cluster, enum request_purpose purpose);
 bool request_is_open(const struct cluster *cluster, enum request_purpose purpose);
 void request_drop_kept(struct cluster *cluster, size_t index);
@@ -196,7 +197,7 @@ void moves_on_message(struct cluster *cluster, struct peer *sender,
                       const struct group_message *message);
 void moves_drop_keys(struct cluster *cluster, const struct slot_set *slots);
 void moves_review(struct cluster *cluster);
-void moves_end(struct cluster *cluster, bool is_outcome_known); /* with the group */
+void moves_end(struct cluster *cluster, bool is_outcome_known); /* when the group ends */
 void stopping_begin(struct cluster *cluster);
 /* For CLUSTER RESET, since `began_ms`: true while this node should still keep its store. */
 bool stopping_holds_reset(struct cluster *cluster, time_ms began_ms);
@@ -204,7 +205,8 @@ void stopping_review(struct cluster *cluster);
 bool joining_admits(struct cluster *cluster, const struct cluster_message *message,
                     bool is_ordered);
 void joining_follow(struct cluster *cluster, struct peer *primary, enum event_kind why);
-/* This node is outside a group that it wants to join. `is_applicant` follows at the next review. */
+/* Whether this node is outside a group that it wants to join. The next review copies the result to
+ * `is_applicant`. */
 bool joining_is_awaited(const struct cluster *cluster);
 void joining_review(struct cluster *cluster);
 
@@ -212,10 +214,10 @@ void joining_review(struct cluster *cluster);
 unsigned in_sync_copies(const struct cluster *cluster); /* as committed; 0 in classic mode */
 bool in_sync_is_changing(const struct cluster *cluster);
 bool in_sync_may_add(const struct cluster *cluster, const struct process *process);
-bool in_sync_can_be_left(const struct cluster *cluster); /* by this replica, which is in it */
+bool in_sync_can_be_left(const struct cluster *cluster); /* whether this replica may leave now */
 void in_sync_on_commit(struct cluster *cluster);
 void in_sync_review(struct cluster *cluster);
-/* This node has all that its process with this incarnation has acknowledged, if it has data. */
+/* Whether this node's data, if any, hold all that its process `incarnation` has acknowledged. */
 bool durability_covers(const struct cluster *cluster, uint64_t incarnation);
 bool durability_is_vouching(const struct cluster *cluster);
 void durability_on_facts(struct cluster *cluster);
@@ -223,12 +225,13 @@ void durability_forget(struct cluster *cluster);
 void durability_review(struct cluster *cluster);
 
 /* --- rescue.c --- */
-/* The group cannot commit any more. False: all are heard, and none has a value to go on from. */
+/* Tries to rescue a group that cannot commit any more. Returns false if all members are heard, and
+ * none has a value to go on from. */
 bool rescue_try(struct cluster *cluster);
 void rescue_on_message(struct cluster *cluster, struct peer *sender,
                        const struct group_message *message);
 void rescue_review(struct cluster *cluster);
-void rescue_clear(struct cluster *cluster); /* all but the promise */
+void rescue_clear(struct cluster *cluster); /* keeps only the promised ballot */
 /* --- sharing.c --- */
 enum order_progress sharing_order_step(struct cluster *cluster, struct group_order *pending,
                                        struct cluster_answer *answer);
@@ -236,26 +239,26 @@ enum order_progress sharing_order_step(struct cluster *cluster, struct group_ord
 /* --- modes.c, apply.c, switch.c --- */
 const struct mode *mode_row(enum cluster_mode kind);
 void apply_metadata(struct cluster *cluster);
-void switch_set_mode(struct cluster *cluster); /* by the standing */
+void switch_set_mode(struct cluster *cluster); /* derives the mode from the standing */
 void switch_enter(struct cluster *cluster, uint64_t number, enum group_standing standing);
 void switch_leave(struct cluster *cluster, enum group_standing standing, const char *cause);
 /* Makes what the core has accepted and committed take effect. The group may end. */
 void switch_absorb(struct cluster *cluster);
 
 /* --- declarations.c --- */
-/* The group has ended with this standing, and `last_value` is set. */
+/* Keeps an abandoned group's declarations. Call it when a group ends, with `last_value` set. */
 void declarations_keep(struct cluster *cluster, enum group_standing standing);
-/* Adds them to the first metadata of a group, which have their members and slots. */
+/* Adds the kept declarations to a group's first metadata, once those have members and slots. */
 void declarations_inherit(const struct cluster *cluster, struct metadata *metadata);
 
 /* --- founding.c and ending.c --- */
 void founding_review(struct cluster *cluster);
-/* A committed value of a group that this node is not in. */
+/* Handles a committed value of a group that this node is not in. */
 void founding_on_value(struct cluster *cluster, struct peer *sender,
                        const struct consensus_message *message);
 void preparing_review(struct cluster *cluster);
 void ending_on_status(struct cluster *cluster, const struct peer *sender);
-/* From a node that shows the group which has ended here. */
+/* Handles a message from a node that still names the group which has ended here. */
 void ending_on_message(struct cluster *cluster, struct peer *sender,
                        const struct group_message *message);
 void ending_review(struct cluster *cluster);
@@ -263,7 +266,7 @@ void ending_review(struct cluster *cluster);
 /* --- succession.c, survey.c and leader.c --- */
 /* False if a member that is not gone has the name of this applicant. */
 bool succession_allows(struct cluster *cluster, const struct metadata *metadata, struct peer *peer);
-/* Marks the member with its name as succeeded, if any. Returns the shard to join, or NULL. */
+/* Marks any member with the peer's name as succeeded. Returns the shard to join, or NULL. */
 struct metadata_shard *succession_begin(struct cluster *cluster, struct metadata *metadata,
                                         const struct peer *peer);
 void succession_survey(struct cluster *cluster, struct draft *draft);
@@ -281,7 +284,7 @@ void member_reports_on_commit(struct cluster *cluster);
 void member_reports_on_facts(struct cluster *cluster);
 void member_reports_review(struct cluster *cluster);
 void member_reports_clear(struct cluster *cluster);
-/* For a draft that has no change yet. */
+/* Runs the planner on the leader. The draft must have no change yet. */
 void planning_review(struct cluster *cluster, struct draft *draft);
 bool shape_is_order(const struct cluster_order *order);
 enum order_progress shape_order_step(struct cluster *cluster, struct group_order *pending,

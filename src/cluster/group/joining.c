@@ -16,7 +16,7 @@ bool joining_admits(struct cluster *cluster, const struct cluster_message *messa
     bool is_harmless = cluster->size >= 3 && !options->has_password && !options->has_secret;
     bool is_required = group_is_required(cluster);
     if (!is_required && (is_ordered || is_harmless || options->requires_secret)) return true;
-    /* It has answered a MEET that another member has accepted. */
+    /* The sender has answered a MEET that another member has accepted. */
     if (!is_required && message->type == MESSAGE_PONG) return true;
     if (group->refusal_logged_ms == 0 ||
         cluster->now_ms - group->refusal_logged_ms >= REFUSAL_LOG_MS) {
@@ -97,7 +97,7 @@ void joining_follow(struct cluster *cluster, struct peer *primary, enum event_ki
     group_review_soon(cluster);
 }
 
-/* Other nodes change the revision of the shard that this one wants to join, so it asks again for a
+/* Other nodes change the revision of the shard that this node wants to join, so it asks again for a
  * while. A request is never withdrawn: no import may begin here while it can be committed. */
 static void review_place(struct cluster *cluster)
 {

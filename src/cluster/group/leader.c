@@ -3,7 +3,8 @@
 #include "cluster/group/recovery.h"
 #include "cluster/liveness/verdict.h"
 
-/* Between two surveys, while nothing is known to have changed, and in a crowd at least. */
+/* The pause between two surveys while nothing is known to have changed. In a large cluster
+ * SURVEY_MS is also the shortest pause. */
 #define SURVEY_MS       100
 #define CROWD_SURVEY_MS 1000
 
@@ -18,10 +19,10 @@ static bool is_about_to_answer(const struct cluster *cluster, const struct peer 
     return cluster->now_ms - MIN(heard_ms, primary->failed_ms) < group_silence_ms(cluster) / 2;
 }
 
-/* Voters declare a primary failed after the short timeout only because a replica was current. One
- * that is behind that gets its turn after the node timeout, as if there had been none. The best one
- * never waits: a leader that heard the primary for longer than those voters has been told a later
- * offset than they, or none. */
+/* Voters declare a primary failed after the short timeout only because a replica was current. A
+ * replica that lags behind it gets its turn after the node timeout, as if no replica had been
+ * current. The best replica never waits: a leader that heard the primary for longer than those
+ * voters has been told a later offset than they, or none. */
 static struct failover_verdict verdict_on(const struct cluster *cluster, const struct peer *primary,
                                           const struct metadata_request *request)
 {
@@ -41,7 +42,8 @@ static struct failover_verdict verdict_on(const struct cluster *cluster, const s
     return failover_decide(&facts);
 }
 
-/* What the revisions do not decide: why a request has to wait, or NULL. "" is not logged. */
+/* Returns why a request has to wait although its revisions are current, or NULL. An empty reason is
+ * not logged. */
 static const char *obstacle_to(const struct cluster *cluster, const struct metadata *metadata,
                                const struct metadata_request *request)
 {
@@ -69,7 +71,8 @@ static void ignore_revision(const struct metadata *metadata, struct shard_revisi
     if (shard != NULL) named->revision = shard->revision;
 }
 
-/* The bugs that promote an outsider are the candidate's and the leader's alike. */
+/* A planted bug that promotes a node outside the in-sync set must act in the leader as well as in
+ * the candidate. */
 static void ignore_in_sync_set(struct metadata_request *request, const struct metadata *metadata)
 {
     const struct metadata_shard *shard = metadata_find_shard(metadata, &request->shard.id);
@@ -168,7 +171,8 @@ void leading_review(struct cluster *cluster)
     if (!view.may_propose || group_is_closed(cluster)) return;
     const struct consensus_value *accepted = group->accepted.value;
     ensure(accepted == view.store->accepted);
-    /* No cluster counts so far; a faulty member has sent this. No node could read a later one. */
+    /* No cluster reaches this version, so a faulty member has sent it. No node could read a later
+     * version. */
     if (accepted->stamp.version + 1 >= STAMP_NUMBER_MAX) return;
     struct draft draft = { .base = group->accepted.metadata,
                            .context = { accepted->stamp.version + 1, cluster->current_epoch } };

@@ -33,7 +33,7 @@ static void note_period(struct period *period, uint64_t version, time_ms now_ms)
     if (period->version != version) *period = (struct period){ version, now_ms };
 }
 
-/* Both lists are sorted by id. */
+/* The rows and the members are both sorted by node id. */
 static void align_rows(struct planning *planning, const struct metadata *metadata)
 {
     struct report_row *rows = memory_alloc_zero((metadata->member_count + 1) * sizeof(*rows));
@@ -98,7 +98,8 @@ static uint64_t incarnation_of(const struct cluster *cluster, const struct peer 
     return peer == cluster->me ? cluster->incarnation : peer->incarnation;
 }
 
-/* NULL unless it is about the process that runs now, and has not been silent for two periods. */
+/* Returns the member's row, or NULL if it describes an earlier process or is more than 2.5 report
+ * periods old. */
 static const struct report_row *find_row(const struct cluster *cluster, size_t index,
                                          const struct peer *peer)
 {
@@ -288,7 +289,7 @@ void group_on_load(struct cluster *cluster, const struct cluster_event *event)
     planning->asker_count = 0;
     if (cluster->group->standing != STANDING_IN || group_metadata(cluster) == NULL) return;
     struct member_report report = { .state = own_state(cluster), .has_load = true };
-    /* Slots may have come while it measured. Whoever still needs the load asks again. */
+    /* Slots may have come while this node measured. Whoever still needs the load asks again. */
     if (report.state.revision != planning->measured_revision) return;
     if (peer_has_slots(cluster->me) && load->slot_bytes == NULL) return;
     ensure(load->busiest_slot < SLOT_COUNT);
@@ -370,7 +371,7 @@ static enum planner_health health_of(const struct cluster *cluster, const struct
                        : peer_is_suspect(peer) ? peer->ping_sent_ms
                                                : 0;
     bool is_silent = group_peer_is_silent(cluster, peer);
-    /* Another node answers at its address: there is no restart to wait for. */
+    /* Another node answers at the replica's address: there is no restart to wait for. */
     if (is_silent && peer_is_replica(peer) && (peer->flags & NODE_NOADDR)) return HEALTH_LOST;
     time_ms lost_ms = MIN(LOSS_PATIENCE_MS, 4 * cluster->options.node_timeout_ms);
     if (is_silent && since_ms != 0 && cluster->now_ms - since_ms >= lost_ms) return HEALTH_LOST;

@@ -10,10 +10,11 @@ void minority_review(struct cluster *cluster)
     {
         bool is_in_minority = hears_majority && peer->says_minority && peer->is_member &&
                               peer_has_slots(peer) && peer->replica_count > 0;
-        /* It takes its word back only towards the voters, and only once. */
+        /* The primary announces only once, and only to the voters, that it hears a majority again.
+         * So this node keeps asking. */
         if (is_in_minority) status_ask(cluster, peer, group_silence_ms(cluster) / 2);
         if (is_in_minority == (peer->minority_ms != 0)) continue;
         peer->minority_ms = is_in_minority ? cluster->now_ms : 0;
-        peer_ping_soon(cluster, peer); /* its answer may count again */
+        peer_ping_soon(cluster, peer); /* the peer's answer may count again */
     }
 }

@@ -14,8 +14,9 @@ static void exit_at_once(struct cluster *cluster)
     effects_add(cluster, CLUSTER_HANDED_OVER);
 }
 
-/* A successor that restarts knows that it is one only when it has heard a member. With the keys of
- * a sync it would be no fresh node any more, and a rescue would wait for its former self. */
+/* A successor that restarts knows that it is a successor only when it has heard a member. With the
+ * keys of a sync it would be no fresh node any more, and a rescue would wait for its former
+ * self. */
 static bool may_be_successor(const struct cluster *cluster, const struct peer *primary)
 {
     if (cluster->options.member_name[0] == 0) return false;
@@ -43,7 +44,8 @@ static void renew_both_leases(struct cluster *cluster)
     bool has_said_yes = cluster->group->has_said_yes;
     if (!has_said_yes || IS_PLANTED(cluster, PLANT_PREPARED_ONE_LEASE)) return;
     cluster->lease.until_ms = MIN(cluster->lease.until_ms, until_ms);
-    /* One or two shards had no failover. Now they may, so reads need the lease too. */
+    /* One or two shards had no failover in classic mode. Now they may fail over, so reads need the
+     * lease too. */
     if (cluster->lease.guarantee == GUARANTEE_NONE) cluster->lease.guarantee = GUARANTEE_LEASE;
 }
 

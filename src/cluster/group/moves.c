@@ -28,7 +28,7 @@ static void hold(struct cluster *cluster, enum slot_hold kind, const struct slot
     group_review_soon(cluster);
 }
 
-/* All slots of the set belong to this shard, which may be NULL for none. */
+/* Whether all slots of the set belong to `shard`, or to no shard if that is NULL. */
 static bool are_all_of(const struct metadata *metadata, const struct slot_set *slots,
                        const struct metadata_shard *shard)
 {
@@ -129,7 +129,7 @@ void moves_on_message(struct cluster *cluster, struct peer *sender,
     }
 }
 
-/* --- how it goes on --- */
+/* --- how a move goes on --- */
 
 static void offer(struct cluster *cluster, const struct metadata_shard *mine)
 {
@@ -198,7 +198,7 @@ void moves_review(struct cluster *cluster)
     const struct metadata_shard *mine = group_my_shard(cluster);
     group_review_at(cluster, cluster->now_ms + REPEAT_MS);
     if (mine == NULL) return;
-    /* What an earlier process has requested is settled once this one has its own tenure. */
+    /* What an earlier process has requested is settled once this process has its own tenure. */
     if (move->hold == HOLD_NONE) {
         if (group_is_started(cluster) || peer_is_replica(cluster->me)) finish(cluster);
         return;

@@ -5,7 +5,8 @@
  * so a member that is still heard is never gone. */
 #include "cluster/group/internal.h"
 
-/* A member is asked for its status several times in so long, and may reconnect. */
+/* How long a member must be unheard to count as gone. In this time it is asked for its status
+ * several times, and may reconnect. */
 #define UNHEARD_MS 500
 
 const char *group_peer_name(const struct cluster *cluster, const struct peer *peer)
@@ -43,7 +44,8 @@ static bool is_fresh_with_name(const struct cluster *cluster, const struct peer 
            !group_peer_is_silent(cluster, peer);
 }
 
-/* The latest, since the process of an earlier one may have ended unnoticed. */
+/* Returns the latest fresh node with this name, since an earlier node's process may have ended
+ * unnoticed. */
 static struct peer *find_fresh_with_name(const struct cluster *cluster, const char *name)
 {
     struct peer *found = NULL;
@@ -55,7 +57,7 @@ static struct peer *find_fresh_with_name(const struct cluster *cluster, const ch
     return found;
 }
 
-/* A member that was heard while its namesake already ran has shown that the promise is broken. A
+/* A member that was heard while its namesake already ran has shown that the name is not unique. A
  * short silence is then more likely a pause than its end. */
 static bool is_unheard(const struct cluster *cluster, const struct peer *peer, time_ms since_ms)
 {
@@ -110,7 +112,8 @@ bool names_has_predecessor(const struct cluster *cluster)
     return false;
 }
 
-/* An idle member says nothing for seconds, so one whose name is claimed is asked. */
+/* An idle member says nothing for seconds, so a member whose name a fresh node claims is asked for
+ * its status. */
 void names_review(struct cluster *cluster)
 {
     const struct metadata *metadata = cluster->group->committed.metadata;

@@ -7,14 +7,15 @@
 #include "cluster/group/recovery.h"
 
 #define NO_QUORUM_MS 2000
-#define NEWEST_MS    200 /* a refusal waits so long to hear whether there are newer metadata */
+#define NEWEST_MS    200 /* how long a refusal waits to hear whether there are newer metadata */
 
 #define TOO_FEW_COPIES                                                                             \
     "ERR The shard would have fewer in-sync copies than cluster-sync-copies. Add a replica "       \
     "first, "                                                                                      \
     "or lower that setting"
 
-/* What the primary of this shard may hold, it has to give up itself. A failed one is fenced. */
+/* A running primary has to give up its slots itself. A failed primary is fenced, and the order
+ * waits until its shard is vacant. */
 static enum order_progress await_vacancy(struct cluster *cluster, struct group_order *pending,
                                          const struct metadata_shard *shard)
 {
@@ -44,7 +45,7 @@ static enum order_progress forget(struct cluster *cluster, struct group_order *p
         return REFUSE(answer, "ERR Can't forget my master before it is flagged fail. Try again "
                               "after cluster-node-timeout");
     if (peer == cluster->me || (peer == cluster->me->primary && !may_be_primary))
-        return ORDER_IS_CLASSIC; /* which refuses */
+        return ORDER_IS_CLASSIC; /* the classic handler refuses the order */
     const struct metadata_shard *shard = metadata_shard_of(metadata, id);
     if (peer != NULL && peer_has_slots(peer) && shard->state != SHARD_VACANT) {
         if (shard->state == SHARD_SERVING && !peer_is_failed(peer))
@@ -97,7 +98,7 @@ static enum order_progress replicate(struct cluster *cluster, struct group_order
         return REFUSE(answer,
                       "ERR To set a master the node must be empty and without assigned slots.");
     if (target == mine) return ORDER_IS_DONE;
-    if (target == NULL) return ORDER_WAITS; /* until it is admitted */
+    if (target == NULL) return ORDER_WAITS; /* until the primary is admitted */
     if (!in_sync_set_can_spare(group_metadata(cluster), &me->id))
         return REFUSE(answer, TOO_FEW_COPIES);
     pending->has_acted = true;
@@ -159,7 +160,8 @@ static const struct metadata_shard *owner_of(const struct metadata *metadata, un
     return metadata->owners[slot] == NO_SHARD ? NULL : &metadata->shards[metadata->owners[slot]];
 }
 
-/* A forced move would delete its copy of the keys. Once promoted, it answers for the slots. */
+/* A forced move would delete a replica's copy of the keys. Once promoted, that replica answers for
+ * the slots. */
 static bool has_replica_with_data(const struct cluster *cluster, const struct metadata_shard *shard)
 {
     PEERS_EACH(cluster, peer)
@@ -270,7 +272,7 @@ static enum order_progress set_slot_node(struct cluster *cluster, struct group_o
     const struct metadata *metadata = group_metadata(cluster);
     const struct peer *peer = peers_find(cluster, &order->id);
     const struct metadata_shard *target = metadata_shard_of(metadata, &order->id);
-    if (order->slot >= SLOT_COUNT) return ORDER_IS_CLASSIC; /* which refuses */
+    if (order->slot >= SLOT_COUNT) return ORDER_IS_CLASSIC; /* the classic handler refuses */
     /* The source of a last slot is a replica by now, and the target may have failed over. */
     if (target != NULL && owner_of(metadata, order->slot) == target) {
         if (peer_is_primary(cluster->me)) move_clear(cluster, order->slot);
@@ -281,12 +283,12 @@ static enum order_progress set_slot_node(struct cluster *cluster, struct group_o
     if (peer == NULL || (peer->flags & NODE_HANDSHAKE))
         return REFUSE(answer, "ERR Unknown node " ID_FORMAT, ID_TEXT(order->id));
     if (peer_is_replica(peer)) return REFUSE(answer, "ERR Target node is not a master");
-    if (target == NULL) return ORDER_WAITS; /* until it is admitted */
+    if (target == NULL) return ORDER_WAITS; /* until the target is admitted */
     slot_set_add(&pending->slots, order->slot);
     return move_slots(cluster, pending, target, answer);
 }
 
-/* --- all of them --- */
+/* --- all orders --- */
 
 static bool needs_commit(const struct cluster_order *order)
 {
@@ -334,7 +336,7 @@ bool group_refuses_order(const struct cluster *cluster, const struct cluster_ord
         order_refuse(answer, error_becoming_replica);
     else if (is_active && order->type == ORDER_TAKE_SLOTS)
         order_refuse(answer, "ERR The cluster has switched to consensus mode");
-    /* In the replication stream it changes nothing: the commit moves the slot and closes it. */
+    /* A replicated SETSLOT NODE changes nothing: the commit moves the slot and closes it. */
     return answer->is_error || (is_active && order->type == ORDER_SET_SLOT &&
                                 order->set_slot == SET_SLOT_NODE && order->is_replicated);
 }

@@ -36,8 +36,9 @@ const struct voter_config *group_config(const struct cluster *cluster)
     return value != NULL ? &value->config : NULL;
 }
 
-/* Only a commit changes the timeout again. Voters that had agreed on less than a few round trips
- * would suspect every leader before its first commit, whatever the options said later. */
+/* Only a commit changes the heartbeat timeout again. Voters that had agreed on less than a few
+ * round trips would suspect every leader before its first commit, whatever the options said
+ * later. */
 #define SILENCE_MIN_MS 100
 
 time_ms group_silence_wanted_ms(const struct cluster *cluster)
@@ -143,7 +144,7 @@ void group_send(struct cluster *cluster, struct peer *peer, struct group_message
     if (peer == NULL || peer == cluster->me || !peer_speaks_consensus(peer)) return;
     struct link *link = choose_link(cluster, peer);
     if (link == NULL || lineage_is_mute(cluster)) return;
-    /* A refusal to prepare counts for this id, so a restart must not draw another. */
+    /* A refusal to prepare counts for this store id, so a restart must not draw another id. */
     if (!group->is_store_saved) {
         group->is_store_saved = true;
         cluster_save_first(cluster);
@@ -177,8 +178,8 @@ static time_ms earlier_ms(time_ms a_ms, time_ms b_ms)
     return a_ms == 0 || (b_ms != 0 && b_ms < a_ms) ? b_ms : a_ms;
 }
 
-/* A suspicion only makes voters elect or choose another, which is safe whenever it happens. So it
- * needs less than a failure does: closed links are enough. */
+/* A suspicion only makes voters elect another leader or choose another voter, which is safe
+ * whenever it happens. So it needs less than a failure does: closed links are enough. */
 bool group_peer_is_silent(const struct cluster *cluster, const struct peer *peer)
 {
     if (peer == cluster->me) return false;
@@ -261,7 +262,7 @@ bool group_has_quorum(const struct cluster *cluster)
            !group_peer_is_silent(cluster, group_find_voter(cluster, view.leader));
 }
 
-/* --- what they say --- */
+/* --- what the nodes say --- */
 
 bool group_peer_is_incapable(const struct cluster *cluster, const struct peer *peer)
 {

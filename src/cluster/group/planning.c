@@ -1,18 +1,19 @@
 /* The leader plans: it keeps the shape in step with the members' options, asks for the reports that
- * the planner needs, and begins the steps. Marks it proposes itself; all else members carry out. */
+ * the planner needs, and begins the steps. The leader itself proposes the marks of shards; members
+ * carry out all other steps. */
 #include "cluster/group/planning.h"
 
 #define REST_MS           1000 /* between two plans, while nothing is known to have changed */
-#define STEP_PAUSE_MS     1000 /* before a step is repeated. It doubles each time, */
+#define STEP_PAUSE_MS     1000 /* the first pause before a step is repeated; then it doubles */
 #define STEP_PAUSE_MAX_MS 16000
-#define LAST_SLOT_MS      1000 /* for a busy client to meet a MOVED, and to reload the slots */
+#define LAST_SLOT_MS      1000 /* time for a busy client to meet a MOVED and reload the slots */
 
 /* --- options --- */
 
 /* What the members have reported of one option. */
 struct tally {
     unsigned candidate, lead; /* the only value that can have a majority (Boyer and Moore) */
-    unsigned votes;           /* for it */
+    unsigned votes;           /* for the candidate */
     unsigned highest, highest_reached;
 };
 
@@ -57,8 +58,9 @@ static struct options_survey survey_options(const struct cluster *cluster, struc
     return survey;
 }
 
-/* A value counts once: when most members show it, and the cluster was never that large while one
- * did. It is forgotten when no member shows as much any more. True: `wanted` has grown. */
+/* An option's value counts once: when most members show it, and the cluster was never that large
+ * while a member showed it. The value is forgotten when no member shows as much any more. True:
+ * `wanted` has grown. */
 static bool follow_option(const struct options_survey *survey, const struct tally *tally,
                           uint16_t *wanted, uint16_t *spent)
 {
@@ -125,7 +127,8 @@ static void set_mark(struct draft *draft, const struct plan_step *step)
     draft->has_changed = true;
 }
 
-/* Until its report shows the step, the node must not get another. Returns its shard's revision. */
+/* Reserves a node, which must get no other step until its report shows this step. Returns the
+ * revision of its shard. */
 static uint64_t reserve(struct cluster *cluster, const struct node_id *node)
 {
     struct report_row *row = member_reports_row(cluster, node);
@@ -189,7 +192,8 @@ static void emit_step(struct cluster *cluster, const struct plan_step *step)
     cluster_emit_event(cluster, &event);
 }
 
-/* Once for each state that lasts. "Changing" is told by its steps. */
+/* Logs each lasting state of the plan once. While the shape changes, the steps are logged
+ * instead. */
 static void emit_state(struct cluster *cluster, const struct plan *plan)
 {
     struct planning *planning = cluster->group->planning;
@@ -197,7 +201,7 @@ static void emit_state(struct cluster *cluster, const struct plan *plan)
         if (plan->step_count > 0) planning->logged_digest = 0;
         return;
     }
-    /* Sizes in a reason change all the time. */
+    /* Only the start of a reason is compared, because the sizes in it change all the time. */
     size_t size = plan->state == SHAPE_PAUSED ? 0 : MIN(strlen(plan->reason), 60u);
     uint64_t digest = hash_bytes(&cluster->hash_key, bytes_of(plan->reason, size)) + plan->state +
                       ((uint64_t)plan->wanted.shards << 16) +
@@ -246,7 +250,7 @@ void planning_review(struct cluster *cluster, struct draft *draft)
     if (draft->has_changed || draft->base->shape.wanted.shards == 0) return;
     /* A leader that is cut off sees everybody else fail. */
     if (!group_has_quorum(cluster)) return;
-    planning->rotation += 37; /* any step that is prime to most counts */
+    planning->rotation += 37; /* any increment that is coprime to most counts will do */
     struct plan *plan = member_reports_plan(cluster, true);
     emit_state(cluster, plan);
     for (size_t i = 0; i < plan->step_count && plan->state != SHAPE_PAUSED; i++) {

@@ -11,22 +11,23 @@
 #include "cluster/planner/planner.h"
 
 #define ASKERS_MAX 8
-#define RESTING_MS 600000 /* of a slot that has moved */
+#define RESTING_MS 600000 /* how long the planner leaves a moved slot alone */
 
 /* What this node has heard from a member, and what it has asked of it. */
 struct report_row {
     struct node_id node;
-    uint64_t incarnation; /* of the process that all else is about */
+    uint64_t incarnation; /* of the process that the other fields describe */
     struct member_state state;
-    time_ms state_ms; /* when that arrived; 0: nothing has */
+    time_ms state_ms; /* when `state` arrived; 0: none has */
     struct member_load load;
     uint64_t load_revision;
     time_ms load_ms;
     time_ms asked_ms;
-    /* It was given a step at this revision of its shard, and counts as busy meanwhile. */
+    /* The member was given a step at this revision of its shard, and counts as busy until
+     * `step_until_ms`. */
     uint64_t step_revision;
     time_ms step_until_ms, step_pause_ms;
-    uint64_t last_slot_revision; /* of its shard, when only one slot was left to move */
+    uint64_t last_slot_revision; /* the shard's revision when only one slot was left to move */
     time_ms last_slot_due_ms;
 };
 
@@ -46,13 +47,13 @@ struct planning {
     /* This node's own reports. */
     struct member_state told;
     struct node_id told_leader;
-    time_ms told_ms;                   /* 0: it has had nothing to say */
-    struct node_id askers[ASKERS_MAX]; /* who waits for its load */
+    time_ms told_ms;                   /* when the last report was sent; 0: nothing to report */
+    struct node_id askers[ASKERS_MAX]; /* the nodes that wait for this node's load */
     unsigned asker_count;
-    uint64_t measured_revision;        /* of its shard, when it began to measure */
-    uint64_t measured_maxmemory_bytes; /* when it last sent its load */
+    uint64_t measured_revision;        /* the shard's revision when measuring began */
+    uint64_t measured_maxmemory_bytes; /* maxmemory when the load was last sent */
 
-    /* The leader. */
+    /* The fields that only the leader uses. */
     time_ms planned_ms;
     bool is_due;
     unsigned rotation;
@@ -66,17 +67,17 @@ void member_reports_on_message(struct cluster *cluster, struct peer *sender,
 const struct member_state *member_reports_find_state(const struct cluster *cluster,
                                                      size_t member_index);
 struct report_row *member_reports_row(struct cluster *cluster, const struct node_id *node);
-/* Asks the members whose reports, or loads, are missing or older than `since_ms`. True: there is
- * one that should answer. */
+/* Asks the members whose reports, or loads, are missing or older than `since_ms`. Returns true if
+ * an answer is still awaited. */
 bool member_reports_ask(struct cluster *cluster, bool wants_loads, time_ms since_ms);
-/* The same for all whose state is older than `since_ms`, without loads. */
+/* Like member_reports_ask without loads, but also asks for states older than `since_ms`. */
 bool member_reports_ask_anew(struct cluster *cluster, time_ms since_ms);
 time_ms member_reports_load_period_ms(const struct cluster *cluster);
 bool member_reports_is_busy(const struct cluster *cluster);
 bool member_reports_is_synced(const struct cluster *cluster);
 uint32_t member_reports_pause_left_s(const struct cluster *cluster);
-/* The caller destroys it. To act on, a member that has not reported counts as busy; to show, as
- * idle. */
+/* Returns a plan, which the caller destroys. A member that has not reported counts as busy if
+ * `is_to_act`, and as idle in a plan that is only shown. */
 struct plan *member_reports_plan(const struct cluster *cluster, bool is_to_act);
 
 /* --- steps.c --- */

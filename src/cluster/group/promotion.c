@@ -73,7 +73,8 @@ static void review_replica(struct cluster *cluster, const struct metadata_shard 
     bool is_wanted =
         election->state == ELECTION_REQUESTING && node_id_is_none(&shard->successor.node);
     if (is_wanted && election->kind == ELECTION_PAUSED) is_wanted = has_all_writes(cluster, shard);
-    /* While this replica hung, the primary that had asked it may have given it up, and written. */
+    /* While this replica hung, the primary that had asked it to take over may have stopped waiting,
+     * and accepted writes. */
     if (election->reason == TAKEOVER_LOST_DATA)
         is_wanted &= shard->config_epoch <= election->lost_epoch;
     is_wanted |= group->recovery.is_wanted;
@@ -110,8 +111,9 @@ static void review_replica(struct cluster *cluster, const struct metadata_shard 
 
 /* --- a primary --- */
 
-/* Only a commit takes an offer back, so the primary makes one only just after it has seen a commit.
- * An empty request that is still open when the failover times out does no harm later. */
+/* Only a commit takes an offer back, so the primary offers a planned failover only just after it
+ * has seen a commit. An empty request that is still open when the failover times out does no harm
+ * later. */
 static void review_preparation(struct cluster *cluster, const struct metadata_shard *shard)
 {
     struct manual_failover *manual = &cluster->manual;
@@ -124,15 +126,15 @@ static void review_preparation(struct cluster *cluster, const struct metadata_sh
         manual_on_prepared(cluster);
 }
 
-/* From the moment that it has told a revision, a replica may be promoted without a fence. So the
- * primary writes nothing until that revision has changed, whatever becomes of the pause. */
+/* From the moment that the primary has told a revision, a replica may be promoted without a fence.
+ * So the primary writes nothing until that revision has changed, whatever becomes of the pause. */
 static void review_pause(struct cluster *cluster, const struct metadata_shard *shard)
 {
     struct group *group = cluster->group;
     if (cluster->manual.state == MANUAL_PAUSED && group_is_started(cluster)) {
         bool is_new = group->pause_revision != shard->revision;
         group->pause_revision = shard->revision;
-        cluster->lease.is_dirty |= is_new; /* it ends with the pause from now on */
+        cluster->lease.is_dirty |= is_new; /* the lease ends with the pause from now on */
         if (is_new || cluster->now_ms - group->pause_told_ms >= REPEAT_MS) {
             group->pause_told_ms = cluster->now_ms;
             group_send(cluster, peers_find(cluster, &cluster->manual.partner),
@@ -162,7 +164,8 @@ static void review_primary(struct cluster *cluster, const struct metadata_shard 
     if (peer_needs_in_sync(cluster->me)) is_wanted &= recovery->is_wanted;
     if (is_wanted)
         cluster->group->is_recovering = recovery->is_wanted && recovery->kind == PROMOTION_RECOVERY;
-    /* Without a majority it would get no lease, and only keep a replica from being promoted. */
+    /* Without a majority this primary would get no lease, and only keep a replica from being
+     * promoted. */
     if (is_wanted && group_hears_majority(cluster, group_config(cluster)))
         request_promotion(cluster, shard, recovery->is_wanted ? recovery->kind : PROMOTION_RESTART);
     else

@@ -2,18 +2,18 @@
  * promoted, and records what that has given up.
  *
  * A restarted primary decides for its shard, and asks a better replica to take over. The replicas
- * of an absent one each decide for themselves, and so do all nodes with an in-sync set. Two that
- * differ harm nothing, since the voters promote only one. */
+ * of an absent primary each decide for themselves, and so do all nodes with an in-sync set. Two
+ * nodes that decide differently do no harm, since the voters promote only one. */
 #include "cluster/group/recovery.h"
 
 #include "cluster/gossip/losses.h"
 #include "cluster/liveness/rules.h"
 
-/* So often the wait for a Valkey replica begins anew. That replica may never stand and keep
+/* How often the wait for a Valkey replica may begin anew. That replica may never stand and keep
  * crashing, and voters with a longer node timeout may seem to be away in each wait. */
 #define VALKEY_RENEWALS_MAX 2
 
-/* --- the case --- */
+/* --- the input of the recovery rules --- */
 
 static bool lacks_primary(const struct cluster *cluster)
 {
@@ -46,7 +46,7 @@ static bool is_voter_present(const struct cluster *cluster, const struct peer *v
     bool has_pinged = silent_ms < 2 * cluster->options.node_timeout_ms + RECOVERY_GRACE_MS;
     /* Without an asked replica the wait may not begin anew. */
     if (cluster->shown.is_mute) return has_pinged || node_id_is_none(&recovery->asked.node);
-    /* After the silence, a voter that is away is not suspected yet. */
+    /* After this primary's silence, a voter that is away is not suspected yet. */
     return peer_is_heard(voter) && (has_pinged || recovery->valkey_asked_count == 0);
 }
 
@@ -74,7 +74,7 @@ static bool has_lost_asked(const struct cluster *cluster)
 }
 
 /* A primary that is silent for a Valkey replica asks nobody, so it would never hear of the copy of
- * a replica that returns. It speaks again, once for each such process. */
+ * a replica that returns. So the primary ends its silence, once for each process that returns. */
 static bool wakes_for_replica(struct cluster *cluster)
 {
     struct process *woken_by = &cluster->group->recovery.woken_by;
@@ -94,7 +94,8 @@ static bool wakes_for_replica(struct cluster *cluster)
     return false;
 }
 
-/* It may be a voter that the quorum needs, and each of its restarts would begin the wait anew. */
+/* A node whose load keeps crashing may be a voter that the quorum needs, and each of its restarts
+ * would begin the wait anew. */
 static bool awaits_crashing_load(const struct recovery_case *shard)
 {
     for (size_t i = 0; i < shard->count; i++)
@@ -109,7 +110,8 @@ static time_ms absent_for_ms(const struct cluster *cluster, const struct peer *p
     return MAX(absent_ms, cluster->now_ms - peer->crashed_load_ms);
 }
 
-/* A bound runs only with a quorum, and not for the time that this process was paused. */
+/* Time counts towards the bound of a wait only with a quorum, and not while this process was
+ * paused. */
 static void keep_time(struct cluster *cluster, struct recovery_case *shard)
 {
     struct recovery *recovery = &cluster->group->recovery;
@@ -198,7 +200,7 @@ static void show_wait(struct cluster *cluster, const struct recovery_verdict *ve
                    (wait.until_ms == TIME_NEVER) == (old.until_ms == TIME_NEVER);
     if (!is_same || wait.until_ms != old.until_ms) cluster_changed(cluster);
     if (!is_same) recovery->log_ms = cluster->now_ms + RECOVERY_GRACE_MS;
-    /* Not for a node that merely connects a moment later. */
+    /* Log the wait after a grace period, so that a quick reconnect is silent. */
     bool is_due = wait.reason == RECOVERY_AWAITS_NODE && cluster->now_ms >= recovery->log_ms &&
                   verdict->left_ms > RECOVERY_GRACE_MS;
     if (!is_due && (is_same || wait.reason != RECOVERY_DATA_LOST)) return;
@@ -206,7 +208,7 @@ static void show_wait(struct cluster *cluster, const struct recovery_verdict *ve
     log_wait(cluster, &wait, verdict->left_ms);
 }
 
-/* What is at stake if `winner` serves. */
+/* Notes the nodes whose data would be given up if `winner` served. */
 static void note_stakes(struct recovery *recovery, const struct recovery_case *shard,
                         const struct copy *winner)
 {
@@ -218,7 +220,8 @@ static void note_stakes(struct recovery *recovery, const struct recovery_case *s
         recovery->lacks_report |= copy->presence == COPY_LOADING;
         if (!recovery_may_have_more(copy, winner)) continue;
         struct node_id id = copy->id;
-        /* Reports name the first node, and the last primary is likely to have most. */
+        /* The last primary goes first: reports name the first node, and the primary is likely to
+         * have the most data. */
         if (copy->is_primary && recovery->given_up_count > 0) {
             id = recovery->given_up[0];
             recovery->given_up[0] = copy->id;
@@ -238,7 +241,7 @@ static void record_loss(struct cluster *cluster, const struct node_id *winner)
 
 /* --- acting --- */
 
-/* One that has had the time of a forced election and has not won stands behind the others. */
+/* A replica that has had the time of a forced election, and has not won, is passed over. */
 static void ask_to_take_over(struct cluster *cluster, struct peer *replica)
 {
     struct recovery *recovery = &cluster->group->recovery;
@@ -258,7 +261,8 @@ static void ask_to_take_over(struct cluster *cluster, struct peer *replica)
     lineage_send_request(cluster, replica);
 }
 
-/* The primary's silence is the request. Only the wait for an asked replica begins anew. */
+/* A Valkey replica is asked to take over by the primary's silence. Only the wait for an asked
+ * replica begins anew. */
 static void note_valkey_asked(struct recovery *recovery, const struct peer *replica)
 {
     if (node_id_equal(&recovery->asked.node, &replica->id)) return;
@@ -290,8 +294,9 @@ static void act_as_primary(struct cluster *cluster, const struct recovery_case *
     struct peer *peer = verdict->node != NULL ? peers_find(cluster, &verdict->node->id) : NULL;
     bool is_valkey = peer != NULL && peer != cluster->me && !peer->is_eir && !peer_is_failed(peer);
     bool promotes = verdict->reason == RECOVERY_PROMOTES, was_mute = cluster->shown.is_mute;
-    /* A Valkey replica takes over only from a failed primary. It drops its links meanwhile. But no
-     * group promotes such a replica, and the voters may need this node to end theirs. */
+    /* A Valkey replica takes over only from a failed primary. The replica drops its links
+     * meanwhile. But no group promotes such a replica, and the voters may need this node to end
+     * their group. */
     bool is_in_group = group_is_active(cluster->group);
     COVERAGE_MARK("primary-of-group-awaits-valkey", is_valkey && promotes && is_in_group);
     cluster->shown.is_mute = is_valkey && (promotes || was_mute) && !is_in_group;
@@ -429,7 +434,8 @@ void recovery_review(struct cluster *cluster)
         group->files_noted_ms = cluster->now_ms;
         copies_note_files(cluster);
     }
-    /* Tools give their consent at every node. It does not cover what the first winner writes. */
+    /* Tools give their consent at every node. That consent does not cover what the first winner
+     * writes. */
     if (shard == NULL || shard->primary.version != group->consent_tenure)
         group->consent_until_ms = 0;
     if (!node_id_equal(&group->recovery.primary, &primary->id)) finish(cluster);

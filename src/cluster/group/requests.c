@@ -41,7 +41,7 @@ void request_drop_kept(struct cluster *cluster, size_t index)
             (--group->kept_count - index) * sizeof(*group->kept));
 }
 
-/* One of each type for each member, which bounds the list. */
+/* A voter keeps one request of each type for each member, which bounds the list. */
 static void keep(struct cluster *cluster, const struct metadata_request *request,
                  const struct node_id *origin, bool is_passed_on)
 {

@@ -22,7 +22,7 @@
  * also above what gone nodes have committed unheard. */
 #define BALLOT_STEP 1000000
 #define ASK_MS      200
-#define PATIENCE_MS 2000 /* with another candidate that has stopped asking */
+#define PATIENCE_MS 2000 /* how long to wait for another candidate that has stopped asking */
 
 static const struct consensus_store *own_store(const struct cluster *cluster)
 {
@@ -64,7 +64,7 @@ static void promise(struct cluster *cluster, uint64_t ballot, const struct peer 
 
 /* --- who must vote --- */
 
-/* The metadata of the accepted value; NULL: there is none. A closed node accepts no other. */
+/* The metadata of the accepted value; NULL: there is none. A closed node accepts no other value. */
 static const struct metadata *update_base(struct cluster *cluster)
 {
     struct rescue *rescue = &cluster->group->rescue;
@@ -76,7 +76,8 @@ static const struct metadata *update_base(struct cluster *cluster)
     return rescue->base.metadata;
 }
 
-/* The leader's last proposal may have admitted it. It has no value, so it has acted on none. */
+/* The leader's last proposal may have admitted a node that is still applying. That node has no
+ * value, so it has acted on no commit. */
 static bool is_still_applying(const struct cluster *cluster, const struct peer *peer)
 {
     return !group_peer_is_silent(cluster, peer) && peer->group.number != cluster->group->number &&
@@ -97,7 +98,8 @@ static bool is_needed(const struct cluster *cluster, const struct metadata_membe
            !group_peer_is_dead(cluster, peer, LOSS_PATIENCE_MS);
 }
 
-/* A vote closes a node until the rescue is complete, so none begins that would have to wait. */
+/* A vote closes a node until the rescue is complete, so no rescue begins that would have to
+ * wait. */
 static const struct metadata_member *find_unheard(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -125,7 +127,7 @@ static bool can_rescue(const struct cluster *cluster)
            metadata_find_member(base->metadata, &cluster->me->id) != NULL;
 }
 
-/* Every process of the shard remains, so none can have acted on a commit that is lost. */
+/* Whether every process of the shard remains, so none can have acted on a commit that is lost. */
 static bool is_shard_whole(const struct cluster *cluster, const struct metadata *metadata,
                            const struct metadata_shard *shard)
 {
@@ -242,7 +244,7 @@ static void on_vote(struct cluster *cluster, const struct peer *sender,
 
 /* --- a voter --- */
 
-/* Of two candidates with one value, that with the smaller id goes on. */
+/* Of two candidates with the same value, the candidate with the smaller id goes on. */
 static bool is_fit(const struct cluster *cluster, const struct peer *candidate, struct stamp stamp)
 {
     const struct group *group = cluster->group;
@@ -253,8 +255,9 @@ static bool is_fit(const struct cluster *cluster, const struct peer *candidate, 
     return !is_rival || node_id_compare(&candidate->id, &cluster->me->id) < 0;
 }
 
-/* An unfit candidate gets no vote. It hears of a better one, or the group is abandoned. It is told
- * of a commit that it lacks, since this node may have lost that too, and never stand. */
+/* An unfit candidate gets no vote. It hears of a better candidate, or the group is abandoned. It is
+ * told of a commit that it lacks, since this node may have lost that commit too, and never
+ * stand. */
 static void on_ask(struct cluster *cluster, struct peer *sender,
                    const struct group_message *message)
 {

@@ -1,7 +1,7 @@
 /* Operators' commands about the shape. Each is one request.
  *
- * It is made even if this node's metadata show its effect already: they may be a commit behind, and
- * the later of two commands must win. */
+ * The request is made even if this node's metadata show its effect already: they may be a commit
+ * behind, and the later of two commands must win. */
 #include "cluster/group/planning.h"
 
 bool shape_is_order(const struct cluster_order *order)
@@ -57,7 +57,8 @@ enum order_progress shape_order_step(struct cluster *cluster, struct group_order
     if (pending->has_acted && request_is_open(cluster, PURPOSE_ORDER)) return ORDER_WAITS;
     bool names_node = order->type == ORDER_DRAIN || order->type == ORDER_UNDRAIN;
     if (names_node && metadata_find_member(metadata, &order->id) == NULL) {
-        if (peers_find(cluster, &order->id) != NULL) return ORDER_WAITS; /* until it is admitted */
+        /* Until the node is admitted. */
+        if (peers_find(cluster, &order->id) != NULL) return ORDER_WAITS;
         return REFUSE(answer, "ERR Unknown node " ID_FORMAT, ID_TEXT(order->id));
     }
     struct metadata_request request = request_for(metadata, pending);

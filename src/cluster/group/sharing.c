@@ -3,7 +3,7 @@
 #include "cluster/consensus/shared_files.h"
 #include "cluster/group/planning.h"
 
-#define ASK_MS 5 /* the first question may overtake the commit */
+#define ASK_MS 5 /* the pause between status requests; the first may overtake the commit */
 
 /* A client that has its answer may go to any node next, and expects the new password there. */
 static bool do_members_know(struct cluster *cluster, struct group_order *pending)
@@ -35,8 +35,9 @@ static bool begins_copies(const struct metadata *metadata, struct bytes change)
     return has_copies && metadata_sync_copies(metadata) == 0;
 }
 
-/* Open slots are each primary's own matter, so all are asked. One that is missed here keeps its
- * shard without an in-sync set until it is closed. True: the change may be requested. */
+/* Only a primary knows its open slots, so all members are asked. An open slot that is missed here
+ * keeps its shard without an in-sync set until it is closed. Returns true if the change may be
+ * requested. */
 static bool are_slots_closed(struct cluster *cluster, const struct group_order *pending,
                              struct cluster_answer *answer)
 {

@@ -54,63 +54,63 @@ struct offer {
 };
 
 struct tenure_lease {
-    uint64_t token;           /* of this node's tenure under the committed voters; 0: it has none */
-    uint64_t version;         /* of that tenure */
-    uint64_t first_epoch;     /* the config epoch with which it started */
-    time_ms token_ms;         /* since when it has that token */
-    time_ms until_ms;         /* by the grants for this tenure so far; it never falls */
+    uint64_t token;           /* of this node's tenure under the committed voters; 0: no tenure */
+    uint64_t version;         /* of this node's tenure */
+    uint64_t first_epoch;     /* the config epoch with which the tenure started */
+    time_ms token_ms;         /* when `token` last changed */
+    time_ms until_ms;         /* the lease's end, by this tenure's grants so far; it never falls */
     time_ms floor_ms;         /* lease.floor_ms, when that was last looked at */
     time_ms ask_ms, pause_ms; /* of the next GROUP_LEASE_ASK; a pause of 0: at once */
 };
 
 enum slot_hold { HOLD_NONE, HOLD_OFFERS, HOLD_CHECKS, HOLD_RELEASES, HOLD_CLAIMS };
 
-/* Goes with cluster->transfer, which makes the node hold the slots. */
+/* The state of a slot move, beside cluster->transfer, which makes the node hold the slots. */
 struct slot_move_state {
     enum slot_hold hold;
     uint64_t revision;        /* of this shard, as last told or named; 0: none was */
     uint64_t offset;          /* CLAIMS: where the keys end in the stream */
-    time_ms told_ms;          /* OFFERS: when it was last told */
-    struct node_id asker;     /* CHECKS: who is told of keys */
-    struct offer offer;       /* from a source */
-    bool is_refused;          /* an order of this node has met keys */
-    struct slot_set disowned; /* of other shards, after DELSLOTS here */
-    struct slot_set stray;    /* their keys are deleted when this node starts as primary */
+    time_ms told_ms;          /* OFFERS: when the offer was last sent */
+    struct node_id asker;     /* CHECKS: the node to tell if the slots have keys */
+    struct offer offer;       /* the last offer from a source */
+    bool is_refused;          /* an order of this node failed because the slots have keys */
+    struct slot_set disowned; /* slots of other shards that DELSLOTS has named here */
+    struct slot_set stray;    /* slots whose keys are deleted when this node starts as primary */
 };
 
 struct rescue {
     uint64_t promised;        /* in nodes.conf: the highest ballot that this node has voted for */
-    struct node_id candidate; /* whose that is; none after a restart */
-    time_ms patient_until_ms; /* so long it leaves the rescue to that one */
+    struct node_id candidate; /* the owner of the promised ballot; none after a restart */
+    time_ms patient_until_ms; /* until when this node leaves the rescue to the candidate */
     struct known_value base;  /* the accepted value, while there is no quorum */
-    uint64_t ballot;          /* of this node; 0: it does not stand */
-    bool *votes;              /* owned; for that ballot, by member of `base` */
+    uint64_t ballot;          /* this node's own ballot; 0: it is no candidate */
+    bool *votes;              /* owned; the votes for `ballot`, by member of `base` */
     time_ms asked_ms;
     uint64_t needed_version; /* a member has acted on this commit, and lost it with its store */
     time_ms unfit_ms;        /* since when all are heard, and no candidate is fit; 0: not so */
-    struct node_id awaited;  /* as last logged */
-    bool is_impossible;      /* as last logged */
+    struct node_id awaited;  /* the awaited member that was last logged */
+    bool is_impossible;      /* the log has said that no rescue is possible */
 };
 
 /* See cluster/group/sync_settings.h. */
 struct sync_record {
-    uint64_t group_number; /* whose values these are */
+    uint64_t group_number; /* the group that the settings come from */
     unsigned copies;
     bool is_default;
 };
 
 struct in_sync_state {
-    struct processes committed; /* of this node's shard */
-    struct processes wanted;    /* in doubt, while the shard has this revision: */
+    struct processes committed; /* the in-sync set of this node's shard */
+    struct processes wanted;    /* the requested set; in doubt while at `wanted_revision` */
     uint64_t wanted_revision;
 };
 
-/* In nodes.conf: durability.c. */
+/* The record in nodes.conf by which a process vouches for its files (durability.c). */
 struct durable_record {
     uint64_t first, last; /* incarnations; 0: there is no record */
     struct shard_position floor;
     bool needs_aof;               /* the writer has not stopped cleanly */
-    struct shard_position synced; /* then: what its AOF held a moment ago */
+    struct shard_position synced; /* with `needs_aof`: what the AOF held a moment ago */
 };
 
 struct durability {
@@ -138,82 +138,82 @@ struct voter_answer {
     struct buffer body; /* owned */
 };
 
-/* tenure_watch.c; the rest is in each peer. */
+/* The state of tenure_watch.c that is not kept in each peer. */
 struct tenure_watch {
     uint64_t version;         /* of the metadata whose tenures all have a report */
-    uint64_t crashed_version; /* the same, of an earlier process that has crashed; 0: none has */
+    uint64_t crashed_version; /* the `version` of an earlier process that crashed; 0: none did */
     time_ms looked_ms;
 };
 
-enum load_mark { LOAD_MARK_NONE, LOAD_MARK_SET, LOAD_MARK_FOUND }; /* the last: at the start */
+enum load_mark { LOAD_MARK_NONE, LOAD_MARK_SET, LOAD_MARK_FOUND }; /* FOUND: at the start */
 
-/* All of it ends when the shard has a serving primary again. */
+/* The state of a shard's recovery. It is cleared when the shard has a serving primary again. */
 struct recovery {
-    struct node_id primary; /* whose process is lost */
+    struct node_id primary; /* the primary whose process is lost */
     struct recovery_wait wait;
     time_ms since_ms; /* 0: the shard has a primary */
     time_ms decided_ms, told_ms, log_ms;
     time_ms no_quorum_ms; /* when this node last lacked a quorum */
     time_ms waited_ms;
     unsigned heard_count_max;
-    time_ms heard_ms; /* when that last rose */
+    time_ms heard_ms; /* when `heard_count_max` last rose */
 
-    /* A restarted primary without an in-sync set. */
-    uint64_t needed_offset; /* makes a replica up to date, as the voters say; 0: none knows */
-    struct process asked;   /* to take over */
+    /* The fields of a restarted primary without an in-sync set. */
+    uint64_t needed_offset; /* at which the voters call a replica up to date; 0: unknown */
+    struct process asked;   /* the replica that was asked to take over */
     time_ms first_asked_ms, asked_ms;
     struct node_id passed_over;
     unsigned valkey_asked_count;
-    struct process woken_by; /* the last replica whose return has ended its silence on the bus */
+    struct process woken_by; /* the last replica whose return ended this node's bus silence */
     time_ms deferred_ms;     /* the part of `waited_ms` in which the best copy was to take over */
 
-    /* A replica without an in-sync set. */
+    /* The fields of a replica without an in-sync set. */
     struct voter_answer answers[VOTERS_MAX];
     time_ms voters_asked_ms;
 
-    /* With an in-sync set. */
+    /* The fields of a shard with an in-sync set. */
     struct copy_report *reports; /* owned */
     size_t report_count;
     bool is_behind;    /* another node has more of what is left */
-    bool lacks_report; /* of a running node, which may have more */
-    bool is_wanted;    /* this node is to request its promotion, of this kind: */
+    bool lacks_report; /* a running node, which may have more data, has not reported */
+    bool is_wanted;    /* this node is to request a promotion of `kind` */
     enum promotion_kind kind;
 
     /* What a promotion gives up. */
-    bool is_waiting;        /* for data, so an operator's promotion is a loss */
-    uint64_t orders_before; /* such promotions of this node so far */
+    bool is_waiting;        /* the shard waits for data, so an operator's promotion is a loss */
+    uint64_t orders_before; /* how often operators have promoted this node so far */
     bool is_loss;
-    struct node_id recorded_for; /* the winner with which it was recorded */
+    struct node_id recorded_for; /* the winner with which the loss was recorded */
     struct node_id given_up[16];
     size_t given_up_count;
 };
 
 struct group {
-    /* In nodes.conf. */
+    /* The fields that nodes.conf keeps. */
     enum group_standing standing;
     uint64_t number;
     uint64_t applied_version; /* the view is at least as new as this value */
     uint64_t store_id;
     uint64_t answered;
     bool is_self_formed;
-    bool is_store_saved; /* the store id is */
-    bool is_named;       /* the group is; while preparing, only behind the metadata file */
+    bool is_store_saved; /* nodes.conf has the store id */
+    bool is_named;       /* nodes.conf names the group; if preparing, after the metadata file */
     struct tenure_watch watch;
     enum load_mark load_mark;
     bool has_exited; /* this process ends in good order, which removes its marks */
 
     struct consensus *core;                 /* owned; NULL in classic mode */
-    struct known_value committed, accepted; /* the second only while it names this node as voter */
+    struct known_value committed, accepted; /* `accepted` only while it names this node as voter */
     struct consensus_value *last_value;     /* owned; of a group that has ended, or NULL */
     struct consensus_value *abandoned;      /* owned, or NULL; see declarations.c */
-    unsigned saves_running, saves_unwanted; /* the second: those that no core waits for */
+    unsigned saves_running, saves_unwanted; /* no core waits for the unwanted saves */
     bool is_loaded, is_stale, is_forked;
     enum err load_err;
-    time_ms began_ms;  /* of this store in this process */
-    time_ms config_ms; /* when it last accepted another configuration */
+    time_ms began_ms;  /* when this process began to use this store */
+    time_ms config_ms; /* when this node last accepted another configuration */
     struct stamp config_id;
     time_ms config_committed_ms;
-    time_ms fetched_ms; /* when it last asked for a newer value than this one */
+    time_ms fetched_ms; /* when a value newer than `fetched_version` was last asked for */
     uint64_t fetched_version;
     struct consensus_value *previous; /* owned; committed before `committed`, or NULL */
     struct voter_identity suspects[VOTERS_MAX];
@@ -226,14 +226,14 @@ struct group {
     unsigned set_aside_awaited; /* the count that the last CLUSTER_SET_ASIDE leads to; 0: none */
     bool is_name_refused;       /* another member has this node's name; that is logged */
 
-    uint32_t told_flags; /* of the status that all were last told */
+    uint32_t told_flags; /* the status flags that were last announced */
     bool is_applicant, knows_incapable;
-    bool has_said_yes; /* to the group that it is prepared for; that is final */
+    bool has_said_yes; /* this node has agreed to the prepared group, for good */
     uint64_t digest;
     time_ms digest_ms;
 
     struct tenure_lease lease;
-    time_ms confirmed_ms; /* when fences were last confirmed: so many, of this version */
+    time_ms confirmed_ms; /* when `confirmed_count` fences of `confirmed_version` were confirmed */
     unsigned confirmed_count;
     uint64_t confirmed_version;
     struct own_request own[PURPOSE_COUNT];
@@ -243,11 +243,11 @@ struct group {
     struct offer pause_offer; /* from this node's primary */
     uint64_t pause_revision;  /* told to a replica for a planned failover; 0: none is in doubt */
     time_ms pause_told_ms;
-    uint64_t promotion_revision; /* that this replica has last named in a promotion */
+    uint64_t promotion_revision; /* the revision in this replica's last promotion request */
     enum takeover_reason takeover;
     bool is_recovering;
-    time_ms consent_until_ms; /* an operator's, that this node takes over with what it has */
-    uint64_t consent_tenure;  /* the version of the tenure that it is to replace */
+    time_ms consent_until_ms; /* the end of an operator's consent to take over with the data here */
+    uint64_t consent_tenure; /* the version of the tenure that the consent lets this node replace */
     time_ms files_noted_ms;
     uint64_t recoveries;
     uint64_t paused_tenure; /* see group_view.h */
@@ -258,26 +258,26 @@ struct group {
     struct node_id place;        /* the primary that this node has asked to follow */
     enum event_kind place_cause; /* EVENT_FOLLOWS_* */
     time_ms place_until_ms;
-    time_ms resetting_until_ms; /* CLUSTER RESET waits no longer to give up the vote */
-    time_ms leaving_ms; /* since when only the vote keeps it from shutting down; 0: it does not */
+    time_ms resetting_until_ms; /* until when CLUSTER RESET waits to give up the vote */
+    time_ms leaving_ms; /* since when only its vote keeps this node from exiting; 0: not so */
     struct planning *planning; /* owned; planning.h */
 
-    /* The leader. */
+    /* The fields that only the leader uses. */
     struct fence_confirmation *confirmations; /* owned */
     size_t confirmation_count;
     time_ms surveyed_ms, stable_ms, handed_ms;
     uint64_t survey_digest;
     bool is_survey_due, is_kept_logged;
 
-    /* Switching on. */
+    /* The fields for switching consensus mode on. */
     time_ms awaited_until_ms; /* a new cluster serves nothing before this, unless consensus is on */
-    time_ms founding_ms;      /* not before this */
+    time_ms founding_ms;      /* the earliest time to found a group */
     time_ms agreed_ms;        /* since when all could prepare, with `agreed_digest`; 0: not now */
     uint64_t agreed_digest;
-    uint64_t announced_epoch; /* of this node, by its last broadcast for the switch */
+    uint64_t announced_epoch; /* this node's epoch in its last broadcast for the switch */
     unsigned cancellations;
     time_ms refusal_logged_ms;
-    const char *reason; /* for classic mode; static */
+    const char *reason; /* why the cluster is in classic mode; static */
 };
 
 #endif

@@ -1,15 +1,16 @@
 /* A node's status: its store id, its group, and the facts by which others decide to switch, admit
  * and choose voters.
  *
- * It follows each PING of a node that has something to say, so a node that is behind is found by
- * the next PING. A cluster that was built by hand and never asked for consensus sends none. */
+ * The status follows each PING of a node that has something to say, so a node that is behind is
+ * found by the next PING. A cluster that was built by hand and never asked for consensus sends
+ * none. */
 #include "cluster/group/recovery.h"
 
-/* A change of these is told to all at once. */
+/* A change of these flags is told to all nodes at once. */
 #define FLAGS_FOR_ALL                                                                              \
     (GROUP_SAYS_YES | GROUP_SAYS_NO | GROUP_IS_WITNESS | GROUP_IS_SELF_FORMED |                    \
      GROUP_IS_STOPPING | GROUP_IS_APPLICANT | GROUP_IS_FRESH | GROUP_HAS_CRASHED_LOAD)
-/* A change of these is told to the voters. */
+/* A change of these flags is told to the voters. */
 #define FLAGS_FOR_VOTERS                                                                           \
     (GROUP_IS_READY | GROUP_KNOWS_INCAPABLE | GROUP_IS_RESETTING | GROUP_IS_IN_MINORITY)
 
@@ -27,7 +28,7 @@ static uint64_t hash_id(const struct node_id *id)
     return hash_bytes(&(struct hash_key){ { 0 } }, bytes_of(id->hex, NODE_ID_SIZE));
 }
 
-/* A digest is the sum of these, so the order of the nodes does not matter. */
+/* A digest is the sum of these hashes, so the order of the nodes does not matter. */
 static uint64_t hash_role(const struct node_id *node, const struct node_id *primary, uint64_t epoch)
 {
     return hash_integer(hash_id(node) + 3 * hash_id(primary) + hash_integer(epoch));
@@ -79,7 +80,8 @@ uint64_t status_digest_of_metadata(const struct metadata *metadata)
     return digest | 1;
 }
 
-/* In a crowd it is asked for too often to be made anew each time. An old one only delays. */
+/* A large cluster asks for the digest too often to compute it each time. An old digest only delays
+ * the switch to consensus mode. */
 static uint64_t own_digest(struct cluster *cluster)
 {
     struct group *group = cluster->group;
@@ -93,7 +95,7 @@ static uint64_t own_digest(struct cluster *cluster)
 
 /* --- this node's status --- */
 
-/* Nothing runs that could change an owner the classic way. */
+/* Whether nothing runs that could change a slot's owner the classic way. */
 bool status_is_quiet(const struct cluster *cluster)
 {
     const struct cluster_facts *facts = &cluster->facts;
@@ -127,11 +129,11 @@ static bool has_leader(const struct cluster *cluster)
     const struct voter_identity *leader = consensus_view(group->core).leader;
     const struct peer *peer = leader != NULL ? group_find_voter(cluster, leader) : NULL;
     COVERAGE_MARK("leader-was-downgraded", peer != NULL && group_peer_is_incapable(cluster, peer));
-    /* The core remembers a leader until another is elected, also one that was downgraded. */
+    /* The core remembers a leader until another is elected, even if it was downgraded. */
     return peer != NULL && !group_peer_is_incapable(cluster, peer);
 }
 
-/* A node that was removed has set its data aside before it has accepted that (core.c). */
+/* A node that was removed has set its data aside before accepting its removal (core.c). */
 static bool is_fresh(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -240,7 +242,7 @@ void status_review(struct cluster *cluster)
     cluster->me->is_witness = cluster->options.is_witness;
     if (changed & FLAGS_FOR_ALL) group->is_survey_due = true;
     if (!has_spoken && !has_something_to_say(cluster)) return;
-    /* Only operators read this one, so a crowd learns it from PINGs. */
+    /* Only operators read GROUP_IS_UNSYNCED, so a large cluster learns it from PINGs. */
     unsigned for_all = FLAGS_FOR_ALL | (cluster->peer_count <= CROWD ? GROUP_IS_UNSYNCED : 0);
     if (changed & for_all) {
         PEERS_EACH(cluster, peer) status_send(cluster, peer);
@@ -252,7 +254,7 @@ void status_review(struct cluster *cluster)
 
 /* --- the status of others --- */
 
-/* Neither name can change while a process runs. */
+/* Neither the member name nor the cluster name can change while a process runs. */
 static void take_name(struct cluster *cluster, struct peer *sender,
                       const struct group_message *message)
 {
@@ -286,6 +288,6 @@ void status_take(struct cluster *cluster, struct peer *sender, const struct grou
     if (message->wants_reply) status_send(cluster, sender);
     if (!is_news) return;
     cluster->group->is_survey_due = true;
-    /* Reviews walk over all nodes, so in a crowd one of them serves for many statuses. */
+    /* Reviews walk over all nodes, so in a large cluster one review serves many statuses. */
     group_review_at(cluster, cluster->now_ms + (cluster->peer_count > CROWD ? REPEAT_MS : 0));
 }

@@ -25,7 +25,7 @@ static bool is_running(const struct cluster *cluster, const struct peer *peer)
 }
 
 /* Only a status from after the signal counts, so that two voters that stop together hear of each
- * other. They must also have the value that this node goes by. */
+ * other. The other voters must also have the value that this node goes by. */
 static bool others_are_majority(struct cluster *cluster, const struct voter_config *config,
                                 time_ms since_ms)
 {

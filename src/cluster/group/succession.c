@@ -7,11 +7,11 @@
 #include "cluster/gossip/rules.h"
 #include "cluster/group/internal.h"
 
-#define REFUSAL_MS 2000 /* a member that is gone is known to be so sooner */
+#define REFUSAL_MS 2000 /* the wait before a name is refused; a gone member shows sooner */
 
 /* --- successors --- */
 
-/* The node is told by a value in which another has its name (founding.c). */
+/* The refused node is sent a value in which another member has its name (founding.c). */
 static void refuse(struct cluster *cluster, struct peer *peer, const struct metadata_member *holder)
 {
     struct peer_name *name = peer->group.name;
@@ -74,7 +74,8 @@ static bool has_started_primary(const struct cluster *cluster, const struct meta
     return primary->incarnation == shard->primary.incarnation;
 }
 
-/* A primary that restarts asks its replicas for newer data, so it must not lose one before. */
+/* A primary that restarts asks its replicas for newer data, so no replica is removed before the
+ * primary has started. */
 static bool has_expired(const struct cluster *cluster, const struct metadata *metadata,
                         const struct metadata_member *member)
 {
@@ -96,8 +97,8 @@ static bool is_needed(const struct cluster *cluster, const struct metadata *meta
     return node_id_equal(&metadata->shards[member->shard].primary.node, &member->identity.node);
 }
 
-/* This member may have the only copy of its shard's data. If its successor was stopped to make way
- * for it, the two change places. Otherwise the promise of the name was broken. */
+/* A succeeded member that returns may have the only copy of its shard's data. If its successor was
+ * stopped to make way for it, the two change places. Otherwise two processes run with one name. */
 static void reinstate(struct cluster *cluster, struct draft *draft, const struct peer *peer)
 {
     struct metadata_member *member = metadata_find_member(draft_edit(draft), &peer->id);
@@ -124,7 +125,8 @@ static bool has_returned(const struct cluster *cluster, const struct peer *peer)
     return peer == cluster->me || peer->group.status_ms > cluster->now_ms - TICK_MS;
 }
 
-/* One at a time, and in a proposal of its own: each removal names the members' revision. */
+/* Members are removed one at a time, each in a proposal of its own: a removal names the members'
+ * revision. */
 void succession_survey(struct cluster *cluster, struct draft *draft)
 {
     const struct metadata *metadata = draft->base;
@@ -152,7 +154,7 @@ void succession_survey(struct cluster *cluster, struct draft *draft)
 
 /* --- every node --- */
 
-/* No failure makes a replica stand against a primary without slots. One that has synced goes
+/* No failure makes a replica stand against a primary without slots. A replica that has synced goes
  * first, because it may have keys of an import. */
 static void replace_empty_primary(struct cluster *cluster, const struct peer *primary)
 {

@@ -2,7 +2,8 @@
  * or ends. */
 #include "cluster/group/internal.h"
 
-#define PREPARING_MS 1000 /* doubles with each cancellation, in case a disk is that slow */
+/* The time for all nodes to prepare. It doubles with each cancellation, in case a disk is slow. */
+#define PREPARING_MS 1000
 
 static const struct metadata *draft_read(const struct draft *draft)
 {
@@ -18,7 +19,7 @@ static bool is_in_other_group(const struct cluster *cluster, const struct peer *
            peer->group.status_number != cluster->group->number;
 }
 
-/* A forgotten primary is still the last one of its vacant shard, and returns as that. */
+/* A forgotten primary is still the last primary of its vacant shard, and returns in that role. */
 static struct metadata_shard *find_shard_to_join(const struct metadata *metadata,
                                                  const struct peer *peer)
 {
@@ -71,8 +72,8 @@ static void admit(struct cluster *cluster, struct draft *draft, struct peer *pee
     cluster_emit(cluster, EVENT_MEMBER_ADMITTED, .node = event_peer(peer));
 }
 
-/* A member that has lost its store keeps its role, and is another voter from now on. One that was
- * reset and met again is a new node, unless its shard needs it as the last primary. */
+/* A member that has lost its store keeps its role, and is another voter from now on. A member that
+ * was reset and met again is a new node, unless its shard needs it as the last primary. */
 static void replace_store(struct cluster *cluster, struct draft *draft, const struct peer *peer)
 {
     struct metadata *metadata = draft_edit(draft);
@@ -84,7 +85,7 @@ static void replace_store(struct cluster *cluster, struct draft *draft, const st
     bool is_reset =
         (peer->group.status.flags & (GROUP_IS_APPLICANT | GROUP_IS_REPLICA)) == GROUP_IS_APPLICANT;
     if (!is_reset || shard == NULL || node_id_equal(&shard->primary.node, &peer->id)) return;
-    member->in_sync_incarnation = 0; /* the reset has discarded its data */
+    member->in_sync_incarnation = 0; /* the reset has discarded the member's data */
     struct metadata_request request = { .type = REQUEST_NEW_SHARD,
                                         .group_number = metadata->group.number,
                                         .shard = request_name(shard),
@@ -203,8 +204,8 @@ static void decide_end(struct cluster *cluster, struct draft *draft)
     struct metadata *metadata = draft_edit(draft);
     metadata->group.phase = GROUP_OFF;
     draft->has_changed = true;
-    /* A source resumes when the group ends. Its grant names its old epoch, so that the target
-     * cannot finish the move the classic way (election/transfer.c). */
+    /* The source of a slot move resumes when the group ends. Its grant names its old epoch, so that
+     * the target cannot finish the move the classic way (election/transfer.c). */
     for (size_t i = 0; i < metadata->shard_count; i++)
         if (metadata_shard_has_slots(metadata, &metadata->shards[i]))
             metadata_raise_epoch(metadata, &metadata->shards[i], &draft->context);
@@ -220,7 +221,8 @@ void survey_phase(struct cluster *cluster, struct draft *draft)
 
 #define STOPPING_TOGETHER_MS 100
 
-/* It keeps its vote while it holds data, since the cluster cannot do without it until then. */
+/* A draining member keeps its vote while it holds data, since the cluster cannot do without it
+ * until then. */
 static bool is_drained(const struct cluster *cluster, const struct node_id *node)
 {
     const struct metadata *metadata = group_metadata(cluster);
@@ -245,8 +247,8 @@ static bool is_being_removed(const struct cluster *cluster, const struct node_id
     return false;
 }
 
-/* Dropping a dead voter of three makes another indispensable, which pays only if that one can
- * serve alone, or if the operator wants the dead one gone. A draining replica that is dead cannot
+/* Dropping a dead voter of three makes another indispensable, which pays only if that voter can
+ * serve alone, or if the operator wants the dead voter gone. A draining replica that is dead cannot
  * leave its shard, so it never counts as drained. */
 static bool is_given_up(const struct cluster *cluster, const struct metadata_member *member,
                         const struct peer *peer)
@@ -262,7 +264,7 @@ static uint32_t hash_text(const char *text)
     return (uint32_t)hash_bytes(&(struct hash_key){ { 0 } }, bytes_text(text));
 }
 
-/* A voter keeps its vote through a restart. Another node must answer to get one. */
+/* A voter keeps its vote through a restart. Another node must answer to get a vote. */
 static struct voter_prospect prospect_of(const struct cluster *cluster,
                                          const struct metadata_member *member,
                                          const struct voter_config *config, bool is_urgent)
@@ -280,7 +282,8 @@ static struct voter_prospect prospect_of(const struct cluster *cluster,
     prospect.is_unsynced = group_peer_says(cluster, peer, GROUP_IS_UNSYNCED);
     bool is_voter = voter_config_find(config, &member->identity) >= 0;
     time_ms silent_ms = peer->group.silent_ms != 0 ? cluster->now_ms - peer->group.silent_ms : 0;
-    /* Another node at its address has most likely replaced it, as a pod without a disk does. */
+    /* Another node at a voter's address has most likely replaced it, as a pod without a disk
+     * does. */
     bool may_return = is_voter && !(peer->flags & NODE_NOADDR);
     bool is_excused = may_return && !is_urgent && silent_ms < (time_ms)config->silence_ms * 5 / 2;
     if (is_being_removed(cluster, &peer->id) ||
@@ -298,8 +301,8 @@ static bool is_leaving(const struct cluster *cluster, const struct peer *peer)
            is_being_removed(cluster, &peer->id);
 }
 
-/* A voter is about to leave, and the others would be no majority: silent ones must go while it can
- * still vote for that. */
+/* Whether a voter is about to leave, and the others would be no majority. Silent voters must then
+ * be removed while the leaving voter can still vote for that. */
 static bool is_change_urgent(const struct cluster *cluster, const struct voter_config *config)
 {
     unsigned staying = 0, leaving = 0;
@@ -325,7 +328,8 @@ static void find_spares(const struct metadata *metadata, struct voter_prospect *
     memory_free(has_slots);
 }
 
-/* The caller frees them. Notes when members, their health or their roles last changed. */
+/* Returns a prospect for each member, in an array that the caller frees. Notes when members, their
+ * health or their roles last changed. */
 static struct voter_prospect *list_prospects(struct cluster *cluster,
                                              const struct metadata *metadata,
                                              const struct voter_config *config)
@@ -380,7 +384,7 @@ static bool can_commit(struct cluster *cluster, const struct voter_config *old,
     return are_new_ones_there && heard >= voter_config_majority(next);
 }
 
-/* A shorter timeout bounds leases only after the longer ones have run out. */
+/* A shorter timeout bounds leases only after the longer leases have run out. */
 static struct voter_config adjust_timeouts(const struct cluster *cluster,
                                            struct voter_config config)
 {
@@ -395,7 +399,7 @@ static struct voter_config adjust_timeouts(const struct cluster *cluster,
     return config;
 }
 
-/* A signal to all nodes reaches them one by one. Removing the first ones from the voters would
+/* A signal to all nodes reaches them one by one. Removing the first nodes from the voters would
  * leave a cluster that only certain nodes can start again. */
 static bool are_more_about_to_stop(struct cluster *cluster, const struct voter_prospect *members,
                                    size_t count)
@@ -406,9 +410,10 @@ static bool are_more_about_to_stop(struct cluster *cluster, const struct voter_p
     return is_any_stopping && cluster->now_ms < due_ms;
 }
 
-/* A primary is suspected, not failed, and has a replica to replace it. It may serve with the grants
- * of voters that this leader does not hear, and only they know whether that replica is current.
- * Other voters might take its lease, and fail it on a suspicion that is long out of date. */
+/* Whether a primary is suspected, not failed, and has a replica to replace it. It may serve with
+ * the grants of voters that this leader does not hear, and only they know whether that replica is
+ * current. Other voters might take its lease, and fail it on a suspicion that is long out of
+ * date. */
 static bool is_any_primary_suspected(const struct cluster *cluster)
 {
     PEERS_EACH(cluster, replica)
@@ -422,7 +427,7 @@ static bool is_any_primary_suspected(const struct cluster *cluster)
     return false;
 }
 
-/* The voters that are silent here answer another one: they live, and only a link is cut. */
+/* Whether another voter hears the voters that are silent here, so that only a link is cut. */
 static bool is_only_cut_off(struct cluster *cluster, const struct voter_config *config)
 {
     if (group_hears_all(cluster)) return false;
@@ -430,14 +435,14 @@ static bool is_only_cut_off(struct cluster *cluster, const struct voter_config *
     for (unsigned i = 0; i < config->count; i++) {
         struct peer *peer = group_find_voter(cluster, &config->voters[i]);
         if (peer == cluster->me || group_peer_is_silent(cluster, peer)) continue;
-        /* Nobody tells this unasked. */
+        /* A voter does not announce a change of GROUP_HEARS_ALL, so the leader asks. */
         status_ask(cluster, peer, group_silence_ms(cluster) / 4);
         is_heard |= group_peer_says(cluster, peer, GROUP_HEARS_ALL);
     }
     return is_heard;
 }
 
-/* A voter that wants to leave cannot wait for a cut to end. */
+/* A voter that wants to leave cannot wait for a cut link to heal. */
 static bool must_keep_voters(struct cluster *cluster, const struct voter_config *config)
 {
     for (unsigned i = 0; i < config->count; i++) {
@@ -470,7 +475,7 @@ struct voter_step survey_voters(struct cluster *cluster, const struct metadata *
     return step;
 }
 
-/* The founder leads the first term, so it must be among them. */
+/* The founder leads the first term, so it must be among the first voters. */
 struct voter_config survey_first_voters(struct cluster *cluster, const struct metadata *metadata)
 {
     struct voter_config config = { .silence_ms = (uint32_t)group_silence_wanted_ms(cluster) };

@@ -3,7 +3,7 @@
 #include "cluster/group/recovery.h"
 #include "cluster/liveness/rules.h"
 
-/* Before the next attempt to found a group. It doubles with each one that was cancelled. */
+/* The pause before the next attempt to found a group. It doubles with each cancelled attempt. */
 #define FOUNDING_PAUSE_MIN_MS 50
 
 /* --- modes --- */
@@ -96,7 +96,8 @@ static void forget_group(struct cluster *cluster)
 }
 
 /* Leases of the group may still run at nodes that have not heard of its end. So this node casts no
- * classic vote for as long, unless the primary has crashed or paused, and its own runs out too. */
+ * classic vote for as long, unless the primary has crashed or paused, and its own lease runs out
+ * too. */
 static void carry_leases_over(struct cluster *cluster)
 {
     const struct voter_config *config = group_config(cluster);
@@ -107,8 +108,8 @@ static void carry_leases_over(struct cluster *cluster)
     cluster->lease.carried_until_ms = has_lease ? cluster->group->lease.until_ms : 0;
 }
 
-/* This node follows a successor that has never heard of its promotion, and that commit is lost with
- * the metadata file. In classic mode the shard would stay without a primary. */
+/* Whether this node follows a successor that has never heard of its promotion, and that commit is
+ * lost with the metadata file. In classic mode the shard would stay without a primary. */
 static bool is_promotion_lost(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -145,7 +146,7 @@ void switch_leave(struct cluster *cluster, enum group_standing standing, const c
         cluster_emit(cluster, EVENT_CONSENSUS_CANCELLED, .cause = cause);
     if (standing == STANDING_ABANDONED)
         cluster_emit(cluster, EVENT_CONSENSUS_ABANDONED, .cause = cause);
-    /* Its view may be old, and a successor may have served since. */
+    /* This node's view may be old, and a successor may have served since. */
     if (standing == STANDING_OFF && !has_last_word) lineage_check_again(cluster);
     COVERAGE_MARK("lost-promotion-taken-back", takes_slots);
     if (takes_slots) {
@@ -153,7 +154,7 @@ void switch_leave(struct cluster *cluster, enum group_standing standing, const c
                      "consensus mode ended during its promotion");
         lineage_on_slots_committed(cluster);
     }
-    /* Claims were ignored in the group, and count again now. */
+    /* Claims to slots were ignored in the group, and count again now. */
     cluster->pong_to_all = true;
     if (cluster->peer_count <= CROWD || standing == STANDING_ABANDONED)
         PEERS_EACH(cluster, peer) status_send(cluster, peer);
@@ -180,7 +181,7 @@ void group_reset(struct cluster *cluster)
     core_save_last(cluster, NULL);
     group->number = group->applied_version = 0;
     change_standing(cluster, STANDING_NONE);
-    cluster->incarnation += 2; /* its tenure, if it had one, is not this process's any more */
+    cluster->incarnation += 2; /* so that no earlier tenure belongs to this process any more */
 }
 
 /* --- new values --- */
@@ -208,7 +209,7 @@ static void send_commit(struct cluster *cluster, const struct metadata_member *m
     bool is_voter = voter_config_find(group_config(cluster), &member->identity) >= 0;
     if (peer == NULL || peer == cluster->me) return;
     bool is_in = peer->group.number == group->number && peer->group.version > 0;
-    if (is_voter && is_in) return; /* the core tells it */
+    if (is_voter && is_in) return; /* the consensus core tells the voters */
     if (is_in && delta.size > 0) {
         group_send(cluster, peer, &(struct group_message){ .type = GROUP_DELTA, .body = delta });
         return;

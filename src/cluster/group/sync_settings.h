@@ -13,16 +13,18 @@ struct sync_settings {
     bool is_default;
 };
 
-/* Those of the last group that this node was in. A later group replaces them only once it has as
- * much. Until then the node owes them: it must propose them. */
+/* Returns the sync settings of the last group that this node was in. A later group replaces them
+ * only once its own are at least as high. Until then the node owes them: it must propose them. */
 struct sync_settings cluster_sync_settings(const struct cluster *cluster);
 bool cluster_owes_sync_settings(const struct cluster *cluster);
-/* For a command to a node without metadata. True: nodes.conf must be saved. */
+/* Lowers the sync settings to `limit`, for a command to a node without metadata. True: nodes.conf
+ * must be saved. */
 bool cluster_limit_sync_settings(struct cluster *cluster, struct sync_settings limit);
 
 /* ---- for the core ---- */
 
-void sync_settings_follow(struct cluster *cluster); /* the metadata that are being applied */
+/* Records the sync settings of the metadata that are being applied. */
+void sync_settings_follow(struct cluster *cluster);
 void sync_settings_write(const struct cluster *cluster, struct buffer *into);
 NODISCARD bool sync_settings_read(struct cluster *cluster, struct bytes text);
 

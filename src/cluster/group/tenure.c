@@ -19,7 +19,7 @@ uint64_t tenure_config_token(const struct cluster *cluster, const struct voter_c
     return hash_integer(hash_integer(token + config->id.term) + config->id.version);
 }
 
-/* 0 if that value grants nothing to the shard's primary. */
+/* Returns the token of the shard's tenure, or 0 if `known` grants its primary nothing. */
 static uint64_t token_of(const struct cluster *cluster, const struct known_value *known,
                          const struct metadata_shard *shard)
 {
@@ -31,8 +31,8 @@ static uint64_t token_of(const struct cluster *cluster, const struct known_value
 
 /* --- the voter --- */
 
-/* The responder thread obeys this before the step ends (liveness/promise.c), and so before the
- * acceptance is even saved. */
+/* Sets the tenures to which this voter grants leases. The responder thread obeys that before the
+ * step ends (liveness/promise.c), and so before the acceptance is even saved. */
 void tenure_on_accepted(struct cluster *cluster)
 {
     const struct known_value *accepted = &cluster->group->accepted;
@@ -101,7 +101,7 @@ static void take_grant(struct cluster *cluster, struct peer *voter, time_ms aske
 
 void tenure_on_heartbeat(struct cluster *cluster, struct peer *peer, const struct heartbeat *answer)
 {
-    /* The answer does not repeat the token, so the question must be younger than it. */
+    /* The answer does not repeat the token, so the question must be younger than the token. */
     if (answer->is_for_tenure && answer->asked_ms > cluster->group->lease.token_ms)
         take_grant(cluster, peer, answer->asked_ms, answer->tenure_ms);
 }
@@ -169,7 +169,7 @@ void tenure_review(struct cluster *cluster)
     if (lease->token == 0 || !peer_is_owner(cluster->me)) return;
     time_ms until_ms = tenure_lease_until_ms(cluster);
     if (until_ms == TIME_NEVER) return;
-    /* Heartbeats keep more than half of the timeout ahead. */
+    /* Heartbeats that arrive keep the lease's end more than half of the timeout ahead. */
     time_ms late_ms = until_ms - group_silence_ms(cluster) * 4 / 10;
     if (cluster->now_ms < late_ms) {
         lease->pause_ms = 0;

@@ -1,12 +1,11 @@
-/* What a node remembers of each shard, for the day on which its primary is absent: whether that has
- * failed or was stopped, and how old the other copies are.
+/* What a node remembers of each shard, for the day on which its primary is absent: whether the
+ * primary has failed or was stopped, and how old the other copies are.
  *
  * A replica cannot tell either by itself. A clean exit closes the links as a crash does, and its
  * own clock also runs while the shard has no lease and nothing is written. Only voters are asked
  * (voter_answers.c), but every member watches the tenures, since it may be a voter by then.
  *
- *   eir-tenures  VERSION[,ID:TENURE:STATE:ASKED]...
- *   eir-ages     ID:MS[,ID:MS]...
+ * eir-tenures VERSION[,ID:TENURE:STATE:ASKED]... eir-ages ID:MS[,ID:MS]...
  *
  * VERSION is the mark of a running process, and 0 after a clean stop. It stands for all tenures up
  * to that version of the metadata which are not listed: they run. So the file of a healthy cluster
@@ -18,7 +17,7 @@
 #include "cluster/state/lease_grant.h"
 
 #define LOOK_MS 250
-/* A longer gap is a pause of this process, in which it granted nothing. */
+/* A longer gap between reviews is a pause of this process, in which it granted nothing. */
 #define LOOK_MAX_MS 1000
 
 /* --- tenures --- */
@@ -34,9 +33,9 @@ static enum tenure_state find_state(const struct cluster *cluster, const struct 
         return TENURE_STOPPED;
     if (primary->incarnation != tenure->incarnation)
         return state == TENURE_RUNS ? TENURE_FAILED : state;
-    /* An earlier release may exit without a word. */
+    /* An earlier release may exit without announcing its stop. */
     if (!has_spoken || !(primary->eir_capabilities & EIR_CAN_AGE)) return state;
-    /* FAIL alone may be an old word of others. */
+    /* The FAIL flag alone may come from outdated reports of other nodes. */
     bool is_silent = !peer_is_healthy(primary) && group_peer_is_silent(cluster, primary);
     return primary->evidence.has_crashed || is_silent ? TENURE_FAILED : TENURE_RUNS;
 }
@@ -69,7 +68,8 @@ static void watch_tenure(struct cluster *cluster, const struct metadata_shard *s
 
 void tenure_watch_on_status(struct cluster *cluster, const struct peer *sender)
 {
-    /* Not at the next look: a restart of the sender would erase its word before that. */
+    /* Record a stop at once: a restart of the sender could erase its status before the next
+     * review. */
     if (!group_peer_says(cluster, sender, GROUP_IS_STOPPING)) return;
     const struct metadata *metadata = group_metadata(cluster);
     if (cluster->group->standing != STANDING_IN || metadata == NULL) return;
@@ -94,7 +94,7 @@ static bool grants_lease(const struct cluster *cluster, const struct peer *prima
            !group_peer_is_silent(cluster, primary);
 }
 
-/* Only the passing of the limit is worth a save. Any other save takes the counts along. */
+/* Save only when an age crosses the limit. Every other save of nodes.conf includes the ages. */
 static void count_age(struct cluster *cluster, struct peer *peer, time_ms elapsed_ms)
 {
     uint32_t *age_ms = &peer->group.watch.age_ms;
@@ -107,7 +107,7 @@ static void count_age(struct cluster *cluster, struct peer *peer, time_ms elapse
     if (was_too_old != (*age_ms > limit_ms)) cluster_save_later(cluster);
 }
 
-/* --- both --- */
+/* --- tenures and ages --- */
 
 void tenure_watch_review(struct cluster *cluster)
 {
@@ -120,10 +120,10 @@ void tenure_watch_review(struct cluster *cluster)
     watch->looked_ms = cluster->now_ms;
     watch->version = group_version(cluster);
     for (size_t i = 0; i < metadata->shard_count; i++) watch_tenure(cluster, &metadata->shards[i]);
-    watch->crashed_version = 0; /* each tenure that it stood for has a report now */
+    watch->crashed_version = 0; /* each tenure that the mark stood for has a report now */
     PEERS_EACH(cluster, peer)
     {
-        /* A newcomer may be a member that was removed long ago, and its count with it. */
+        /* A newcomer may be a member that was removed long ago, and whose age was dropped then. */
         if (peer->created_ms >= known_ms) peer->group.watch.age_ms = UINT32_MAX;
         count_age(cluster, peer, elapsed_ms);
         if (peer_is_replica(peer)) peer->group.watch.tenure = 0;

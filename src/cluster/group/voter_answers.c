@@ -9,7 +9,7 @@
 #include "cluster/group/recovery.h"
 
 #define ASK_MS    250
-#define ANSWER_MS 1000 /* so long an answer counts: the voter may hear the primary again */
+#define ANSWER_MS 1000 /* how long an answer counts: the voter may hear the primary again */
 
 /* --- the voter --- */
 
@@ -64,7 +64,8 @@ static struct shard_revision name_tenure(const struct metadata_shard *shard)
     return (struct shard_revision){ shard->id, shard->primary.version };
 }
 
-/* Answers are kept by the voter's place in the configuration, which each one is checked against. */
+/* Answers are kept by the voter's place in the configuration, and are checked against the voter in
+ * that place when they are read. */
 static void keep_answer(struct cluster *cluster, const struct peer *voter,
                         const struct shard_revision *asked, struct bytes body)
 {
@@ -113,7 +114,7 @@ void voter_answers_ask(struct cluster *cluster)
     if (shard == NULL) return;
     struct recovery *recovery = &cluster->group->recovery;
     const struct voter_config *config = group_config(cluster);
-    /* An ordinary failover is over by then, and is spared these messages. */
+    /* The first question waits for ASK_MS, so that an ordinary failover is over without it. */
     if (cluster->now_ms - MAX(recovery->since_ms, recovery->voters_asked_ms) < ASK_MS) return;
     recovery->voters_asked_ms = cluster->now_ms;
     struct group_message question = { .type = GROUP_TENURE_ASK, .shard = name_tenure(shard) };
@@ -151,7 +152,7 @@ struct voter_answers voter_answers_about(const struct cluster *cluster, const st
         time_ms age_ms;
         bool is_valid = read_answer(buffer_bytes(&cluster->group->recovery.answers[i].body), node,
                                     &answers.reports[answers.count++], &age_ms);
-        ensure(is_valid); /* it was checked when it came */
+        ensure(is_valid); /* the answer was checked when it came */
         answers.age_ms = MAX(answers.age_ms, age_ms);
     }
     return answers.count >= answers.majority ? answers : (struct voter_answers){ 0 };
