@@ -21,9 +21,10 @@ const char *client_mode_check_replica(struct node *node, const struct follower *
 {
     struct follower_view view;
     follower_look(follower, node->clock.now_ms, &view);
-    if (node->cluster == NULL || view.node_id[0] == '\0') return NULL; /* no member */
+    /* The replica is no member. */
+    if (node->cluster == NULL || view.node_id[0] == '\0') return NULL;
     bool hides = view.standalone_databases > 0;
-    /* It could take over, and would then serve nothing. */
+    /* A replica in standalone client mode could take over, and would then serve nothing. */
     if (hides && is_one_of_several_shards(node))
         return "NOMASTERLINK Can't SYNC: cluster-client-mode standalone allows one shard, and this "
                "cluster has several";

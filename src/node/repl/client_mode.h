@@ -5,8 +5,8 @@
 struct follower;
 struct node;
 
-/* At PSYNC. Returns the whole error if the replica must not have this node's data, or else NULL
- * after logging what differs. */
+/* Checks a replica at PSYNC. Returns the whole error if the replica must not have this node's data,
+ * or else NULL after logging what differs. */
 const char *client_mode_check_replica(struct node *node, const struct follower *follower);
 
 #endif

@@ -30,10 +30,10 @@ struct cutover {
     struct source source;
     connection_number connection; /* 0: none */
     time_ms timeout_ms, until_ms;
-    unsigned ok_count; /* replies +OK that precede the one to INFO */
-    int64_t offset;    /* the source's, in this step */
+    unsigned ok_count; /* the +OK replies still expected before the reply to INFO */
+    int64_t offset;    /* the source's offset in this step */
     char id[REPL_ID_SIZE];
-    bool is_fenced; /* or may be */
+    bool is_fenced; /* the source is fenced, or may be */
     bool has_news;
     char failure[400];
 };
@@ -159,7 +159,7 @@ static void fence(struct node *node, struct cutover *cutover)
     ensure(link != NULL);
     node_emit(node, EVENT_CUTOVER_FENCED,
               .node = { .host = cutover->source.host, .port = cutover->source.port });
-    /* A lag of 0 would switch the check off. */
+    /* A min-replicas-max-lag of 0 would switch min-replicas-to-write off. */
     SAY(node, link, BYTES("CONFIG"), BYTES("SET"), BYTES("min-replicas-to-write"),
         BYTES(FENCE_REPLICAS), BYTES("min-replicas-max-lag"), BYTES("10"));
     SAY(node, link, BYTES("CLIENT"), BYTES("UNPAUSE"));
@@ -171,7 +171,7 @@ static void fence(struct node *node, struct cutover *cutover)
     cutover->until_ms = node->clock.now_ms + cutover->timeout_ms;
 }
 
-/* NULL if a failover could lose nothing of the source. */
+/* Returns why a failover could still lose writes of the source, or NULL. */
 static const char *find_missing(struct node *node, const struct cutover *cutover)
 {
     const struct lineage *lineage = backlog_lineage(node->backlog);
@@ -218,7 +218,7 @@ void cutover_start(struct node *node, time_ms timeout_ms)
     struct cutover *cutover = cutover_of(node);
     ensure(cutover->state == CUTOVER_IDLE && node->follow->is_from_source);
     struct link *link = node_link_find(node, cutover->connection);
-    if (link != NULL) node_link_close(node, link); /* of a source that never answered QUIT */
+    if (link != NULL) node_link_close(node, link); /* left by a source that never answered QUIT */
     link = node_link_create(node, CONNECTION_SOURCE);
     *cutover = (struct cutover){ .state = CUTOVER_PAUSING,
                                  .source = node->follow->source,

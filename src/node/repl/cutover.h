@@ -16,15 +16,15 @@ enum cutover_state {
     CUTOVER_FAILED,
 };
 
-/* Each of the two steps may take `timeout_ms`. The link to the source must be up. */
+/* Pausing and fencing may each take `timeout_ms`. The link to the source must be up. */
 void cutover_start(struct node *node, time_ms timeout_ms);
 enum cutover_state cutover_state(const struct node *node);
 const char *cutover_failure(const struct node *node); /* one line; borrowed */
-/* True once after it has become ready, or has failed. */
+/* Returns true once after the cut-over has become ready, or has failed. */
 bool cutover_take_news(struct node *node);
 /* Fails a cut-over that is under way or ready. */
 void cutover_cancel(struct node *node, const char *why);
-/* Its command has been answered. */
+/* Ends the cut-over, after its command has been answered. */
 void cutover_end(struct node *node);
 
 extern const struct service cutover_service;

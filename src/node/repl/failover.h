@@ -12,7 +12,7 @@ enum failover_state {
     FAILOVER_NONE,
     FAILOVER_BEGINNING, /* requested in this turn */
     FAILOVER_WAITING,   /* writes wait until a replica has everything */
-    FAILOVER_ASKING,    /* that replica was, or is about to be, asked to become primary */
+    FAILOVER_ASKING,    /* the chosen replica was, or is about to be, asked to become primary */
 };
 
 struct failover {
@@ -20,10 +20,10 @@ struct failover {
     bool is_forced;
     char host[256]; /* empty: any replica */
     uint16_t port;
-    int64_t offset; /* that the replica must have */
+    int64_t offset; /* the offset that the replica must reach */
     time_ms until_ms;
     char refusal[128]; /* ASKING: why the replica refused; empty: it has not */
-    /* Standalone client mode uses only this: the replica that the cluster is yet to ask. */
+    /* Standalone client mode uses only this field: the replica that the cluster is yet to ask. */
     struct node_id member;
 };
 

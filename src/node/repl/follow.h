@@ -18,35 +18,36 @@ struct follow {
     connection_number primary_link;
     struct node_id primary_id; /* in a cluster: the node that the link must reach */
     bool is_unchecked;         /* the link is up, and idle until the bus confirms that id */
-    struct login login;        /* for that link; is_unchecked lasts until it is prepared */
+    struct login login;        /* for the primary link; is_unchecked lasts until it is prepared */
     bool has_more_stream;      /* commands of the primary wait for the next turn */
     struct keyspace *incoming; /* owned: a full sync that is being loaded */
     struct snapshot_reader *incoming_reader; /* owned */
-    bool incoming_waits; /* it is complete, but a script or CLIENT PAUSE delays the swap */
+    bool incoming_waits; /* `incoming` is complete, but a script or CLIENT PAUSE delays the swap */
     bool incoming_failed;
     time_ms incoming_since_ms;
     time_ms last_sync_ms;  /* how long the last successful full sync took; 0: there was none */
     bool has_pending_aux;  /* a service has yet to act on the auxiliary fields of the full sync */
     bool has_been_primary; /* this process has accepted writes as a cluster primary */
     time_ms log_error_ms;  /* stream_errors.c: earliest time of the next log line */
-    time_ms log_skip_ms;   /* the same for skipped writes */
-    struct database_set disputed_by_shards; /* pinned.c */
-    time_ms log_misfit_ms;                  /* pinned.c: the same for refused replicas */
+    time_ms log_skip_ms;   /* earliest time of the next log line about skipped writes */
+    /* The databases that are pinned on one shard and ordinary on another (pinned.c). */
+    struct database_set disputed_by_shards;
+    time_ms log_misfit_ms; /* pinned.c: earliest time to log the next refused replica */
     bool has_panicked;
     bool syncs_always; /* commit_syncs_always, as of the last turn */
-    bool has_own_id; /* it forked its replication id at startup, and has not been a replica since */
+    bool has_own_id; /* this node forked its replication id at startup, and was no replica since */
 
     /* See json.c. */
     bool may_have_unfit_replica;
-    uint64_t documents_reviewed; /* of those that were created */
+    uint64_t documents_reviewed; /* the count of created documents at the last review */
     uint64_t unportable_writes_reviewed;
     time_ms log_json_ms; /* earliest time of the next log line */
 
     /* See source.h. */
-    struct source source;    /* the cluster's */
-    bool is_from_source;     /* this node is the primary, and replicates from that */
-    bool keeps_own_data;     /* ... or would, if it had no data from elsewhere */
-    uint64_t restart_ms_min; /* for the epoch of what it writes after it has left a source */
+    struct source source;    /* the cluster's source */
+    bool is_from_source;     /* this node is the primary, and replicates from the source */
+    bool keeps_own_data;     /* this node would replicate the source, but has data from elsewhere */
+    uint64_t restart_ms_min; /* for the epoch of this node's writes after it has left a source */
     void (*change_source)(struct call *call); /* REPLICAOF while is_from_source; node/share/ */
 };
 
@@ -56,11 +57,11 @@ void follow_take_lineage(struct node *node, const struct snapshot_lineage *linea
 /* The role that the files give a node which is still loading. */
 bool follow_starts_as_replica(const struct node *node);
 void follow_start(struct node *node, const char *host, uint16_t port);
-/* In a cluster, where the primary is identified by its node id as well as its address. */
+/* Follows a primary in a cluster, where it is identified by its node id as well as its address. */
 void follow_node(struct node *node, const struct node_id *id, const struct address *address);
 /* Whether the node has keys or function libraries. */
 bool follow_has_data(const struct node *node);
-/* Whether it has some that did not come from the cluster's source. */
+/* Whether the node has data that did not come from the cluster's source. */
 bool follow_has_own_data(const struct node *node);
 /* The connection that waits for the cluster core to confirm which node it reaches; 0: none. */
 uint64_t follow_unchecked_connection(const struct node *node);
@@ -74,8 +75,8 @@ bool follow_is_busy(const struct node *node);
 void follow_apply(struct node *node);
 /* Starts replicating from the primary in the `replicaof` option (without a cluster). */
 void follow_begin(struct node *node);
-/* An option has changed that may let it load the snapshot that it has refused: ends the back-off.
- */
+/* Ends the back-off, because a changed option may let this replica load the snapshot that it has
+ * refused. */
 void follow_retry_refused(struct node *node);
 /* The link to the primary if `repl_link` is the replica core's number for it, else NULL. */
 struct link *follow_link(const struct node *node, uint64_t repl_link);

@@ -47,7 +47,7 @@ static void syncs_init(struct node *node)
     list_init(&syncs->streams);
 }
 
-/* Job 0: all. */
+/* Destroys the syncs of this job, or all syncs if `job` is 0. */
 static void syncs_forget(struct syncs *syncs, uint64_t job)
 {
     struct list *lists[] = { &syncs->waiting, &syncs->saving, &syncs->sending };
@@ -95,7 +95,7 @@ static void file_saved(struct node *node, const char *name)
         list_append(&syncs_of(node)->sending, &sync->link);
         sync_step_primary(node, sized);
     }
-    /* The replicas read it through their open descriptors. */
+    /* The file may be removed now: the syncs read it through their open descriptors. */
     const struct config *config = node->config;
     bool is_wanted = !config->rdb_del_sync_files || config->save.count > 0 || config->appendonly;
     if (name == NULL || is_wanted) return;

@@ -8,7 +8,7 @@
 
 /* Each sync is owned by one of the first three lists, until a stream takes it over. */
 struct syncs {
-    struct list waiting; /* its snapshot has not started */
+    struct list waiting; /* syncs whose snapshot has not started */
     struct list saving;  /* the snapshot file is being saved */
     struct list sending; /* the file is being sent */
     struct list streams; /* borrowed; of sync_stream.c */

@@ -2,11 +2,11 @@
  * writes while their offset advances, so they would be elected like any good copy.
  *
  * Therefore documents and such a replica exclude each other, and whichever came first stays. A
- * primary takes no first document while its shard has such a node, even a disconnected one. And one
- * that comes later never syncs, so it has no position with which to be elected.
+ * primary takes no first document while its shard has such a node, even a disconnected one. And
+ * such a node that comes later never syncs, so it has no position with which to be elected.
  *
- * Valkey's handshake does not tell whether it has the module. Only the operator can. A replica
- * with the module must not get a write that is not portable, so it skips those by a full sync. */
+ * Valkey's handshake does not tell whether it has the module. Only the operator can. A replica with
+ * the module must not get a write that is not portable, so it skips those by a full sync. */
 #include "node/repl/json.h"
 
 #include "base/error_text.h"
@@ -59,7 +59,7 @@ bool json_has_unfit_replica(const struct node *node)
     return search.has_found;
 }
 
-/* What this node's own primary or AOF holds cannot be refused. A slot import can. */
+/* JSON writes from this node's own primary or AOF cannot be refused. Those of a slot import can. */
 bool json_is_refused(const struct call *call)
 {
     const struct node *node = node_of(call);

@@ -12,9 +12,11 @@ struct node;
 bool json_has_unfit_replica(const struct node *node);
 /* The engine's `refuses_json`. */
 bool json_is_refused(const struct call *call);
-/* At PSYNC. False: the replica cannot hold this node's documents, and the call is answered. */
+/* Checks a replica at PSYNC. False: the replica cannot hold this node's documents, and the call is
+ * answered. */
 bool json_admit_replica(struct call *call, struct follower *follower);
-/* Before the stream is sent: drops such replicas if documents have come all the same. */
+/* Drops the replicas that cannot hold JSON documents, if documents have come nevertheless. Call it
+ * before the stream is sent. */
 void json_review_replicas(struct node *node);
 
 #endif

@@ -8,7 +8,7 @@ struct node;
 
 struct replication_lag_view {
     time_ms age_ms; /* of the oldest byte that no replica has acknowledged; 0: none */
-    int64_t bytes;  /* that no replica has acknowledged */
+    int64_t bytes;  /* the bytes that no replica has acknowledged */
 };
 
 void replication_lag_look(struct node *node, struct replication_lag_view *view);

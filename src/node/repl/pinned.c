@@ -2,8 +2,9 @@
  * put its keys into other slots, or has no such database, so it must never get them.
  *
  * The option is changed by restarting one node after the other, so a dispute alone is no reason to
- * refuse a replica. It is served while the disputed databases are empty, and they take no writes
- * meanwhile. If one has keys, the replica is refused. See docs/internals/pinned-databases.md. */
+ * refuse a replica. The replica is served while the disputed databases are empty, and they take no
+ * writes meanwhile. If a disputed database has keys, the replica is refused. See
+ * docs/internals/pinned-databases.md. */
 #include "node/repl/pinned.h"
 
 #include "cluster/view.h"
@@ -24,7 +25,7 @@ static struct database_set find_disputed(const struct node *node, const struct f
     struct database_set disputed = { 0 };
     if (!keyspace_is_clustered(node->keyspace)) return disputed;
     if (!view->is_slotless) return database_set_differing(own, view->pinned);
-    if (view->standalone_databases == 0) return disputed; /* no member: it is never elected */
+    if (view->standalone_databases == 0) return disputed; /* a non-member is never elected */
     for (uint32_t db = view->standalone_databases; db < DATABASE_SET_LIMIT; db++)
         if (database_set_contains(own, db)) database_set_add(&disputed, db);
     return disputed;
@@ -59,7 +60,7 @@ bool pinned_admit_replica(struct call *call, struct follower *follower)
 
     int32_t db = keyspace_first_with_keys(node->keyspace, &disputed);
     if (db < 0) {
-        /* They are empty now, but the backlog can still have writes to them. */
+        /* The disputed databases are empty now, but the backlog can still have writes to them. */
         follower_deny_partial_sync(follower, "it differs in cluster-pinned-databases");
         database_set_add_all(&permit->closed_databases, &disputed);
         permit->has_closed_databases = true;
@@ -96,8 +97,9 @@ void pinned_review_replicas(struct node *node)
     if (!permit->has_closed_databases) engine_permit_changed(node->engine);
 }
 
-/* Such an owner would redirect a client by the hash of its key, and a node that pins the database
- * would send it back. The own primary is left out: it never redirects to its replica. */
+/* Returns the databases that are pinned here, but not at the owner of their slot. That owner would
+ * redirect a client by the hash of its key, and a node that pins the database would send the client
+ * back. This node's own primary is left out: it never redirects to its replica. */
 static struct database_set find_unpinned_at_owner(const struct node *node, ptrdiff_t own_primary)
 {
     const struct database_set *own = keyspace_pinned(node->keyspace);
@@ -113,8 +115,9 @@ static struct database_set find_unpinned_at_owner(const struct node *node, ptrdi
     return unpinned;
 }
 
-/* With keys of both kinds in one database, no value of the option would start all nodes. One that
- * exists only where it is pinned has no second kind. */
+/* Closes to writes each database that is pinned on one shard and ordinary on another: with keys of
+ * both kinds in it, no value of the option would start all nodes. A database that exists only where
+ * it is pinned stays open. */
 void pinned_review_shards(struct node *node)
 {
     if (!keyspace_is_clustered(node->keyspace)) return;
@@ -149,7 +152,8 @@ void pinned_describe(const struct node *node, struct replica_options *options)
     options->pinned = *keyspace_pinned(keyspace);
     for (uint32_t db = 0; db < database_set_end(&options->pinned); db++)
         if (!keyspace_has_database(keyspace, db)) database_set_add(&options->unused, db);
-    /* Every primary has a database 0, and one that knows no pinned databases hashes its keys. */
+    /* Every primary has a database 0, and a primary that knows no pinned databases hashes its
+     * keys. */
     bool conflicts = keyspace_is_pinned(keyspace, 0) ||
                      keyspace_first_with_keys(keyspace, &options->pinned) >= 0;
     options->caution = node->follow->is_from_source ? REPLICA_TRUSTS

@@ -9,12 +9,13 @@ struct follower;
 struct node;
 struct replica_options;
 
-/* At PSYNC. False: the replica cannot keep this node's keys, and the call is answered. */
+/* Checks a replica at PSYNC. False: the replica cannot keep this node's keys, and the call is
+ * answered. */
 bool pinned_admit_replica(struct call *call, struct follower *follower);
 /* Before the stream is sent: opens and closes databases, and drops replicas that no longer fit. */
 void pinned_review_replicas(struct node *node);
-/* After a change of the cluster: closes databases that have another kind in another shard, and
- * stops redirects that could go in a circle. */
+/* After a change of the cluster: closes databases that are pinned on one shard and ordinary on
+ * another, and stops redirects that could go in a circle. */
 void pinned_review_shards(struct node *node);
 /* Fills in what the replica core must know of this node's databases. */
 void pinned_describe(const struct node *node, struct replica_options *options);

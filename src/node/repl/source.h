@@ -12,8 +12,8 @@
 
 struct node;
 
-/* Begins or ends to follow the source. After each step of the cluster core, so that no write can
- * come between a promotion and this. */
+/* Starts or stops following the source. Call it after each step of the cluster core, so that no
+ * write can come between a promotion and this call. */
 void source_review(struct node *node);
 
 #endif

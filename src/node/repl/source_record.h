@@ -13,7 +13,7 @@ struct source {
 
 #define SOURCE_OWN_DATA "this node has data that did not come from the source"
 
-/* These return false, and leave no source, if the input is invalid or empty. */
+/* The parsers return false, and leave no source, if the input is invalid or empty. */
 bool source_parse_address(struct bytes host, struct bytes port, struct source *source);
 bool source_parse(struct bytes text, struct source *source);
 void source_print(const struct source *source, struct buffer *into);

@@ -5,7 +5,7 @@
 #include "base/bytes.h"
 
 enum source_reply_type {
-    SOURCE_REPLY_MORE, /* it is not complete */
+    SOURCE_REPLY_MORE, /* the reply is not complete */
     SOURCE_REPLY_OK,
     SOURCE_REPLY_ERROR,
     SOURCE_REPLY_INFO, /* of the section Replication */
@@ -14,7 +14,7 @@ enum source_reply_type {
 
 struct source_reply {
     enum source_reply_type type;
-    size_t size;       /* in the input; 0 for MORE and INVALID */
+    size_t size;       /* the reply's bytes in the input; 0 for MORE and INVALID */
     struct bytes text; /* borrowed from the input: the error, or the replication id in INFO */
     bool is_primary;   /* INFO */
     int64_t offset;    /* INFO */

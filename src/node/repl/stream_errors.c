@@ -21,7 +21,8 @@
 #define NAME_SHOWN_MAX     64
 #define TEXT_SHOWN_MAX     160
 
-/* Its clients or its evictions change keys, so a full sync would not make it equal for long. */
+/* Whether this replica's own clients or evictions change keys, so that a full sync would not keep
+ * it equal to its primary for long. */
 static bool changes_keys_itself(const struct config *config)
 {
     return !config->replica_read_only ||
@@ -34,7 +35,7 @@ static bool diverges(const struct config *config, const struct call *call, enum 
     return !changes_keys_itself(config) || call->command->group == GROUP_SCRIPTING;
 }
 
-/* The first words are those of Valkey's log. */
+/* The log line begins with the same words as Valkey's. */
 static void log_error(struct node *node, const struct call *call, struct bytes error,
                       bool is_of_primary)
 {
@@ -57,7 +58,7 @@ void stream_errors_note(const struct call *call, struct bytes error)
     bool is_in_script = call->session->kind == SESSION_SCRIPT;
     const struct call *record = is_in_script ? scripts_running_call(node->scripts) : call;
     bool is_of_primary = record->session == follow->stream_session;
-    /* A slot import has such a session too, but an error there fails the import job. */
+    /* A slot import applies a stream too, but an error there fails the import job. */
     if (!is_of_primary && record->session->kind != SESSION_LOADING) return;
     /* The error for an unknown command quotes arguments, which are users' data. */
     if (call->entry == NULL) error = BYTES("ERR unknown command or subcommand");

@@ -8,7 +8,8 @@ struct call;
 struct key;
 struct node;
 
-/* The engine's callback: such a call got this error, which no client will read. */
+/* The engine's callback: a call from the stream or the AOF got this error, which no client will
+ * read. */
 void stream_errors_note(const struct call *call, struct bytes error);
 /* Writes of the AOF were skipped, so a replica must not continue from the AOF's offset. */
 void stream_errors_note_incomplete_load(struct node *node);

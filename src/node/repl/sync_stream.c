@@ -27,7 +27,8 @@ struct receiver {
     bool has_next;
     uint64_t lag; /* bytes behind the spool's end after the last batch */
 
-    /* Set before a batch. During it the thread owns `at`, and `next` if is_asking. */
+    /* These fields are set before a batch. During the batch the worker thread owns `at`, and `next`
+     * if is_asking. */
     bool is_attached, is_asking;
     uint64_t at;
     struct buffer next;
@@ -115,8 +116,8 @@ static void stream_returned(struct node *node, struct snapshot_job *snapshot)
 /* ---- in any turn ---- */
 
 /* Writes accumulate until the sync ends, and if they exceed the replicas' output limit, the sync
- * fails. So it is urgent when the used share of that budget is larger than the finished share of
- * the keys. */
+ * fails. So the sync is urgent when the used share of that budget is larger than the finished share
+ * of the keys. */
 static bool stream_is_urgent(const struct node *node, const struct snapshot_job *snapshot)
 {
     const struct config_output_limit *limit =
