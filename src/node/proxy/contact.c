@@ -12,12 +12,13 @@
 #include "cluster/view.h"
 #include "node/bus/bus.h"
 
-/* A member without slots answers everything at once. One that stays silent was replaced because it
- * hangs, which the voters know long before it is marked as failed. */
+/* A member without slots answers everything at once. If it stays silent this long, it was replaced
+ * because it hangs, which the voters know long before it is marked as failed. */
 #define SILENCE_MS 2000
 /* A probe is not needed for a question that has only just left. */
 #define PROBE_AFTER_MS 100
-/* One that has not connected is replaced after so long, because TCP would wait ever longer. */
+/* A probe that has not connected is replaced after this long, because TCP would wait ever
+ * longer. */
 #define PROBE_PERIOD_MS 1000
 #define QUIET_MAX_MS    2500
 
@@ -121,7 +122,8 @@ static void follow_bus(struct node *node, struct proxy_peer *peer, size_t index,
     }
     peer->is_silent_on_bus = is_silent;
     if (is_silent && peer->heard_ms <= since_ms) proxy_peer_note_question(peer, since_ms);
-    /* Its hops have brought something since. If they still do, this ends at once. */
+    /* If the member's hops have brought something since the bus fell silent, the silence counts
+     * from now. The next byte on a hop ends it. */
     if (is_silent) proxy_peer_note_question(peer, node->clock.now_ms);
 }
 
@@ -147,11 +149,11 @@ static void drop_stale_hops(struct node *node, struct proxy_peer *peer)
     {
         time_ms since_ms = MAX(hop->active_ms, peer->emptied_ms);
         bool is_idle = list_is_empty(&hop->sent);
-        /* If the bus had not named the process yet, a quiet hop may lead to an earlier one. */
+        /* If the bus had not named the process yet, a quiet hop may lead to an earlier process. */
         bool is_doubted =
             hop->guards_cache && node_waited_ms(node, hop->active_ms) >= PROBE_AFTER_MS;
         if (hop->incarnation == 0 && !is_doubted) hop->incarnation = peer->incarnation;
-        /* A host that reboots quickly is never marked, and has closed nothing. */
+        /* A host that reboots quickly is never marked as failed, and has closed nothing. */
         if (hop->incarnation != peer->incarnation) {
             proxy_hop_drop(node, hop, "the primary has restarted");
         } else if (peer->slot_count == 0 && is_idle && hop->is_tracking) {
@@ -173,7 +175,7 @@ static void give_up(struct node *node, struct proxy_peer *peer)
     }
 }
 
-/* The others may still reach a primary that only this node suspects. */
+/* Other nodes may still reach a primary that only this node suspects. */
 static void note_suspicion(struct node *node, struct proxy_peer *peer, uint16_t flags)
 {
     bool is_suspected = flags & NODE_PFAIL;

@@ -10,9 +10,9 @@
 
 /* A client's writes in one shard. */
 struct written_shard {
-    struct shard_tenure tenure;    /* of the first; version 0: its loss has been reported */
-    int32_t first_slot, last_slot; /* all are between these */
-    bool is_judged;                /* a WAIT has been answered since that tenure ended */
+    struct shard_tenure tenure;    /* of the first write; version 0: its loss has been reported */
+    int32_t first_slot, last_slot; /* all written slots are in this range */
+    bool is_judged;                /* a WAIT has been answered since `tenure` ended */
 };
 
 static struct written_shard *written_of(const struct proxy_client *client, size_t *count)
@@ -64,7 +64,8 @@ void fanout_note_write(struct node *node, struct proxy_hop *hop, const struct pa
     hop->is_write_noted = true;
 }
 
-/* A primary knows only of the failover that has promoted it, and a rolling restart makes two. */
+/* A primary knows only of the failover that has promoted it, and a rolling restart makes two
+ * failovers. */
 void fanout_follow_failovers(struct node *node)
 {
     const struct proxy *proxy = node->proxy;
@@ -86,7 +87,8 @@ void fanout_follow_failovers(struct node *node)
     }
 }
 
-/* The reply is the count of replicas, or for WAITAOF an array of the local count and that. */
+/* The reply to WAIT is the count of replicas, or for WAITAOF an array of the local count and the
+ * count of replicas. */
 static bool reaches_goal(const struct proxy_client *client, struct bytes reply)
 {
     int64_t counts[2] = { 0, 0 };
@@ -164,7 +166,7 @@ static void ask_owners(struct proxy *proxy, int32_t first_slot, int32_t last_slo
 }
 
 /* After a slot move the writes are with the present owners of their slots. A shard that has given
- * all of those away is asked only if it may have lost them before. */
+ * all those slots away is asked only if it may have lost the writes before. */
 static void choose_written(struct node *node, const struct proxy_client *client)
 {
     struct proxy *proxy = node->proxy;
@@ -213,7 +215,8 @@ static void add_primaries(struct proxy *proxy, size_t size)
                                                                .slot = (int32_t)peer->first_slot,
                                                                .detail = peer->digest });
     }
-    /* Half an answer would pass for a whole one. This part waits until the slot has an owner. */
+    /* A partial answer would pass for a whole answer. So a slot without an owner gets a part too,
+     * which waits until the slot has an owner. */
     for (int32_t slot = 0; slot_count < SLOT_COUNT && slot < SLOT_COUNT; slot++) {
         if (proxy->owners[slot] >= 0) continue;
         draft_add_part(&proxy->draft, (struct draft_part){ .size = size, .slot = slot });

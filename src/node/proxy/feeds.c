@@ -1,9 +1,9 @@
 /* Feeds: keyspace notifications and shard channels of the whole cluster, for this node's clients.
  *
- * The bus carries PUBLISH to all nodes, but not these. So while a client subscribes to any, this
- * node keeps one connection to each member that can hold data, and repeats the subscriptions on it.
- * A member passes on only what arises there. Replicas and spares have a feed too, so that no event
- * is missed when they get slots. */
+ * The bus carries PUBLISH to all nodes, but not these messages. So while a client subscribes to
+ * any, this node keeps one connection to each member that can hold data, and repeats the
+ * subscriptions on it. A member passes on only what arises there. Replicas and spares have a feed
+ * too, so that no event is missed when they get slots. */
 #include "node/proxy/internal.h"
 
 #include "base/memory.h"
@@ -13,16 +13,17 @@
 
 #define RETRY_MS         100
 #define RETRY_REFUSED_MS 1000 /* an earlier release will refuse again */
-/* A name that no client has is kept for a client that still waits to get it. */
+/* How long a channel or pattern without subscribers is kept, for a client that still waits to
+ * subscribe. */
 #define KEPT_MS 1000
 
 struct fed_name {
     struct list_link link;
-    uint64_t number; /* a feed that is synced up to it has the name */
+    uint64_t number; /* a feed that is synced up to this number has the name */
     time_ms kept_until_ms;
     int32_t slot;           /* see gaps_slot_of_name */
-    uint64_t source;        /* the number of the member that has sent its last message */
-    uint64_t source_number; /* of the sync that was asked for when that changed */
+    uint64_t source;        /* the number of the member that has sent the name's last message */
+    uint64_t source_number; /* of the sync that was asked for when `source` changed */
     size_t key_size;
     char key[]; /* the enum pubsub_kind, then the name */
 };
@@ -63,7 +64,8 @@ static void tell_feeds(struct node *node, const struct hop_message *message)
     }
 }
 
-/* SPUBLISH answers with the number of subscribers. The name has a feed while it has any of them. */
+/* SPUBLISH answers with the number of subscribers, so the members are told each change. A shard
+ * channel is on the feeds while it has subscribers. */
 static void tell_count(void *host, const struct channel *channel)
 {
     struct node *node = host;
@@ -74,7 +76,7 @@ static void tell_count(void *host, const struct channel *channel)
                                             .number = channel->proxied_count });
 }
 
-/* NULL if it has no feed. The key stays in `feeds.key`. */
+/* Returns NULL if the feeds do not carry this name. The lookup key stays in `feeds.key`. */
 static struct fed_name *find_name(struct feeds *feeds, enum pubsub_kind kind, struct bytes text)
 {
     buffer_clear(&feeds->key);
@@ -147,9 +149,9 @@ static void feed_opened(struct node *node, struct proxy_hop *feed)
     send_sync(node, feed);
 }
 
-/* After a slot move, the messages of the new owner can overtake the last ones of the old, and this
- * node may not know of the move yet. So a change of the sender asks all members for a sync: what
- * one sends before its answer may be older. */
+/* After a slot move, the messages of the new owner can overtake the last messages of the old owner,
+ * and this node may not know of the move yet. So a change of the sender asks all members for a
+ * sync: what a member sends before its answer may be older. */
 static void take_message(struct node *node, struct proxy_peer *peer,
                          const struct fed_message *message)
 {
@@ -169,7 +171,7 @@ static void take_message(struct node *node, struct proxy_peer *peer,
 }
 
 /* Subscriptions were confirmed without this feed. The member may have had slots that this node has
- * yet to hear of, up to the version that it names. One of release 0.4 names none. */
+ * yet to hear of, up to the version that it names. A member of release 0.4 names no version. */
 static void note_first_sync(struct node *node, struct proxy_peer *peer, struct bytes version)
 {
     if (!number_parse_unsigned(version, &peer->feed_version)) peer->feed_version = 0;
@@ -202,7 +204,7 @@ static void feed_ended(struct node *node, struct proxy_hop *feed, enum hop_end e
 {
     struct proxy_peer *peer = feed->peer;
     bool was_open = feed->phase == HOP_OPEN;
-    /* It has stopped in order, and this node will soon hear of its successor. */
+    /* The member has stopped in order, and this node will soon hear of its successor. */
     bool has_stopped = end == HOP_NOT_RUN && was_open;
     if (has_stopped) peer->feed_stopped_ms = node->clock.now_ms;
     bool is_doubted = peer->doubt != NULL && !peer->doubt->is_only_losing;
@@ -257,8 +259,8 @@ static bool lacks_feed(const struct node *node, const struct proxy_peer *peer)
            !has_just_stopped(node, peer);
 }
 
-/* Any member may get the name's slot. One without a feed need not be waited for, since it will be
- * doubted then. */
+/* Any member may get the name's slot. A member without a feed need not be waited for, since it will
+ * be doubted then. */
 static const struct proxy_peer *find_lagging(const struct node *node, const struct fed_name *name)
 {
     const struct proxy *proxy = node->proxy;
@@ -322,7 +324,7 @@ static bool is_wanted(const struct node *node, const struct fed_name *name)
            (channel != NULL && channel->proxied_count > 0);
 }
 
-/* A tenth of the names each time, so all of them about once a second. */
+/* Checks a tenth of the names on each call, and so every name about once a second. */
 static void drop_unwanted(struct node *node)
 {
     struct feeds *feeds = &node->proxy->feeds;
@@ -345,8 +347,8 @@ static void drop_unwanted(struct node *node)
 
 /* ---- turns --------------------------------------------------------------------------------- */
 
-/* A feed that began before the change has brought all once it has answered a sync. A member without
- * one may only have been out of this node's reach. */
+/* A feed that began before slots changed hands has brought all their events once it has answered a
+ * sync. A member without a feed may have had events out of this node's reach. */
 static void follow_doubts(struct node *node)
 {
     for (size_t i = 0; i < node->proxy->peer_count; i++) {
@@ -383,7 +385,7 @@ void feeds_turn(struct node *node)
     }
 }
 
-/* A feed that hangs must not pass for one without events, nor hold up new subscriptions. */
+/* A feed that hangs must not pass for a feed without events, nor hold up new subscriptions. */
 static void review_feed(struct node *node, struct proxy_peer *peer)
 {
     time_ms quiet_ms = contact_quiet_ms(node);
@@ -401,7 +403,7 @@ static void review_feed(struct node *node, struct proxy_peer *peer)
 void feeds_cron(struct node *node)
 {
     struct feeds *feeds = &node->proxy->feeds;
-    feeds->has_news = true; /* those who wait renew their names, and see their timeout */
+    feeds->has_news = true; /* waiting clients renew their names, and see their timeout */
     if (feeds->count == 0) return;
     drop_unwanted(node);
     if (feeds->count == 0) {

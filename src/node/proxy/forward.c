@@ -12,13 +12,14 @@
 #include "node/core/effects.h"
 #include "script/scripts.h"
 
-/* When the node stops, a request that has no primary delays that for so long. */
+/* When the node stops, a request that has no primary delays the stop for this long. */
 #define LEAVING_WAIT_MS 500
-/* A read is sent again after so many lost hops. */
+/* A read is sent again until its client has lost this many hops. */
 #define LOSSES_MAX 3
-/* A blocked request whose hop had to make room leaves that room to others for about so long. */
+/* A blocked request whose hop had to make room leaves that room to others for about this long. */
 #define EVICTED_PAUSE_MS 500
-/* A hop that is ended sooner may not have begun to block, and would close without a frame. */
+/* A hop that is ended sooner than this may not have begun to block, and would close without a
+ * frame. */
 #define EVICTABLE_MS       100
 #define BROADCAST_RETRY_MS 1000
 
@@ -56,7 +57,8 @@ static void note_why(struct proxy_client *client, struct bytes why)
         if (*at < ' ' || *at > '~') *at = ' ';
 }
 
-/* Most such parts are sent again. A watched transaction is not, since its watches are gone. */
+/* Most parts that have not run are sent again. A watched transaction is not, since its watches are
+ * gone. */
 static void take_back(struct node *node, struct proxy_client *client, struct part *part)
 {
     const struct proxy_request *request = part->request;
@@ -100,7 +102,8 @@ static struct hop_state state_of(const struct node *node, const struct proxy_cli
     };
 }
 
-/* HOP_STATE also lets requests run again, so it may only go before the first outstanding one. */
+/* HOP_STATE also lets requests run again, so it may only go before the first outstanding
+ * request. */
 static void send_state(struct node *node, struct proxy_hop *hop, const struct part *part)
 {
     const struct proxy_request *request = part->request;
@@ -139,7 +142,7 @@ static void write_part(struct node *node, struct proxy_hop *hop, const struct pa
 }
 
 /* When hops are scarce, clients take turns, and each opens all that it needs. If they competed,
- * every one would get a few, and all would time out. */
+ * every client would get a few hops, and all would time out. */
 static bool takes_turn(struct node *node, struct proxy_client *client)
 {
     struct proxy *proxy = node->proxy;
@@ -261,8 +264,8 @@ static bool fail_part(struct node *node, struct proxy_client *client, struct par
     return false;
 }
 
-/* Only the parts concerned fail. One for a lost member is still tried once, unless that is silent.
- * Returns false if the round has to end before this part. */
+/* Sends a part, or fails that part alone. A part for a lost member is still tried once, unless the
+ * member is silent. Returns false if the round has to end before this part. */
 static bool send_part(struct node *node, struct proxy_client *client, struct part *part,
                       bool is_late)
 {
@@ -322,7 +325,8 @@ void forward_send_away(struct node *node, struct proxy_client *client)
     forward_make_due(node, client);
 }
 
-/* While a primary lacks one, its changes go unnoticed. One that has failed has none. */
+/* Gives a client that tracks in broadcast mode a hop to every primary. The changes of a primary
+ * without a hop go unnoticed, but a failed primary makes no changes. */
 static void cover_broadcast(struct node *node, struct proxy_client *client)
 {
     const struct proxy *proxy = node->proxy;
@@ -440,7 +444,7 @@ static bool take_frame(struct node *node, struct proxy_hop *hop, struct part *pa
     bool is_evicted = frame.type == FRAME_UNBLOCKED && bytes_equal(frame.text, FRAME_WHY_EVICTED);
     take_back(node, client, part);
     if (is_evicted) {
-        /* If all came back at once, they would take the last connections again. */
+        /* If all evicted requests came back at once, they would take the last connections again. */
         client->pipeline.resend_ms = node->clock.now_ms + EVICTED_PAUSE_MS / 2 +
                                      (time_ms)prng_below(&node->prng, EVICTED_PAUSE_MS);
         client->has_turn = false;
@@ -549,7 +553,8 @@ static void drop_overdue_hops(struct node *node, struct proxy_client *client)
     }
 }
 
-/* A closed connection would put those writes in doubt too, and ioredis would repeat them. */
+/* Answers the parts in doubt with errors if later writes have run. Closing the connection would put
+ * the later writes in doubt too, and ioredis would repeat them. */
 static void spare_later_writes(struct node *node, struct proxy_client *client)
 {
     struct pipeline *pipeline = &client->pipeline;
@@ -573,7 +578,7 @@ static bool end_blocking(struct node *node, struct proxy_client *client, time_ms
     return has_ended;
 }
 
-/* They take turns, so that every queue is served. */
+/* Blocked clients are evicted in turn, so that every queue is served. */
 void forward_evict_blocked(struct node *node, unsigned count)
 {
     struct list *clients = &node->proxy->clients;

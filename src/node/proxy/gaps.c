@@ -1,4 +1,4 @@
-/* Gaps in the messages of subscribers: whom they concern, and closing those.
+/* Gaps in the messages of subscribers: whom they concern, and closing those subscribers.
  *
  * A subscriber of a stand-alone server learns of a gap by losing its connection, and so it does
  * here. A gap is on a member's feed (feeds.c) or on the bus (node/bus/proxy_reports.h). */
@@ -61,7 +61,7 @@ static bool is_concerned(const struct node *node, struct gap gap, const struct c
            is_doubted(gap.peer, slot);
 }
 
-/* It gets no message from behind the gap, but the replies that are due. */
+/* The subscriber gets the replies that are due, but no message from after the gap. */
 static void close_subscriber(struct node *node, struct proxy_client *client, const char *why)
 {
     pubsub_drop_session(node->engine, client->session);

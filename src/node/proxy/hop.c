@@ -17,7 +17,7 @@
 #define WARN_PERIOD_MS 10000
 /* A parked hop serves an application that connects for each request. */
 #define PARKED_MS    1000
-#define PARKED_LOOKS 64 /* for one from the same host */
+#define PARKED_LOOKS 64 /* parked hops that are searched for a client's host */
 #define RESERVE_PART 10 /* of maxclients; less than proxy.c keeps free by closing idle hops */
 
 static const char why_no_key[] = "the nodes have not proved the same cluster-secret, requirepass "
@@ -64,7 +64,8 @@ static struct link *connect_to(struct node *node, const struct address *address,
     return link;
 }
 
-/* Those who have begun to open theirs need the last places, and a hop to this node takes two. */
+/* Clients that have begun to open their hops need the last free connections, and a hop to this node
+ * takes two. */
 bool proxy_hops_have_room(const struct node *node)
 {
     bool is_alone = list_is_empty(&node->proxy->opening);
@@ -246,7 +247,7 @@ static void parked_ended(struct node *node, struct proxy_hop *hop, enum hop_end 
 static const struct hop_user parked_hops = { parked_opened, parked_take, NULL, parked_ended };
 
 /* The next HOP_STATE replaces all that the member's session has of the client. An earlier release
- * would keep its port and its last write. */
+ * would keep the former client's port and last write. */
 void proxy_hop_park(struct node *node, struct proxy_hop *hop)
 {
     bool is_clean = hop->phase == HOP_OPEN && list_is_empty(&hop->sent) && !hop->is_watching &&
@@ -264,7 +265,7 @@ void proxy_hop_park(struct node *node, struct proxy_hop *hop)
     list_prepend(&hop->peer->parked, &hop->in_client);
 }
 
-/* The member has admitted the hop by these. */
+/* Compares the properties of a client's connection by which the member has admitted a hop. */
 static bool is_admitted_alike(const struct endpoint_names *a, const struct endpoint_names *b)
 {
     return strcmp(a->remote_ip, b->remote_ip) == 0 && strcmp(a->local_ip, b->local_ip) == 0 &&
@@ -319,7 +320,7 @@ void proxy_hop_tell(struct node *node, struct proxy_hop *hop, const struct hop_m
     buffer_fini(&bytes);
 }
 
-/* False: the hop is gone. */
+/* Returns false if the hop was destroyed. */
 static bool take_reply(struct node *node, struct proxy_hop *hop, struct bytes reply)
 {
     struct frame frame;

@@ -19,7 +19,7 @@
 #include "script/scripts.h"
 #include <stdio.h>
 
-#define ANY_SLOT (-2) /* chosen whenever the request is sent */
+#define ANY_SLOT (-2) /* the slot is chosen whenever the request is sent */
 
 struct intake {
     struct node *node;
@@ -55,7 +55,7 @@ static enum offer refuse_with(const struct intake *intake, const char *error, co
     else
         (void)snprintf(refusal->text, sizeof(refusal->text), "%.*s%s%s", (int)(gap - error), error,
                        word, gap + 2);
-    refusal->is_redirect = true; /* EXEC gets it as it is */
+    refusal->is_redirect = true; /* so that EXEC gets the error unchanged */
     return run_here(intake, OFFER_UNCHECKED);
 }
 
@@ -117,7 +117,8 @@ static void add_own(struct node *node, struct proxy_client *client, enum reach r
     forward_add(node, client, request);
 }
 
-/* The client's request is offered again with the reply, as `found`. */
+/* Sends the draft to several members as a lookup. The client's request is offered again with the
+ * reply, as `found`. */
 static enum offer look_up(const struct intake *intake, enum reach reach, uint32_t flags,
                           enum merge merge)
 {
@@ -125,7 +126,7 @@ static enum offer look_up(const struct intake *intake, enum reach reach, uint32_
     return run_here(intake, OFFER_WAITS);
 }
 
-/* False: that reply is an error. */
+/* Reads the text of a lookup's reply. Returns false if the reply is an error. */
 static bool read_found(const struct intake *intake, struct bytes *text)
 {
     struct bytes reply = buffer_bytes(&intake->client->found);
@@ -136,7 +137,7 @@ static bool read_found(const struct intake *intake, struct bytes *text)
     return true;
 }
 
-/* The text is in the draft. */
+/* Forwards the text in the draft as a request with one part. */
 static enum offer add_whole(const struct intake *intake, int32_t slot, uint32_t flags)
 {
     struct draft *draft = &intake->node->proxy->draft;
@@ -148,7 +149,7 @@ static enum offer add_whole(const struct intake *intake, int32_t slot, uint32_t 
 }
 
 /* Clients send a script once, and its digest from then on, whatever the key. So this node keeps the
- * source, for members that lack it. Returns false if it has none for a digest. */
+ * source, for members that lack it. Returns false if this node has no source for a digest. */
 static bool note_script(struct node *node, const struct command_entry *entry,
                         const struct bytes *argv)
 {
@@ -258,7 +259,7 @@ static enum offer watch(const struct intake *intake)
     return forward_call(intake, keys.slot, FORWARD_ALONE | FORWARD_WATCHES);
 }
 
-/* False: one of them may not stand in a transaction that is split. */
+/* Returns false if a queued command may not stand in a transaction that is split. */
 static bool collect_queued(const struct intake *intake, struct split_command *commands)
 {
     const struct session *session = intake->call->session;
@@ -297,7 +298,8 @@ static enum offer split_transaction(const struct intake *intake, uint32_t flags)
     return add(intake, proxy_request_create(draft), flags, MERGE_TRANSACTION);
 }
 
-/* For a primary that cannot ask: after WATCH nothing is sent again, nor after HOP_NO_SOURCE. */
+/* Sends a transaction's scripts ahead, for a primary that cannot ask for them: after WATCH nothing
+ * is sent again, nor after HOP_NO_SOURCE. */
 static void supply_scripts(const struct intake *intake)
 {
     struct node *node = intake->node;
@@ -356,12 +358,12 @@ static enum offer exec(const struct intake *intake)
 static enum offer scan(const struct intake *intake)
 {
     uint64_t cursor = 0;
-    (void)number_parse_loose(intake->call->argv[1], &cursor); /* the primary refuses any other */
+    (void)number_parse_loose(intake->call->argv[1], &cursor); /* the primary refuses a bad cursor */
     int32_t slot = (int32_t)(cursor % SLOT_COUNT);
     return forward_keyless(intake, is_pinned(intake) ? slot_for_keyless(intake) : slot);
 }
 
-/* The shards are flushed one by one. Only a cache can take that. */
+/* The shards are flushed one by one. Only a cache can tolerate a flush that is not atomic. */
 static enum offer flush(const struct intake *intake)
 {
     const struct node *node = intake->node;
@@ -382,7 +384,8 @@ static bool has_word(const struct call *call, const char *word)
     return false;
 }
 
-/* To this client the whole server is away, and its requests would get LOADING. */
+/* Whether the primary of the client's pinned database is lost. To this client the whole server is
+ * then away, and its requests would get LOADING. */
 static bool is_database_lost(const struct intake *intake)
 {
     const struct node *node = intake->node;
@@ -402,8 +405,8 @@ static enum offer run_info(const struct intake *intake, bool needs_all)
     return run_here(intake, OFFER_UNCHECKED);
 }
 
-/* This node answers, with the keys of all shards. Clients use INFO as a check of readiness, so it
- * leaves out a shard that does not answer, unless the request names the keyspace. */
+/* This node answers INFO, with the keys of all shards. Clients use INFO as a check of readiness, so
+ * it leaves out a shard that does not answer, unless the request names the keyspace. */
 static enum offer info(const struct intake *intake)
 {
     const struct call *call = intake->call;
@@ -417,7 +420,8 @@ static enum offer info(const struct intake *intake)
     return look_up(intake, needs_all ? REACH_PRIMARIES : REACH_OWNERS, 0, MERGE_KEYSPACE);
 }
 
-/* The bus needs nothing of this node's data, which another database's script may hold. */
+/* PUBLISH goes over the bus and needs nothing of this node's data, which another database's script
+ * may hold. */
 static enum offer publish(const struct intake *intake)
 {
     bool is_busy = coroutine_is_unfinished(engine_coroutine(intake->node->engine));
@@ -457,8 +461,8 @@ static enum offer subscribe(const struct intake *intake)
     return OFFER_TAKEN;
 }
 
-/* A change of this node alone would hold for some connections and not for others. A shared one only
- * asks the voters, so a replica can make it too. */
+/* A change of this node alone would hold for some connections and not for others. A change of a
+ * shared setting only asks the voters, so a replica can make it too. */
 static enum offer change_shared(const struct intake *intake, const char *setting)
 {
     struct node *node = intake->node;
@@ -539,8 +543,8 @@ bool intake_take_tracking(struct call *call, const struct tracking_mode *mode)
     return true;
 }
 
-/* The map of an announced proxy depends on no state, so a node that loads or runs a script gives it
- * too. A transaction would take it from a primary, which may lack the option. */
+/* The slot map of an announced proxy depends on no state, so a node that loads or runs a script
+ * gives it too. A transaction would take it from a primary, which may lack the option. */
 static enum offer ask_about_cluster(const struct intake *intake)
 {
     if (!call_sees_announced_proxy(intake->call))

@@ -37,7 +37,7 @@ static inline int32_t proxy_client_pinned_slot(const struct node *node,
     return keyspace_is_pinned(node->keyspace, db) ? (int32_t)pinned_slot(db) : PART_NO_SLOT;
 }
 
-/* The member owes an answer since then, unless it has owed one for longer. */
+/* Notes that the member has owed an answer since `since_ms`, unless it already owes one. */
 static inline void proxy_peer_note_question(struct proxy_peer *peer, time_ms since_ms)
 {
     if (peer->silent_ms != 0 || peer->is_myself) return;
@@ -48,55 +48,60 @@ static inline void proxy_peer_note_question(struct proxy_peer *peer, time_ms sin
 /* ---- hop.c ---- */
 
 bool proxy_hops_have_room(const struct node *node);
-/* NULL, with a reason in `why`, if no attempt can be made now. */
+/* Begins to open a hop. Returns NULL, with a reason in `why`, if no attempt can be made now. */
 struct proxy_hop *proxy_hop_create(struct node *node, struct proxy_peer *peer,
                                    struct proxy_client *client, const char **why);
-/* Keeps a hop whose client leaves for the next such client, or destroys it. */
+/* Keeps a hop whose client leaves for the next client from the same host, or destroys it. */
 void proxy_hop_park(struct node *node, struct proxy_hop *hop);
-/* A parked hop that is this client's now, or NULL. */
+/* Gives the client a parked hop to this member. Returns NULL if no parked hop fits. */
 struct proxy_hop *proxy_hop_take_over(struct proxy_peer *peer, struct proxy_client *client);
 void proxy_hops_close_parked(struct node *node, struct proxy_peer *peer);
-/* Without telling its user. */
+/* Destroys the hop without telling its hop_user. */
 void proxy_hop_destroy(struct node *node, struct proxy_hop *hop);
-/* Tells its user, and destroys it. */
+/* Tells the hop's hop_user that the hop has ended, and destroys the hop. */
 void proxy_hop_drop(struct node *node, struct proxy_hop *hop, const char *why);
 void proxy_hop_send(struct node *node, struct proxy_hop *hop, struct bytes bytes);
 void proxy_hop_tell(struct node *node, struct proxy_hop *hop, const struct hop_message *message);
 void proxy_hops_drop_overdue(struct node *node);
-/* Looks at so many open hops in turn, and closes one that has been idle for so long. */
+/* Looks at up to `look_count` open hops in turn, and closes the first that has been idle for
+ * `idle_ms`. Returns true if it closed a hop. */
 bool proxy_hops_close_idle(struct node *node, size_t look_count, time_ms idle_ms);
-/* True at most once in ten seconds: a failure repeats for each client. */
+/* Whether a warning may be logged. True at most once in ten seconds: a failure repeats for each
+ * client. */
 bool proxy_may_warn(struct node *node);
 
 /* ---- contact.c ---- */
 
-/* Renews the verdicts. It may drop hops. */
+/* Renews the verdict on each member, which may drop hops. */
 void contact_review(struct node *node);
 void contact_send_pings(struct node *node);
 void contact_drop_hops(struct node *node, struct proxy_peer *peer, const char *why);
-/* After so long without a byte, a member from which something is awaited is asked. */
+/* Returns how long a member from which something is awaited may be quiet before it is probed. */
 time_ms contact_quiet_ms(const struct node *node);
-/* A request for it has not run. In these two, NULL stands for the owner that a slot lacks. */
+/* Notes that a request for the member has not run. A NULL `peer` stands for a slot without an
+ * owner. */
 void contact_note_refusal(struct node *node, struct proxy_peer *peer);
-/* It has been silent or has refused for proxy-timeout, so no request waits for it any more. */
+/* Whether the member has been silent or has refused for proxy-timeout, so that no request waits for
+ * it any more. A NULL `peer` stands for a slot without an owner. */
 bool contact_is_lost(const struct node *node, const struct proxy_peer *peer);
-/* NULL if a client or a feed may try to open a hop to it. */
+/* Returns why no client or feed may try to open a hop to the member, or NULL. */
 const char *contact_why_no_hop(const struct proxy_peer *peer);
-/* This node reaches no majority of the voters, on any port. */
+/* Whether this node reaches no majority of the voters, on any port. */
 bool contact_is_cut_off(const struct proxy *proxy);
 
 /* ---- doubts.c ---- */
 
 uint64_t doubts_metadata_version(const struct node *node);
-/* Before `peers` and the cluster's slot map replace the proxy's. */
+/* Notes the slots that have changed hands. Call it before `peers` and the cluster's slot map
+ * replace the proxy's. */
 void doubts_note_changes(struct node *node, struct proxy_peer *const *peers, bool has_new_owners);
 
 /* ---- peers.c ---- */
 
-/* Follows the cluster view. It may drop hops. */
+/* Updates the members and the slot map from the cluster view, which may drop hops. */
 void proxy_peers_refresh(struct node *node);
 void proxy_peers_fini(struct proxy *proxy);
-/* With a slot of -1: whether it owns any. */
+/* Whether the member owns the slot, or any slot if `slot` is -1. */
 bool proxy_peer_owns(const struct proxy *proxy, const struct proxy_peer *peer, int32_t slot);
 /* The member that a part is for, or NULL. */
 struct proxy_peer *proxy_peer_of(const struct proxy *proxy, const struct part *part);
@@ -108,7 +113,7 @@ int32_t proxy_any_slot(const struct proxy *proxy);
 /* Makes a request of the text in the draft. */
 struct proxy_request *fanout_create(struct node *node, struct proxy_client *client,
                                     enum reach reach);
-/* The same request for the present slot map. */
+/* Creates a copy of `old` whose parts follow the present slot map. */
 struct proxy_request *fanout_repeat(struct node *node, struct proxy_client *client,
                                     const struct proxy_request *old);
 void fanout_note_write(struct node *node, struct proxy_hop *hop, const struct part *part);
@@ -119,23 +124,25 @@ void fanout_note_wait(const struct proxy *proxy, struct proxy_client *client,
 
 /* ---- replies.c ---- */
 
-/* A request enters the pipeline, and leaves it. The second destroys it. */
+/* replies_expect accounts for a request that enters the pipeline. replies_release accounts for a
+ * request that leaves it, and destroys the request. */
 void replies_expect(struct proxy_client *client, const struct proxy_request *request);
 void replies_release(struct node *node, struct proxy_client *client, struct proxy_request *request);
 void replies_count_kept(struct node *node, struct proxy_client *client, int64_t change);
-/* These three may destroy the part's request. An empty reply leaves the part's member out. */
+/* The next three functions answer a part, and may destroy the part's request. An empty reply leaves
+ * the part's member out. */
 void replies_answer(struct node *node, struct proxy_client *client, struct part *part,
                     struct bytes reply);
 void replies_fail(struct node *node, struct proxy_client *client, struct part *part);
 void replies_tell_doubt(struct node *node, struct proxy_client *client, struct part *part);
 /* Closes a client that has waited for a primary in vain, and whose library expects no error. */
 void replies_give_up(struct node *node, struct proxy_client *client);
-/* For FRAME_STALE and FRAME_ALL_STALE. */
+/* Passes a FRAME_STALE or FRAME_ALL_STALE on to the client, as an invalidation. */
 void replies_invalidate(struct node *node, struct proxy_client *client, const struct frame *frame);
 
 /* ---- tracking.c ---- */
 
-/* Before an open hop carries a request, if its client tracks. */
+/* Turns tracking on for an open hop, if its client tracks. Call it before sending a request. */
 void proxy_tracking_begin(struct node *node, struct proxy_hop *hop);
 void proxy_tracking_change(struct node *node, struct proxy_client *client,
                            const struct tracking_mode *mode);
@@ -148,27 +155,28 @@ void forward_add(struct node *node, struct proxy_client *client, struct proxy_re
 void forward_make_due(struct node *node, struct proxy_client *client);
 /* Sends what may be sent, passes on what is answered, and lets the session go on. */
 void forward_settle(struct node *node, struct proxy_client *client);
-/* The same for the first of the queue, which may now open hops. */
+/* Lets the first client of the queue open hops, and then runs forward_settle for it. */
 void forward_give_turn(struct node *node, struct proxy_client *client);
 /* The client is closed behind the replies that are due, and runs nothing more. */
 void forward_send_away(struct node *node, struct proxy_client *client);
 /* Gives each client that tracks in broadcast mode a hop to every primary. */
 void forward_cover_broadcasts(struct node *node);
-/* Ends so many hops whose requests block. Those are sent again after a pause. */
+/* Ends up to `count` hops whose requests block. The requests are sent again after a pause. */
 void forward_evict_blocked(struct node *node, unsigned count);
 void forward_unwatch(struct node *node, struct proxy_client *client);
 void forward_fini(struct node *node, struct proxy_client *client);
 
 /* ---- gaps.c ---- */
 
-/* Where messages may have been lost. With neither field, on any feed. */
+/* Where messages may have been lost. With neither field set, the gap may be on any feed. */
 struct gap {
     bool is_on_bus;
     const struct proxy_peer *peer;
 };
 
 bool gaps_needs_feeds(enum pubsub_kind kind, struct bytes name);
-/* The slot whose owner has all messages of such a name; -1: any primary may have some. */
+/* Returns the slot whose owner has all messages of this channel or pattern; -1: any primary may
+ * have some. */
 int32_t gaps_slot_of_name(const struct node *node, enum pubsub_kind kind, struct bytes name);
 void gaps_close_subscribers(struct node *node, struct gap gap, const char *why);
 
@@ -176,7 +184,7 @@ void gaps_close_subscribers(struct node *node, struct gap gap, const char *why);
 
 void feeds_init(struct node *node);
 void feeds_fini(struct feeds *feeds);
-/* For a call that subscribes. NULL if it may run; else why it has to wait. */
+/* Prepares the feeds for a call that subscribes. Returns why the call has to wait, or NULL. */
 const char *feeds_prepare(struct node *node, const struct call *call);
 void feeds_turn(struct node *node);
 void feeds_cron(struct node *node);
@@ -189,7 +197,8 @@ bool intake_take_tracking(struct call *call, const struct tracking_mode *mode);
 /* ---- served.c ---- */
 
 void served_adopt(struct node *node, struct session *session, enum hop_trust trust);
-/* Looks at so many hops in turn, and sends one away that is idle, or else blocked. */
+/* Looks at up to `look_count` served hops in turn, and closes the first that is idle, or blocked if
+ * `may_be_blocked`. Returns true if it closed a hop. */
 bool served_close_unneeded(struct node *node, size_t look_count, bool may_be_blocked);
 void served_close_all(struct node *node);
 void served_on_role_changed(struct node *node);

@@ -35,7 +35,7 @@ static bool take_value(struct bytes *rest, struct bytes *value)
     return true;
 }
 
-/* An integer, or the header of an array. */
+/* Reads an integer, or the header of an array. */
 static bool take_number(struct bytes *rest, enum resp_type type, int64_t *number)
 {
     struct resp_head head;
@@ -47,7 +47,8 @@ static bool take_number(struct bytes *rest, enum resp_type type, int64_t *number
 
 /* ---- numbers ------------------------------------------------------------------------------- */
 
-/* Takes the next value of each reply. Of what is no integer, the first one is written. */
+/* Takes the next value of each reply, and writes their sum or minimum. If the values are not
+ * integers, writes the first value. */
 static bool fold_next(struct replies replies, enum merge merge, bool is_void,
                       struct resp_writer *writer)
 {
@@ -157,8 +158,8 @@ static struct bytes choose_key(struct replies replies, uint64_t random)
 /* The reply of one part, while the commands of a plan are merged one after the other. */
 struct reader {
     struct bytes rest;
-    struct bytes piece;    /* its reply to the command at hand */
-    const uint32_t *taken; /* the command of which that is */
+    struct bytes piece;    /* the part's reply to the command at hand */
+    const uint32_t *taken; /* the command that `piece` answers */
 };
 
 static bool write_by_key(const uint32_t *command, struct reader *readers, struct output *output)
@@ -274,7 +275,7 @@ void merge_replies(const struct proxy_request *request, struct resp_writer *writ
             failed = part;
     }
     ensure(failed != NULL || replies.count > 0);
-    /* A member that is busy or loading is as one that does not answer. */
+    /* A member that is busy or loading is treated as if it did not answer. */
     bool is_tolerated = request->reach >= REACH_MEMBERS && request->merge != MERGE_NONE;
     if (failed != NULL && !(is_tolerated && replies.count > 0)) {
         write_error(request, failed, writer->output);

@@ -6,7 +6,7 @@
 #include "resp/reply.h"
 
 /* Each part's reply is one whole RESP value or empty, and at least one is not empty. Exactly one
- * value is written, whatever they hold. `random` chooses for MERGE_RANDOM. */
+ * value is written, whatever the replies hold. `random` chooses for MERGE_RANDOM. */
 void merge_replies(const struct proxy_request *request, struct resp_writer *writer,
                    uint64_t random);
 

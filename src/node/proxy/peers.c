@@ -142,7 +142,7 @@ bool proxy_peer_owns(const struct proxy *proxy, const struct proxy_peer *peer, i
     return proxy->owners[slot] >= 0 && proxy->peers[proxy->owners[slot]] == peer;
 }
 
-/* The primary that has refused a request least recently, so that a retry tries another. */
+/* Chooses the primary that has refused a request least recently, so that a retry tries another. */
 int32_t proxy_any_slot(const struct proxy *proxy)
 {
     const struct proxy_peer *best = NULL;

@@ -3,7 +3,8 @@
 
 #include "base/ensure.h"
 
-/* The pauses are 0, 1, 2, 4 ... 64 ms. The new owner of a slot is usually known within a few. */
+/* The pauses between retries are 0, 1, 2, 4 ... 64 ms. The new owner of a slot is usually known
+ * within a few milliseconds. */
 #define PAUSE_DOUBLINGS 7
 
 void pipeline_init(struct pipeline *pipeline)
@@ -89,7 +90,7 @@ bool pipeline_may_send(struct pipeline *pipeline, uint64_t generation, time_ms n
     bool has_new_map = generation != pipeline->generation;
     if (pipeline_is_broken(pipeline)) return false;
     if (!has_new_map && !pipeline->must_resend) return true;
-    if (pipeline->sent_count > 0) return false; /* rules 2 and 3 */
+    if (pipeline->sent_count > 0) return false; /* rules 2 and 3 of pipeline.h */
     if (!has_new_map && now_ms < pipeline->resend_ms) return false;
     if (pipeline->must_resend) collect_unsent(pipeline);
     pipeline->must_resend = false;
@@ -97,7 +98,8 @@ bool pipeline_may_send(struct pipeline *pipeline, uint64_t generation, time_ms n
     return true;
 }
 
-/* Without the wait, `SET data; DEL lock` could release the lock first. */
+/* A part waits for the replies of other members. Otherwise `SET data; DEL lock` could release the
+ * lock first. */
 bool pipeline_allows(const struct pipeline *pipeline, const struct part *part, const void *member)
 {
     if (part->request->flags & FORWARD_PARALLEL) return true;

@@ -13,7 +13,7 @@
 
 #include "node/proxy/request.h"
 
-/* One request may exceed them, if it is the last that is taken. */
+/* The limits of a pipeline. The last request that is taken may exceed them. */
 #define PIPELINE_PARTS_MAX 1024
 #define PIPELINE_SIZE_MAX  MIB
 
@@ -25,7 +25,7 @@ struct pipeline {
     uint32_t sent_count; /* of outstanding parts */
     size_t size;         /* of the requests */
     uint64_t generation; /* of the slot map that the outstanding parts were sent by */
-    const void *member;  /* that has all of them; NULL: several have */
+    const void *member;  /* the member with all outstanding parts; NULL: several have some */
     bool must_resend;
     unsigned attempts; /* since a request was last answered */
     time_ms resend_ms;
@@ -33,7 +33,7 @@ struct pipeline {
 };
 
 void pipeline_init(struct pipeline *pipeline);
-/* No part may be in another list any more. */
+/* Destroys the requests. No part may be in another list any more. */
 void pipeline_fini(struct pipeline *pipeline);
 
 static inline struct proxy_request *pipeline_first(const struct pipeline *pipeline)
@@ -49,7 +49,8 @@ static inline bool pipeline_is_broken(const struct pipeline *pipeline)
 /* Whether a request with these flags may be added now. */
 bool pipeline_has_room(const struct pipeline *pipeline, uint32_t flags);
 void pipeline_add(struct pipeline *pipeline, struct proxy_request *request);
-/* Puts a request in the place of the only one, of which no part is outstanding. Returns that. */
+/* Replaces the pipeline's only request, which must have no outstanding part. Returns the old
+ * request. */
 struct proxy_request *pipeline_replace(struct pipeline *pipeline, struct proxy_request *request);
 /* The oldest request, if all its parts are answered; else NULL. */
 struct proxy_request *pipeline_take_answered(struct pipeline *pipeline);
@@ -64,17 +65,18 @@ static inline struct part *pipeline_next(const struct pipeline *pipeline)
 }
 bool pipeline_allows(const struct pipeline *pipeline, const struct part *part, const void *member);
 
-/* The part is in no list afterwards, unless it is in doubt. */
+/* The pipeline_on_* functions record what became of a part. The part is in no list afterwards,
+ * unless it is in doubt. */
 void pipeline_on_sent(struct pipeline *pipeline, struct part *part, const void *member);
-/* It has not run: no member could be found for it, or it has come back. */
+/* The part has not run: no member could be found for it, or it has come back. */
 void pipeline_on_not_run(struct pipeline *pipeline, struct part *part, time_ms now_ms);
 void pipeline_on_answer(struct pipeline *pipeline, struct part *part);
-/* It may have run, and there will be no answer. */
+/* The part may have run, and there will be no answer. */
 void pipeline_on_doubt(struct pipeline *pipeline, struct part *part);
 
 /* A part waits for a hop to open, or for a member that need not answer. */
 void pipeline_note_stall(struct pipeline *pipeline, time_ms now_ms);
-/* What has come back had reached its primary, or lacked only a script: waiting begins anew. */
+/* Restarts the wait for a member, as when a request comes back after blocking at its primary. */
 void pipeline_note_progress(struct pipeline *pipeline);
 /* True if the oldest request will never be answered. */
 bool pipeline_is_stuck(const struct pipeline *pipeline);

@@ -38,7 +38,7 @@ enum {
 static const struct {
     const char *name;
     uint32_t number_count;
-    uint32_t optional_count; /* of those, at the end */
+    uint32_t optional_count; /* how many of the last numbers may be missing */
 } messages[HOP_MESSAGE_TYPE_COUNT] = {
     [HOP_STATE] = { "state", STATE_NUMBER_COUNT, 1 },
     [HOP_MULTI] = { "multi", 0 },

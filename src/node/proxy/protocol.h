@@ -17,14 +17,15 @@ enum hop_message_type {
     HOP_UNWATCH,
     HOP_SCRIPT,    /* `text` is the source of a script that the member lacked */
     HOP_NO_SOURCE, /* the proxy lacks a script of the next request too: NOSCRIPT is the reply */
-    /* Since release 0.5. An earlier one closes the hop, so none fails to track unnoticed. */
+    /* The next five exist since release 0.5. An earlier release closes the hop when it gets them,
+     * so tracking never fails unnoticed. */
     HOP_TRACK,   /* `number` has enum track_flag, and `text` is one more prefix */
     HOP_CACHING, /* as CLIENT CACHING */
     HOP_PONG,    /* answers FRAME_PING. Only its arrival counts, also behind a blocked request */
     HOP_CONFIRM, /* a request of its own, whose reply is OK */
-    HOP_FIND_SCRIPT, /* likewise: the reply is the source for the digest in `text`, or an error */
-    /* These make the connection a feed. */
-    HOP_SUBSCRIBE, /* `kind` and `text`, for `number` clients */
+    HOP_FIND_SCRIPT, /* a request for the source of the digest in `text`; may get an error */
+    /* The remaining messages make the connection a feed. */
+    HOP_SUBSCRIBE, /* subscribes to `text` of `kind`, for `number` clients */
     HOP_UNSUBSCRIBE,
     HOP_SYNC, /* `number` comes back in FRAME_SYNCED */
     HOP_MESSAGE_TYPE_COUNT
@@ -45,17 +46,17 @@ enum hop_sync { HOP_SYNC_DEFAULT, HOP_SYNC_ON, HOP_SYNC_OFF };
 struct hop_state {
     struct bytes user; /* borrowed */
     bool is_user_open; /* at the proxy, anybody may be this user */
-    bool answers_ping; /* since release 0.5 */
+    bool answers_ping; /* the proxy answers FRAME_PING; since release 0.5 */
     uint32_t db;
-    bool is_pinned; /* at the proxy */
+    bool is_pinned; /* the database is pinned at the proxy */
     bool is_resp3;
     bool is_no_touch;
     enum hop_sync sync;
     uint64_t version; /* of the metadata, which the member must have: they hold shared settings */
-    /* These are about one request, which is alone on its way. */
-    bool has_slot; /* it runs only where `slot` is served, although it names no key */
+    /* The next fields are about one request, which is alone on its way. */
+    bool has_slot; /* the keyless request runs only where `slot` is served */
     uint16_t slot;
-    uint64_t digest; /* not 0: only if the member serves exactly these slots */
+    uint64_t digest; /* not 0: the member must serve exactly the slots of this digest */
     uint64_t tenure; /* not 0: WAIT is about writes of this tenure of the shard */
     time_ms waited_ms;
     /* Not 0: the hop is for another client from now on, with this port at the same address. */
@@ -73,15 +74,15 @@ struct hop_message {
 void hop_message_write(const struct hop_message *message, struct buffer *into);
 /* Whether a request that is no command is meant as a message. */
 bool hop_message_is(const struct bytes *argv);
-/* False: it is malformed. */
+/* Returns false if the message is malformed. */
 bool hop_message_read(const struct bytes *argv, uint32_t argc, struct hop_message *message);
 
-/* The first three stand in place of a reply: the request has not run, and no later one runs until
- * the next HOP_STATE. */
+/* The first three frame types stand in place of a reply: the request has not run, and no later
+ * request runs until the next HOP_STATE. */
 enum frame_type {
-    FRAME_NOT_RUN,   /* `text` says why; it is empty for the later ones */
-    FRAME_UNBLOCKED, /* it had been blocked. `request` is to be sent in its place, if not empty */
-    FRAME_NO_SCRIPT, /* `text` is the digest of the script that it needs */
+    FRAME_NOT_RUN,   /* `text` says why; it is empty for the requests behind the first */
+    FRAME_UNBLOCKED, /* the request had blocked; `request`, if not empty, replaces it */
+    FRAME_NO_SCRIPT, /* `text` is the digest of the script that the request needs */
     FRAME_CLOSING,   /* no request without an answer has run or will, and no message was lost */
     FRAME_SYNCED,    /* `text` is the number of a HOP_SYNC, `request` the metadata's version */
     FRAME_STALE,     /* between any replies: `text` is a tracked key that has changed */
@@ -106,7 +107,7 @@ static inline bool frame_is(struct bytes reply)
 
 void frame_write(const struct frame *frame, struct output *into);
 void frame_append(const struct frame *frame, struct buffer *into);
-/* `reply` is one whole RESP value. False: it is malformed. */
+/* `reply` is one whole RESP value. Returns false if the frame is malformed. */
 bool frame_read(struct bytes reply, struct frame *frame);
 
 /* A message that a feed brings. All of it is borrowed. */

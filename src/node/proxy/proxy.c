@@ -13,15 +13,16 @@
 #define HOP_IDLE_MS 60000
 /* Thousands of connects in one turn would starve the bus, and overflow the members' backlogs. */
 #define OPENINGS_PER_TURN 64
-/* The cron looks at this part of the hops, so at each one about every ten seconds. */
+/* The cron looks at this fraction of the hops, so at each hop about every ten seconds. */
 #define HOP_LOOK_PART 100
 /* Idle hops are closed while less than this part of maxclients is free. */
 #define HEADROOM_PART  8
 #define SHORTAGE_LOOKS 32
 /* While requests fail at once, the return of their member must not wait for the cron. */
 #define LATE_REVIEW_MS 10
-/* A client that has closed its side after waiting so long has given up. It may repeat its requests
- * elsewhere, and they must not run after those. `echo SET a 1 | nc` closes at once. */
+/* A client that has closed its side after waiting this long has given up. It may repeat its
+ * requests elsewhere, and the originals must not run after the repeats. `echo SET a 1 | nc` closes
+ * at once. */
 #define HALF_CLOSE_MS 100
 
 /* ---- clients ------------------------------------------------------------------------------- */
@@ -108,7 +109,7 @@ static void review_quorum(struct node *node)
     proxy->had_others |= !is_alone;
     bool has_left = cluster_has_removed_me(node->cluster) || (is_alone && proxy->had_others);
     if (!has_left && node->clock.now_ms - proxy->doubted_ms < proxy_timeout_ms(node)) why = NULL;
-    /* A node that is no voter would notice that only after the node timeout. */
+    /* A node that is no voter would notice a lost quorum only after the node timeout. */
     if (why == NULL && contact_is_cut_off(proxy)) why = "this node has no quorum";
     if (!node->is_stopping) send_clients_away(node, why);
 }
@@ -131,7 +132,8 @@ static void proxy_accepted(struct node *node, struct link *link)
                   &(struct primary_client){ .greeting = BYTES_EMPTY, .users = BYTES_EMPTY });
     struct session *session = link->session;
     if (session->close != SESSION_STAYS) return;
-    /* The doubt may have ended since the last cron, and CLUSTER INFO already says so. */
+    /* The reason to refuse clients may have ended since the last cron, and CLUSTER INFO already
+     * says so. */
     if (proxy->why_closed != NULL && node->cluster != NULL) review_quorum(node);
     /* If clients took all connections, none of them could open a hop. */
     if ((int64_t)proxy->client_count >= node->config->maxclients - node->config->maxclients / 4)
@@ -146,7 +148,8 @@ static void proxy_accepted(struct node *node, struct link *link)
 
 /* ---- turns --------------------------------------------------------------------------------- */
 
-/* From its first client on, so that one that connects for each request finds current verdicts. */
+/* The proxy stays in use from its first client on, so that a client which connects for each request
+ * finds current verdicts. */
 static bool is_in_use(const struct proxy *proxy)
 {
     return proxy->client_count > 0 || proxy->owners != NULL;
@@ -181,9 +184,9 @@ static void settle_clients(struct node *node)
         forward_settle(node, LIST_FIRST(&proxy->due, struct proxy_client, in_due));
 }
 
-/* A hop that this node serves is gone only in the next turn, so those are counted here. Workers
- * that block may wait for a client that needs a connection. So where no idle hop is found, they
- * give theirs up in turn, and poll. */
+/* Closes hops while connections are scarce. A hop that this node serves is gone only in the next
+ * turn, so such hops are counted here. Workers that block may wait for a client that needs a
+ * connection. So where no idle hop is found, the workers give their hops up in turn, and poll. */
 static void make_room(struct node *node)
 {
     const struct proxy *proxy = node->proxy;
@@ -197,8 +200,8 @@ static void make_room(struct node *node)
     }
 }
 
-/* The same for this node's own workers. The cron does this, because their hops close only when the
- * member has answered. */
+/* Ends the hops of this node's own blocked clients while connections are scarce. The cron does
+ * this, because their hops close only when the member has answered. */
 static void evict_blocked(struct node *node)
 {
     unsigned wanted = (unsigned)(node->config->maxclients / HEADROOM_PART) + 1;

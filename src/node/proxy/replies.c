@@ -1,4 +1,4 @@
-/* Replies to a client: kept while an earlier one is missing, merged, and passed on in order. */
+/* Replies to a client: kept while an earlier reply is missing, merged, and passed on in order. */
 #include "node/proxy/internal.h"
 
 #include "base/error_text.h"
@@ -12,7 +12,7 @@ void replies_count_kept(struct node *node, struct proxy_client *client, int64_t 
 {
     client->session->intercept.reply_bytes += (size_t)change;
     memory_waits(MEMORY_REPLIES, change);
-    if (change > 0) session_has_output(node->engine, client->session); /* checks its limits */
+    if (change > 0) session_has_output(node->engine, client->session); /* checks output limits */
 }
 
 /* ---- invalidations ------------------------------------------------------------------------- */
@@ -37,8 +37,8 @@ static struct proxy_request *find_last_kept(const struct proxy_client *client)
     return NULL;
 }
 
-/* The client may have the old value already, and a kept reply may be about to bring it. So it is
- * told now, and again behind the last such reply. */
+/* The client may have the old value already, and a kept reply may be about to bring it. So the
+ * client gets the invalidation now, and again behind the last such reply. */
 void replies_invalidate(struct node *node, struct proxy_client *client, const struct frame *frame)
 {
     push_invalidation(node, client, frame);

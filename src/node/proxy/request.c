@@ -1,4 +1,5 @@
-/* Forwarded requests in memory. One is kept until it is answered, since it may be sent again. */
+/* Forwarded requests in memory. A request is kept until it is answered, since it may be sent
+ * again. */
 #include "node/proxy/request.h"
 
 #include "base/ensure.h"

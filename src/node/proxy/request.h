@@ -5,9 +5,9 @@
 #include "base/buffer.h"
 #include "base/list.h"
 
-/* Who gets the parts. */
+/* Which members get a request's parts. */
 enum reach {
-    REACH_SLOTS,     /* the owners of their slots */
+    REACH_SLOTS,     /* the owners of the parts' slots */
     REACH_PRIMARIES, /* every primary, for the slots that it has */
     REACH_WRITTEN,   /* the primaries of the shards that the client has written to */
     REACH_MEMBERS,   /* every member that answers */
@@ -15,38 +15,38 @@ enum reach {
 };
 
 enum merge {
-    MERGE_NONE, /* the reply of the first part, unless one is an error */
+    MERGE_NONE, /* the reply of the first part, unless any reply is an error */
     MERGE_ANY,  /* any reply that is no error */
     MERGE_SUM,  /* of integers; in arrays, element by element */
-    MERGE_MIN,  /* likewise */
+    MERGE_MIN,  /* of integers; in arrays, element by element */
     MERGE_ARRAYS,
     MERGE_DISTINCT, /* arrays, without repeating an element */
     MERGE_TEXTS,
-    MERGE_RANDOM,      /* any that is not null */
-    MERGE_KEYSPACE,    /* of INFO */
+    MERGE_RANDOM,      /* any reply that is not null */
+    MERGE_KEYSPACE,    /* the sum of INFO's keyspace sections */
     MERGE_BY_KEY,      /* arrays, in the order of the keys. Only in a plan */
     MERGE_PLAN,        /* one command that was split: split.h */
-    MERGE_TRANSACTION, /* the same for the commands of a transaction */
+    MERGE_TRANSACTION, /* a transaction that was split: split.h */
 };
 
 enum forward_flag {
-    FORWARD_WRITES = 1 << 0,      /* or may do so: it is never sent twice, and WAIT covers it */
-    FORWARD_ONCE = 1 << 1,        /* it is never sent twice either */
-    FORWARD_BLOCKS = 1 << 2,      /* it may wait for other clients */
+    FORWARD_WRITES = 1 << 0,      /* the request may write: never sent twice, covered by WAIT */
+    FORWARD_ONCE = 1 << 1,        /* the request only reads, but is never sent twice */
+    FORWARD_BLOCKS = 1 << 2,      /* the request may wait for other clients */
     FORWARD_ALONE = 1 << 3,       /* no other request of the client is on its way meanwhile */
-    FORWARD_PARALLEL = 1 << 4,    /* it need not wait for the replies of other members */
-    FORWARD_NAMES_SLOT = 1 << 5,  /* it has no keys, so the member is told its slot */
-    FORWARD_MUTED = 1 << 6,       /* CLIENT REPLY */
-    FORWARD_WATCHES = 1 << 7,     /* WATCH */
+    FORWARD_PARALLEL = 1 << 4,    /* the request need not wait for other members' replies */
+    FORWARD_NAMES_SLOT = 1 << 5,  /* the request has no keys, so the member is told its slot */
+    FORWARD_MUTED = 1 << 6,       /* CLIENT REPLY suppresses the reply */
+    FORWARD_WATCHES = 1 << 7,     /* the request is a WATCH */
     FORWARD_WATCHED = 1 << 8,     /* an EXEC for the hop whose number is the part's `detail` */
     FORWARD_VOID = 1 << 9,        /* a WAIT for writes that may be lost: it counts no copy */
-    FORWARD_RAN_BEFORE = 1 << 10, /* parts of it have run by an earlier slot map */
-    FORWARD_FAILED = 1 << 11,     /* a part of it has found no primary */
-    FORWARD_CACHING = 1 << 12,    /* CLIENT CACHING has preceded it */
+    FORWARD_RAN_BEFORE = 1 << 10, /* some parts have run by an earlier slot map */
+    FORWARD_FAILED = 1 << 11,     /* a part has found no primary */
+    FORWARD_CACHING = 1 << 12,    /* CLIENT CACHING has preceded the request */
     FORWARD_LOOKUP = 1 << 13,     /* the proxy's own: the reply is for the client's next request */
     FORWARD_CONFIRMS = 1 << 14,   /* the proxy's own: the reply is that of CLIENT TRACKING */
     FORWARD_ADDITION = 1 << 15,   /* a member of a release before 0.5 is left out */
-    FORWARD_ANYWHERE = 1 << 16,   /* it has no keys, and any primary can run it */
+    FORWARD_ANYWHERE = 1 << 16,   /* the request has no keys, and any primary can run it */
 };
 
 enum part_state { PART_UNSENT, PART_SENT, PART_ANSWERED };
@@ -57,7 +57,7 @@ struct part {
     struct list_link link; /* in the pipeline's `unsent` or `doubted`, or its hop's `sent` */
     struct proxy_request *request;
     struct bytes text;   /* in the request's block, or in its `replacement` */
-    struct buffer reply; /* empty when answered: its member did not */
+    struct buffer reply; /* empty in an answered part if its member was left out */
     /* REACH_PRIMARIES: the digest of the member's slots. REACH_WRITTEN: the tenure. Without a slot:
      * the member's number. */
     uint64_t detail;
@@ -67,7 +67,7 @@ struct part {
     bool has_come_back;
 };
 
-/* One block: this, the parts, the plan and the texts. */
+/* A request is one block of memory: this struct, the parts, the plan and the texts. */
 struct proxy_request {
     struct list_link link;
     size_t size;
@@ -84,13 +84,13 @@ struct proxy_request {
     struct part parts[];
 };
 
-/* As BLPOP does, and unlike WAIT. */
+/* Whether the request blocks until a key changes, as BLPOP does and WAIT does not. */
 static inline bool proxy_request_awaits_keys(const struct proxy_request *request)
 {
     return request->flags & FORWARD_BLOCKS && request->reach == REACH_SLOTS;
 }
 
-/* A request in the making. It keeps its memory for the next one. */
+/* A request in the making. The draft keeps its memory for the next request. */
 struct draft {
     struct buffer text;
     struct buffer parts; /* of struct draft_part */
@@ -106,7 +106,7 @@ struct draft_part {
 void draft_fini(struct draft *draft);
 void draft_add_part(struct draft *draft, struct draft_part part);
 size_t draft_part_count(const struct draft *draft);
-/* Empties the draft, which must have a part. */
+/* Makes a request of the draft, which must have a part, and empties the draft. */
 struct proxy_request *proxy_request_create(struct draft *draft);
 void proxy_request_destroy(struct proxy_request *request);
 

@@ -1,5 +1,5 @@
-/* The routes of commands. One that is added to the server without a row here is forwarded if it has
- * keys, and refused if it administers the node or uses data without naming a key. */
+/* The routes of commands. A command that is added to the server without a row here is forwarded if
+ * it has keys, and refused if it administers the node or uses data without naming a key. */
 #include "node/proxy/route.h"
 
 #define QUEUED      .is_queued = true

@@ -7,44 +7,44 @@
 #include "node/proxy/request.h"
 
 enum route_kind {
-    /* At this node: */
-    ROUTE_CONNECTION, /* even while it loads or runs a script */
+    /* Commands that this node answers: */
+    ROUTE_CONNECTION, /* even while this node loads or runs a script */
     ROUTE_HERE,
     ROUTE_PING,    /* as ROUTE_CONNECTION, unless the primary of a pinned database is away */
-    ROUTE_PUBLISH, /* even while it runs a script */
+    ROUTE_PUBLISH, /* even while this node runs a script */
     ROUTE_TRACKING,
     ROUTE_SUBSCRIBE, /* when the feeds have the subscription */
     ROUTE_USERS,     /* only if users are shared */
-    ROUTE_FUNCTIONS, /* only if functions are */
-    ROUTE_OPTIONS,   /* only if the options are */
+    ROUTE_FUNCTIONS, /* only if functions are shared */
+    ROUTE_OPTIONS,   /* only if the options are shared */
     ROUTE_REFUSED,
-    ROUTE_NO_CLUSTER, /* it gets the error of a stand-alone server */
-    ROUTE_SLOT_MAP,   /* likewise, unless proxy-announce is set */
-    ROUTE_INFO,       /* its section about the keys comes from all primaries */
-    /* Forwarded: */
-    ROUTE_KEYS, /* to the owner of their slot; without any, to any primary */
+    ROUTE_NO_CLUSTER, /* the command gets the error of a stand-alone server */
+    ROUTE_SLOT_MAP,   /* as ROUTE_NO_CLUSTER, unless proxy-announce is set */
+    ROUTE_INFO,       /* the keyspace section comes from all primaries */
+    /* Commands that are forwarded: */
+    ROUTE_KEYS, /* to the owner of the keys' slot; without keys, to any primary */
     ROUTE_WATCH,
     ROUTE_EXEC,
     ROUTE_WAIT,
     ROUTE_MEMBERS,
-    /* Like ROUTE_KEYS in a pinned database. Elsewhere: */
+    /* In a pinned database the remaining routes are like ROUTE_KEYS. Elsewhere they go: */
     ROUTE_SCAN,     /* to the owner of the cursor's slot */
     ROUTE_DATABASE, /* to all primaries */
-    ROUTE_FLUSH,    /* likewise, if no database concerned is ordinary */
+    ROUTE_FLUSH,    /* to all primaries, if each database concerned is pinned or split */
 };
 
 struct route {
     uint8_t kind;     /* enum route_kind */
     uint8_t merge;    /* enum merge: of the replies of several members, or of several slots */
-    uint8_t key_step; /* not 0: in a split database it is split, with so many words for a key */
-    bool is_queued;   /* it may stand in a transaction */
-    bool is_cache;    /* it may stand in a transaction that is split */
-    bool has_source;  /* its first argument is a script, */
-    bool has_digest;  /* or the digest of one */
+    uint8_t key_step; /* the words per key when the command is split; 0: it is never split */
+    bool is_queued;   /* the command may stand in a transaction */
+    bool is_cache;    /* the command may stand in a transaction that is split */
+    bool has_source;  /* the first argument is a script */
+    bool has_digest;  /* the first argument is a script's digest */
     bool is_known;
 };
 
-/* By the number of a command. All zero is valid. */
+/* A cache of routes, indexed by command number. All zero is a valid empty cache. */
 struct routes {
     struct route of[COMMANDS_MAX];
 };

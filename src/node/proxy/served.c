@@ -23,17 +23,18 @@
 #include "repl/backlog.h"
 #include "script/scripts.h"
 
-/* A hop that has run nothing yet is not idle for so long: its first request is on its way. */
+/* A hop that has run nothing yet does not count as idle for this long: its first request is on its
+ * way. */
 #define FIRST_REQUEST_MS 1000
 
 struct served {
     struct list_link link;
     struct session *session;
     enum hop_trust trust;
-    /* No request runs until the next HOP_STATE. The first frame gives this reason. NULL: they do.
-     */
+    /* Why no request runs until the next HOP_STATE; the first frame gives this reason. NULL:
+     * requests run. */
     const char *why_not;
-    bool has_had_state; /* that was accepted */
+    bool has_had_state; /* a HOP_STATE was accepted */
     /* Where the reply begins that HOP_NO_SOURCE is about. Its request may be offered again. */
     uint64_t sourceless_reply;
     uint64_t digest, tenure;
@@ -51,7 +52,7 @@ static void stop_running(struct served *served, const char *why_not)
     served->session->flags |= SESSION_INTERCEPTED;
 }
 
-/* Answers the present request with a frame. Later ones must not overtake it. */
+/* Answers the present request with a frame. Later requests must not overtake it. */
 static void send_back(struct engine *engine, struct session *session, enum frame_type type,
                       struct bytes text)
 {
@@ -82,7 +83,7 @@ static bool take_refusal(struct engine *engine, struct session *session, const c
 
 /* ---- messages ------------------------------------------------------------------------------ */
 
-/* The other node has authenticated the client, under options that may be laxer than these. */
+/* The other node has authenticated the client, under options that may be laxer than this node's. */
 static const char *why_not_assumed(const struct node *node, const struct served *served,
                                    const struct hop_state *state, const struct acl_user *user)
 {
@@ -159,7 +160,8 @@ static void take_state(struct node *node, struct served *served, const struct ho
     set_flag(session, SESSION_INTERCEPTED, false);
 }
 
-/* For what no ACL check covers here, because the client's own node has checked it. */
+/* Whether the hop may do what no ACL check covers here, because the client's own node has checked
+ * it. */
 static bool is_trusted(const struct node *node, const struct served *served)
 {
     const struct acl_user *anybody = engine_acl(node->engine)->default_user;
@@ -173,7 +175,7 @@ static void invalidate(struct output *into, const struct bytes *keys, size_t cou
         frame_write(&(struct frame){ .type = FRAME_STALE, .text = keys[i] }, into);
 }
 
-/* False: broadcast mode would show the names of keys to a stranger. */
+/* Returns false if broadcast mode would show the names of keys to a stranger. */
 static bool take_tracking(struct node *node, struct served *served,
                           const struct hop_message *message)
 {
@@ -195,7 +197,8 @@ static bool take_tracking(struct node *node, struct served *served,
     return true;
 }
 
-/* These two have a reply. They need no data, so they are answered in any state. */
+/* HOP_CONFIRM and HOP_FIND_SCRIPT have a reply. They need no data, so they are answered in any
+ * state. */
 static void answer_question(struct node *node, struct served *served,
                             const struct hop_message *message)
 {
@@ -210,7 +213,7 @@ static void answer_question(struct node *node, struct served *served,
     session_has_output(node->engine, served->session);
 }
 
-/* False: the connection has been a hop. */
+/* Returns false if the connection has been used as a hop, or is not trusted. */
 static bool become_feed(const struct node *node, struct served *served)
 {
     struct session *session = served->session;
@@ -244,7 +247,7 @@ static void take_feed_message(struct node *node, struct session *session,
         answer_sync(node, session, message->number);
 }
 
-/* False: it makes no sense here. */
+/* Returns false if the message is not allowed on this connection now. */
 static bool take_message(struct node *node, struct served *served,
                          const struct hop_message *message)
 {
@@ -341,7 +344,8 @@ static bool lacks_script(struct node *node, const struct command_entry *entry,
 }
 
 /* The digest of a script that the request needs and this node lacks, or NULL. While a script is
- * suspended none can be added, but the request will wait for that one, and be offered again. */
+ * suspended none can be added, but the request will wait for the suspended script, and be offered
+ * again. */
 static const struct bytes *find_missing_script(struct node *node, const struct call *call)
 {
     if (coroutine_is_unfinished(engine_coroutine(node->engine))) return NULL;
@@ -372,7 +376,8 @@ static enum offer offer_wait(struct node *node, struct call *call, const struct 
     call->session->write_offset = (uint64_t)backlog_lineage(node->backlog)->offset;
     if (served->tenure == 0 || has_writes_of(node, served->tenure)) return OFFER_DECLINED;
     if (TEST_HOOK(node->proxy->plant == PROXY_PLANT_WAIT_ANY_TENURE)) return OFFER_DECLINED;
-    /* A primary that is only now being promoted or replaced cannot tell. */
+    /* A primary that is only now being promoted or replaced cannot tell whether it has the
+     * writes. */
     const struct permit *permit = engine_permit(node->engine);
     if (permit->verdicts[call->session->intercept.slot] != SLOT_SERVED ||
         permit->not_serving != NULL)
@@ -410,7 +415,8 @@ static enum offer offer(struct call *call, bool is_valid, struct refusal *refusa
     }
     ensure(!is_valid || call->entry != NULL);
     const struct route *route = is_valid ? route_find(&node->proxy->routes, call->entry) : NULL;
-    /* No proxy sends these, which would make the session something else than a hop. */
+    /* No proxy sends a command on a feed, or a command that would make the session something other
+     * than a hop. */
     if (session->intercept.origin == ORIGIN_FEED ||
         (route != NULL && route->kind < ROUTE_INFO && !route->is_queued))
         return close_misused(call);
@@ -451,7 +457,8 @@ static bool is_evictable(const struct session *session)
     return session->close == SESSION_STAYS && session->blocked.reason == BLOCK_KEYS;
 }
 
-/* The proxy needs the connection, or its client has left. It learns that nothing was popped. */
+/* The proxy ends a hop's input when it needs the connection, or its client has left. A frame tells
+ * the proxy that nothing was popped. */
 static void end_input(struct engine *engine, struct session *session)
 {
     if (is_evictable(session)) send_away(engine_host(engine), session, FRAME_WHY_EVICTED);
@@ -525,14 +532,15 @@ void served_close_all(struct node *node)
     LIST_EACH(&node->proxy->served, struct served, served, link)
     {
         struct session *session = served->session;
-        /* These two have run, and their replies are still to come. */
+        /* A request that is suspended or waits for the host has run, and its reply is still to
+         * come. */
         if (session->is_suspended || session->blocked.reason == BLOCK_HOST) continue;
         if (session->close == SESSION_STAYS)
             send_away(node, session, BYTES("the primary is stopping"));
     }
 }
 
-/* The engine sends those back that wait for keys. WAIT would stay until its timeout. */
+/* The engine sends back the requests that wait for keys. WAIT would stay until its timeout. */
 void served_on_role_changed(struct node *node)
 {
     if (list_is_empty(&node->proxy->served) || !node_is_replica(node)) return;

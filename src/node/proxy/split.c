@@ -8,10 +8,10 @@
 
 /* One key of a command, or a command that stays whole. */
 struct item {
-    size_t planned_at; /* its place in the plan, which is also its place in the request */
+    size_t planned_at; /* the item's place in the plan, and so in the request */
     uint32_t slot;
     uint32_t command;
-    uint32_t argument; /* 0: all of them */
+    uint32_t argument; /* the key's index in argv; 0: the whole command */
 };
 
 static uint32_t key_count_of(const struct split_command *command)
@@ -21,7 +21,7 @@ static uint32_t key_count_of(const struct split_command *command)
     return step == 0 ? 1 : (command->argc - 1) / step;
 }
 
-/* Also writes the plan, except for the indexes of the parts. */
+/* Fills in `items`, and writes the plan, except for the indexes of the parts. */
 static void collect_items(const struct split_command *commands, size_t count, struct item *items,
                           uint32_t *plan)
 {

@@ -13,7 +13,7 @@ struct split_command {
     const struct route *route;
     const struct bytes *argv;
     uint32_t argc;
-    int32_t slot; /* unless its route has a key_step */
+    int32_t slot; /* unused if the route has a key_step */
 };
 
 /* Each part's text is `before`, the pieces of the commands, and `after`. The draft must be empty,

@@ -25,15 +25,15 @@ struct shard_tenure {
 
 /* An unbroken series of requests that a member has not run. */
 struct refusals {
-    time_ms first_ms, last_ms; /* first 0: there is none */
+    time_ms first_ms, last_ms; /* first_ms is 0 if there is no series */
 };
 
-/* Slots that have changed hands, and of which a member may have had events. Its feed has yet to
- * show that it has brought those. */
+/* Slots that have changed hands, and of which a member may have had events. The member's feed has
+ * yet to show that it has brought those events. */
 struct slot_doubt {
     struct slot_set slots;
     uint64_t version;    /* of the metadata before the change */
-    uint64_t sync;       /* whose answer ends the doubt; 0: it has not been asked for */
+    uint64_t sync;       /* the HOP_SYNC whose answer ends the doubt; 0: not sent yet */
     bool is_only_losing; /* the member had these slots before, and has not got any */
 };
 
@@ -44,53 +44,56 @@ struct proxy_peer {
     struct list hops;
     struct list parked; /* hops whose clients have left, the newest first */
     bool is_myself, is_witness, is_voter, is_failed;
-    bool lacks_additions; /* it is of a release before 0.5 */
-    const char *why_not;  /* nothing is sent to it now; static. NULL: no reason */
+    bool lacks_additions; /* the node runs a release before 0.5 */
+    const char *why_not;  /* why nothing is sent to the node now; static. NULL: no reason */
     uint64_t incarnation;
-    time_ms suspected_ms; /* 0: it is not */
+    time_ms suspected_ms; /* since when the node is flagged PFAIL; 0: it is not */
     time_ms asked_ms;     /* for login_find_key */
 
     enum verdict verdict;
-    time_ms silent_ms; /* since when it has owed an answer; 0: it owes none */
-    time_ms heard_ms;  /* on any hop */
+    time_ms silent_ms; /* since when the node has owed an answer; 0: it owes none */
+    time_ms heard_ms;  /* when a byte last arrived on any hop to the node */
     time_ms looked_ms, probed_ms;
     bool accepts, is_silent_on_bus, wants_ping;
     struct proxy_hop *probe; /* NULL: none */
     struct refusals refusals;
 
     unsigned slot_count, first_slot;
-    uint64_t digest;            /* of its slots */
-    struct shard_tenure tenure; /* the last in which it had slots */
-    time_ms emptied_ms;         /* when it lost its last one */
-    uint64_t planned_version;   /* of its tenure that the clients know to lack no earlier write */
-    bool is_asked;              /* while the parts of a WAIT are chosen */
+    uint64_t digest;            /* of the node's slots */
+    struct shard_tenure tenure; /* the last tenure in which the node had slots */
+    time_ms emptied_ms;         /* when the node lost its last slot */
+    uint64_t planned_version;   /* the node's tenure that clients know to lack no earlier write */
+    bool is_asked;              /* the node gets a part of the WAIT that is being built */
 
-    /* While attempts to open a hop fail, all clients together make one at a time. */
-    time_ms retry_ms; /* 0: the last one has succeeded */
+    /* While attempts to open a hop fail, all clients together make one attempt at a time. */
+    time_ms retry_ms; /* the time of the next attempt; 0: the last attempt succeeded */
     char failure[PROXY_WHY_SIZE];
 
     struct proxy_hop *feed;   /* NULL: none */
-    uint64_t feed_synced;     /* it has the subscriptions up to this number; 0: not yet */
-    uint64_t feed_version;    /* of the metadata there, when the feed began; 0: unknown */
+    uint64_t feed_synced;     /* the feed has the subscriptions up to this number; 0: not yet */
+    uint64_t feed_version;    /* of the node's metadata when the feed began; 0: unknown */
     struct slot_doubt *doubt; /* owned; NULL: none */
-    time_ms feed_asked_ms;    /* since when its feed has owed an answer; 0: it owes none */
+    time_ms feed_asked_ms;    /* since when the feed has owed an answer; 0: it owes none */
     time_ms feed_retry_ms;
-    time_ms feed_stopped_ms; /* for proxy-timeout from then it has no events; 0: never */
+    /* When the node stopped in order; 0: never. For proxy-timeout after that, it is taken to have
+     * no events. */
+    time_ms feed_stopped_ms;
 };
 
 enum hop_end {
-    HOP_NOT_RUN, /* what it has not answered has not run */
+    HOP_NOT_RUN, /* the requests that the hop has not answered have not run */
     HOP_IN_DOUBT,
 };
 
 /* What a hop is for: a client, a feed, a probe, or the next client. */
 struct hop_user {
     void (*opened)(struct node *node, struct proxy_hop *hop);
-    /* One whole value, borrowed. False: it makes no sense, and the hop ends. */
+    /* Takes one whole RESP value, borrowed. Returns false if that is unexpected, which ends the
+     * hop. */
     bool (*take)(struct node *node, struct proxy_hop *hop, struct bytes reply);
-    /* The start of a reply that is kept has changed its size. May be NULL. */
+    /* Called when the buffer of an incomplete reply has changed its size. May be NULL. */
     void (*buffered)(struct node *node, struct proxy_hop *hop);
-    /* The hop is destroyed afterwards. */
+    /* Called when the hop ends. The hop is destroyed afterwards. */
     void (*ended)(struct node *node, struct proxy_hop *hop, enum hop_end end, const char *why);
 };
 
@@ -102,24 +105,24 @@ struct proxy_hop {
     struct proxy_peer *peer;
     enum hop_phase phase;
     struct list_link in_peer;
-    struct list_link in_proxy; /* `opening` or `open` */
+    struct list_link in_proxy; /* in the proxy's `opening` or `open` */
     uint64_t incarnation;      /* of the member's process; 0: unknown */
-    time_ms active_ms;         /* when it was created, or something was last sent or received */
+    time_ms active_ms;         /* when the hop was created, or last sent or received */
     struct resp_progress progress;
 
-    struct proxy_client *client;       /* NULL: it has another use */
-    struct list_link in_client;        /* or in its member's `parked` */
-    struct endpoint_names *parked_for; /* owned; the client that has left it. NULL: none has */
+    struct proxy_client *client;       /* NULL for a feed, a probe or a parked hop */
+    struct list_link in_client;        /* in the client's `hops`, or in the member's `parked` */
+    struct endpoint_names *parked_for; /* owned; the client that has left. NULL: not parked */
     struct list sent;                  /* parts without an answer, in order */
-    uint64_t state_version;            /* that the member has; 0: it needs HOP_STATE */
-    struct shard_tenure tenure;        /* of the member, when they were sent */
+    uint64_t state_version;            /* of the client's state at the member; 0: send HOP_STATE */
+    struct shard_tenure tenure;        /* of the member, when the parts were sent */
     size_t buffered_size;              /* as counted for the client */
     bool is_watching;
-    bool is_ending;     /* its output has ended, so that the member blocks no longer */
+    bool is_ending;     /* the hop's output has ended, so the member blocks no longer */
     bool is_taken_over; /* from another client, which the member does not know yet */
     bool is_tracking;
     bool guards_cache;   /* the client may have copies that only this hop would invalidate */
-    bool is_write_noted; /* see fanout_note_write; for these slots: */
+    bool is_write_noted; /* fanout_note_write has noted `first_noted` to `last_noted` */
     int32_t first_noted, last_noted;
 };
 
@@ -135,26 +138,27 @@ struct proxy_client {
     struct heap_node timer;
     struct pipeline pipeline;
     struct list hops;
-    uint32_t awaited_flags;   /* of the request that waits for room in the pipeline */
-    uint64_t state_version;   /* rises when the session may have changed */
-    uint64_t checked_version; /* at which its user was last found to be known everywhere */
-    unsigned loss_count;      /* of hops with outstanding parts, since its last reply */
+    uint32_t awaited_flags; /* of the request that waits for room in the pipeline */
+    uint64_t state_version; /* rises when the session may have changed */
+    /* The `state_version` at which the user was last found to be known on every member. */
+    uint64_t checked_version;
+    unsigned loss_count; /* of hops with outstanding parts, since its last reply */
     bool has_changed_settings;
-    bool is_tracking;  /* as far as its hops know */
-    bool is_sent_away; /* it is closed behind the replies that are due */
-    bool has_given_up; /* its input has ended after a wait: nothing of it waits for a hop again */
-    bool knows_ready;  /* a primary's reply or INFO has shown it that its server is not loading */
+    bool is_tracking;  /* the client tracks keys, as far as its hops know */
+    bool is_sent_away; /* the client is closed behind the replies that are due */
+    bool has_given_up; /* the input ended after a wait: no request waits for a hop again */
+    bool knows_ready;  /* a reply or INFO has shown the client that its server is not loading */
     bool has_found;    /* `found` is the reply to a FORWARD_LOOKUP */
     struct buffer found;
-    bool has_turn;            /* it may open hops, until its next reply */
-    char why[PROXY_WHY_SIZE]; /* a part has last come back */
-    time_ms subscribing_ms;   /* since when it waits for the feeds; 0: it does not */
+    bool has_turn;            /* the client may open hops, until its next reply */
+    char why[PROXY_WHY_SIZE]; /* why a part last came back */
+    time_ms subscribing_ms;   /* since when the client waits for the feeds; 0: it does not */
 
-    connection_number watch_hop; /* that has run its WATCH; 0: none */
+    connection_number watch_hop; /* the hop that has run the client's WATCH; 0: none */
     int32_t watch_slot;
 
     struct buffer written;             /* of struct written_shard: fanout.c */
-    uint64_t written_moves;            /* `move_count` at the first of them */
+    uint64_t written_moves;            /* `move_count` at the first write in `written` */
     enum wait_outcome wait_outcome;    /* since the last write */
     int64_t wait_local, wait_replicas; /* what the last WAIT has asked for */
 };
@@ -165,9 +169,9 @@ struct feeds {
     struct list order;
     size_t count;
     uint64_t last_number;
-    struct list subscribing; /* clients */
-    bool has_news;           /* for them */
-    bool has_doubts;         /* new ones, since the last turn */
+    struct list subscribing; /* the clients that wait for the feeds */
+    bool has_news;           /* the subscribing clients should look at the feeds again */
+    bool has_doubts;         /* a slot_doubt was added since the last turn */
     bool has_gap;            /* a primary without a feed has been removed */
     struct buffer key;       /* for looking up a name */
 };
@@ -179,7 +183,7 @@ struct proxy {
     struct heap timers;
     struct routes routes;
     struct draft draft;
-    char own_ip[46]; /* that a client has last connected to */
+    char own_ip[46]; /* the address that a client has last connected to */
 
     struct proxy_peer **peers; /* owned; in the order of the cluster view */
     size_t peer_count;
@@ -191,7 +195,7 @@ struct proxy {
     time_ms reviewed_ms;
     struct refusals unowned;      /* of requests for slots without an owner */
     uint64_t generation;          /* rises when a slot gets another owner */
-    uint64_t move_count;          /* rises when it goes to another shard */
+    uint64_t move_count;          /* rises when a slot goes to another shard */
     struct shard_tenure *emptied; /* owned; the last EMPTIED_MAX shards that lost all slots */
     size_t emptied_count;
 
@@ -199,16 +203,16 @@ struct proxy {
     struct list open;
     size_t hop_count;
     struct list queue; /* clients that wait for their turn to open hops */
-    int openings_left; /* in this turn of the loop */
+    int openings_left; /* the hops that may still be opened in this turn of the loop */
     struct feeds feeds;
     struct list broadcasts; /* clients that track in broadcast mode */
-    time_ms broadcasts_ms;  /* when their hops are next looked at */
+    time_ms broadcasts_ms;  /* when the hops of `broadcasts` are next looked at */
     struct list served;
     size_t served_count;
 
     time_ms doubted_ms;     /* since when this node has not known the cluster's state; 0: it does */
-    bool had_others;        /* it has known another node */
-    const char *why_closed; /* clients must go elsewhere; static. NULL: they are served */
+    bool had_others;        /* this node has known another node */
+    const char *why_closed; /* why clients must go elsewhere; static. NULL: they are served */
     time_ms warned_ms;
     enum proxy_plant TEST_FIELD(plant);
 };

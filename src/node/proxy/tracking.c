@@ -3,8 +3,8 @@
  *
  * A member forgets its readers with the hop. When a hop ends that guards a part of the client's
  * cache, the client is told that all of it is stale. In broadcast mode other connections may fill
- * that cache, so the client needs a hop to every primary, and is told the same when one opens late.
- */
+ * that cache, so the client needs a hop to every primary, and its whole cache is also declared
+ * stale when a hop opens late. */
 #include "node/proxy/internal.h"
 
 #include "base/memory.h"
@@ -19,7 +19,7 @@ static uint64_t flags_of(const struct session *session)
            (flags & SESSION_NO_LOOP ? TRACK_NO_LOOP : 0);
 }
 
-/* Without a prefix, the one message stands for all keys. */
+/* Sends a HOP_TRACK for each prefix. Without a prefix, a single message stands for all keys. */
 static void tell_mode(struct node *node, struct proxy_hop *hop, const struct bytes *prefixes,
                       size_t count, bool is_late)
 {
@@ -36,7 +36,7 @@ void proxy_tracking_begin(struct node *node, struct proxy_hop *hop)
 {
     const struct session *session = hop->client->session;
     if (hop->is_tracking || !(session->flags & SESSION_TRACKING)) return;
-    if (hop->peer->slot_count == 0) return; /* it gets no request for keys */
+    if (hop->peer->slot_count == 0) return; /* a member without slots gets no request for keys */
     const struct part *first = LIST_FIRST(&hop->sent, struct part, link);
     bool is_awaited = first != NULL && first->request->flags & FORWARD_CONFIRMS;
     hop->is_tracking = true;
