@@ -1,6 +1,6 @@
 /* Whether a backup fits.
  *
- * The rule must accept every backup of a node with the same options, also of a full one. So it
+ * The rule must accept every backup of a node with the same options, also of a full node. So it
  * counts only what the backup decides: not the backlog or the clients, which may have taken less
  * when the keys were written. */
 #include "node/restore/footprint.h"
@@ -23,9 +23,9 @@ bool footprint_fits(const struct footprint *footprint, const struct footprint_ro
 {
     uint64_t limit = room->limit_bytes;
     if (limit == 0) return true;
-    /* A write is accepted while the memory is below the limit, so the last one has gone beyond it.
-     * That may have been the largest key, or many small ones. A quarter is what an import may
-     * exceed it by. */
+    /* A write is accepted while the memory is below the limit, so the last write has gone beyond
+     * it. That may have been the largest key, or many small keys. The allowance is at most a
+     * quarter of the limit, as for an import. */
     uint64_t last_write = MIN(MAX(footprint->largest_bytes, limit / 64), limit / 4);
     return footprint_least_bytes(footprint, room) <= MAX(limit + last_write, room->used_bytes);
 }

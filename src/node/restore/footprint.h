@@ -4,24 +4,24 @@
 
 #include "base/units.h"
 
-/* All zero is that of no key. */
+/* The memory that a set of keys takes. All zero stands for no keys. */
 struct footprint {
     uint64_t bytes;
-    uint64_t volatile_bytes; /* the part of them in keys with an expiry */
-    uint64_t largest_bytes;  /* of one key */
+    uint64_t volatile_bytes; /* the part of `bytes` in keys with an expiry */
+    uint64_t largest_bytes;  /* of the largest key */
 };
 
 enum footprint_eviction { EVICTS_NO_KEY, EVICTS_VOLATILE_KEYS, EVICTS_ANY_KEY };
 
 struct footprint_room {
     uint64_t limit_bytes; /* maxmemory; 0: none */
-    uint64_t base_bytes;  /* that the node took at its start */
-    uint64_t used_bytes;  /* that it took with the keys which the backup replaces */
+    uint64_t base_bytes;  /* the node's memory at its start */
+    uint64_t used_bytes;  /* the node's memory with the keys that the backup replaces */
     enum footprint_eviction eviction;
 };
 
 void footprint_add(struct footprint *footprint, uint64_t bytes, bool is_volatile);
-/* What the node takes at least, when it has evicted all that it may. */
+/* Returns the least memory that the node takes, when it has evicted all that it may. */
 uint64_t footprint_least_bytes(const struct footprint *footprint,
                                const struct footprint_room *room);
 bool footprint_fits(const struct footprint *footprint, const struct footprint_room *room);

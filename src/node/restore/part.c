@@ -15,7 +15,8 @@
 
 #define PAYLOAD_KEEP_MAX (256 * KIB)
 /* What a slot's table of keys takes (base/table.h): a header and a line, which holds the first
- * keys, and then so much for each. It must err low, or a full node would refuse its own backup. */
+ * keys, and then a fixed amount for each further key. The estimate must err low, or a full node
+ * would refuse its own backup. */
 #define TABLE_BYTES_MIN     96
 #define TABLE_FIRST_KEYS    8
 #define TABLE_BYTES_PER_KEY 10
@@ -23,12 +24,12 @@
 struct restore_parts {
     struct node *node; /* borrowed */
     bool is_dry_run;
-    /* Owned. In a dry run it has the key that is being measured; otherwise the names of the keys
-     * that the owners of open slots had. */
+    /* Owned. In a dry run this keyspace has the key that is being measured; otherwise the names of
+     * the keys that the owners of open slots had. */
     struct keyspace *scratch;
     struct footprint footprint;
-    uint8_t first_keys[SLOT_COUNT];                /* counted up to TABLE_FIRST_KEYS */
-    size_t count;                                  /* of those that have begun and not ended */
+    uint8_t first_keys[SLOT_COUNT]; /* each slot's keys, counted up to TABLE_FIRST_KEYS */
+    size_t count;                   /* of the parts that have begun and not ended */
     struct restore_part *items[RESTORE_PARTS_MAX]; /* owned */
 };
 
@@ -40,7 +41,7 @@ struct restore_part {
     bool is_whole;
     struct call *call; /* borrowed while bytes are fed */
     struct buffer payload;
-    bool has_finished_value; /* in these bytes */
+    bool has_finished_value; /* a value was completed in the bytes being fed */
     bool has_refused_json;
     size_t unfinished_bytes;
 };
@@ -51,7 +52,7 @@ static bool wants_key(void *context, struct bytes key)
 {
     struct restore_part *part = context;
     const struct node *node = part->parts->node;
-    part->has_finished_value = true; /* the one before this key */
+    part->has_finished_value = true; /* the value before this key */
     if (part->is_whole && keyspace_is_clustered(node->keyspace)) {
         uint32_t db = snapshot_reader_database(part->reader);
         uint32_t slot_here = keyspace_slot_of(node->keyspace, db, key);
@@ -85,7 +86,7 @@ static void propagate_key(struct restore_part *part, uint32_t db, const struct e
         return;
     }
     enum err err = dump_write(entry, false, &part->payload);
-    ensure(err == ERR_NONE); /* it was just read from this format */
+    ensure(err == ERR_NONE); /* the value was just read from this format */
     struct bytes argv[] = { BYTES("RESTORE"), entry_key(entry),
                             expiry,           buffer_bytes(&part->payload),
                             BYTES("ABSTTL"),  BYTES("REPLACE") };

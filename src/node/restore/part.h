@@ -16,26 +16,28 @@ struct restore_parts;
 /* In a dry run each key is built as this node would keep it, measured, and dropped. */
 struct restore_parts *restore_parts_create(struct node *node, bool is_dry_run);
 void restore_parts_destroy(struct restore_parts *parts); /* NULL is allowed */
-/* Borrowed; NULL unless it has begun and not ended. */
+/* Returns the part, borrowed; NULL unless that part has begun and not ended. */
 struct restore_part *restore_parts_find(const struct restore_parts *parts, size_t index);
 bool restore_parts_have_ended(const struct restore_parts *parts);
-/* Of all keys so far, be they evicted since. */
+/* Returns the footprint of all keys read so far, including those evicted since. */
 const struct footprint *restore_parts_footprint(const struct restore_parts *parts);
 
 /* Only keys of `slots` and `open` are loaded; functions and auxiliary fields are not. An open slot
- * was moving, and has keys in two parts. If both have a key, the one with it in `slots` wins.
+ * was moving, and has keys in two parts. If both have a key, the part with the key's slot in
+ * `slots` wins.
  *
- * Those are the slots that the keys had in the backup. They have others here if their database is
- * pinned on one side only. With `is_whole`, every primary gets all slots of the part, and takes the
- * keys that are its own now. Otherwise such a key is an error, unless this node has all slots. */
+ * `slots` and `open` name the slots that the keys had in the backup. Keys have other slots here if
+ * their database is pinned on one side only. With `is_whole`, every primary gets all slots of the
+ * part, and takes the keys that are its own now. Otherwise such a key is an error, unless this node
+ * has all slots. */
 void restore_part_begin(struct restore_parts *parts, size_t index, const struct slot_set *slots,
                         const struct slot_set *open, bool is_whole);
-/* These answer the call, and return false if that was an error. */
+/* restore_part_feed and restore_part_end answer the call, and return false after an error. */
 bool restore_part_feed(struct restore_part *part, struct call *call, struct bytes bytes);
 /* Destroys the part if it succeeds. The reply is the number of keys that were loaded, and of those
  * that had expired. */
 bool restore_part_end(struct restore_part *part, struct call *call);
-/* The memory of its buffers and its unfinished value, which does not count for maxmemory. */
+/* The memory of the part's buffers and unfinished value, which does not count for maxmemory. */
 size_t restore_part_unfinished_bytes(const struct restore_part *part);
 
 #endif

@@ -45,10 +45,10 @@
 #define UNFINISHED_PER_LIMIT 3
 
 struct dry_run {
-    uint64_t session_id;         /* 0: there is none */
+    uint64_t session_id;         /* 0: there is no dry run */
     struct restore_parts *parts; /* owned; NULL after FITS */
-    uint64_t used_bytes;         /* by the node, at MEASURE */
-    size_t held_bytes;           /* that it takes itself, besides unfinished values */
+    uint64_t used_bytes;         /* the node's memory at MEASURE */
+    size_t held_bytes;           /* the dry run's own memory, besides unfinished values */
     bool has_fit;
 };
 
@@ -56,15 +56,15 @@ struct restore {
     struct dry_run dry_run;
 
     uint64_t closer_id;          /* the session of the last CLOSE */
-    struct restore_parts *parts; /* owned; NULL unless that is still the restorer */
-    struct slot_set slots;       /* that the node had at CLOSE */
+    struct restore_parts *parts; /* owned; NULL unless `closer_id` is still the restorer */
+    struct slot_set slots;       /* the slots that the node had at CLOSE */
     struct restore_mark before;  /* the mark that CLOSE replaced */
-    bool has_loaded;             /* a part has begun since */
-    bool has_fit;                /* in a dry run of the restorer */
+    bool has_loaded;             /* a part has begun since CLOSE */
+    bool has_fit;                /* the backup has fit in the restorer's dry run */
     bool evicts;
 
     struct restore_mark placed; /* the last mark whose place in the stream is known */
-    int64_t offset;             /* at or behind that place */
+    int64_t offset;             /* a stream offset at or after the mark `placed` */
 };
 
 static struct restore *restore_of(const struct node *node)
@@ -77,7 +77,8 @@ static const struct restore_mark *mark_of(const struct node *node)
     return &engine_permit(node->engine)->restore_mark;
 }
 
-/* A dry run keeps no key, so no live one is evicted for what a step of it has taken. */
+/* A dry run keeps no key, so no live key is evicted for the memory that one of its steps has
+ * taken. */
 static void hold_growth(struct dry_run *dry_run, size_t before_bytes)
 {
     size_t after_bytes = memory_lasting() + dry_run->held_bytes;
@@ -224,7 +225,7 @@ static bool run_version(struct call *call, struct restore *restore)
     return true;
 }
 
-/* Asked before anything is deleted. */
+/* Answers whether this shard can hold JSON documents. The tool asks before anything is deleted. */
 static bool run_documents(struct call *call, struct restore *restore)
 {
     if (json_has_unfit_replica(node_of(call)))
@@ -298,7 +299,7 @@ static bool run_close(struct call *call, struct restore *restore)
     return true;
 }
 
-/* Only the restorer may, so a run that was displaced deletes no keys of the next. */
+/* Only the restorer may flush, so a run that was displaced deletes no keys of the next run. */
 static bool run_flush(struct call *call, struct restore *restore)
 {
     engine_counters(call->engine)->has_flushed_all = true;
@@ -310,7 +311,7 @@ static bool run_flush(struct call *call, struct restore *restore)
     return true;
 }
 
-/* It is asked for, because the tool of release 0.3 would not report the loss. */
+/* Eviction is opt-in: eir-cli 0.3 would not report evicted keys. */
 static bool run_evict(struct call *call, struct restore *restore)
 {
     restore->evicts = true;
@@ -522,7 +523,8 @@ const char *restore_waits_for(const struct node *node)
     return search.is_found ? "replica" : "none";
 }
 
-/* Replicas do this too: under `appendfsync no` they would never report the mark as synced. */
+/* Notes the stream offset of a new restore mark, and has the mark copied and synced. Replicas do
+ * this too: under `appendfsync no` they would never report the mark as synced. */
 static void place_mark(struct node *node)
 {
     struct restore *restore = restore_of(node);
@@ -532,7 +534,8 @@ static void place_mark(struct node *node)
     if (!node->has_begun) return;
     if (restore_mark_is_closed(mark) != restore_mark_is_closed(&restore->placed)) {
         node_emit(node, restore_mark_is_closed(mark) ? EVENT_RESTORE_CLOSED : EVENT_RESTORE_OPENED);
-        snapshots_renew(node); /* without an AOF, the snapshot decides whether it starts closed */
+        /* Without an AOF, the snapshot decides whether the node starts closed. */
+        snapshots_renew(node);
     }
     restore->placed = *mark;
     restore->offset = offset;
@@ -551,7 +554,8 @@ static void restore_cron(struct node *node)
     if (id != 0 && engine_session_find(node->engine, id) == NULL) end_dry_run(restore_of(node));
 }
 
-/* Before the clients, when the last turn's keys are in the stream and no longer count twice. */
+/* Eviction runs before the clients, when the last turn's keys are in the stream and no longer count
+ * twice. */
 static void evict_excess(struct node *node)
 {
     if (restore_of(node)->evicts && engine_permit(node->engine)->restorer_id != 0 &&

@@ -10,7 +10,8 @@ struct node;
 /* Which copy lacks the restore mark, and so perhaps the keys before it: "aof" (this node's),
  * "replica", or "none". */
 const char *restore_waits_for(const struct node *node);
-/* Such a connection has no idle timeout: the tool may wait long for a download or another shard. */
+/* Whether a restore or a dry run uses this session. Its connection has no idle timeout: the tool
+ * may wait long for a download or another shard. */
 bool restore_uses_session(const struct node *node, uint64_t session_id);
 
 extern const struct command restore_row;
