@@ -5,7 +5,8 @@
  * own clock also runs while the shard has no lease and nothing is written. Only voters are asked
  * (voter_answers.c), but every member watches the tenures, since it may be a voter by then.
  *
- * eir-tenures VERSION[,ID:TENURE:STATE:ASKED]... eir-ages ID:MS[,ID:MS]...
+ *   eir-tenures  VERSION[,ID:TENURE:STATE:ASKED]...
+ *   eir-ages     ID:MS[,ID:MS]...
  *
  * VERSION is the mark of a running process, and 0 after a clean stop. It stands for all tenures up
  * to that version of the metadata which are not listed: they run. So the file of a healthy cluster

@@ -2,6 +2,7 @@
  *
  *   VERSION                   of these steps: 2. Release 0.3 lacks those marked with +
  *   CHECK policy code...      would these libraries load? The policy is FLUSH or REPLACE
+ * + DOCUMENTS                 can this shard hold JSON documents?
  * + MEASURE                   begins a dry run: the next parts are measured, and change nothing
  * + FITS                      ends it; answers 1 or 0, the bytes needed, and those after eviction
  *   CLOSE run slots [FORCE]   clients get LOADING from now on; answers the number of keys
