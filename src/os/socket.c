@@ -214,16 +214,24 @@ void socket_names(int fd, struct socket_address *remote, struct socket_address *
     any_address_to(&name, local);
 }
 
-void socket_set_keepalive(int fd, int seconds)
+static void set_keepalive(int fd, int seconds, int interval, int probes)
 {
     int yes = seconds > 0;
     setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &yes, sizeof(yes));
     if (!yes) return;
-    int interval = MAX(seconds / 3, 1);
-    int probes = 3;
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof(seconds));
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof(interval));
     setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof(probes));
+}
+
+void socket_set_keepalive(int fd, int seconds)
+{
+    set_keepalive(fd, seconds, MAX(seconds / 3, 1), 3);
+}
+
+void socket_probe_often(int fd)
+{
+    set_keepalive(fd, 5, 5, 120); /* ten minutes in all, as with the default of tcp-keepalive */
 }
 
 void socket_limit_unsent(int fd, int size)

@@ -33,6 +33,8 @@ void socket_limit_unsent(int fd, int size);
 void socket_reset_at_close(int fd);
 /* It breaks when the other host has taken no waiting byte for so long, or answers no keepalive. */
 void socket_watch_path(int fd, unsigned limit_ms);
+/* An idle socket outlasts a cut, and finds within 5 s afterwards whether its peer is gone. */
+void socket_probe_often(int fd);
 /* The peer reads an end of file behind what has been sent. */
 void socket_end_output(int fd);
 

@@ -381,9 +381,9 @@ static void connection_lost(struct server *server, struct connection *connection
 /* A firewall or NAT can forget one hop while the member answers on all others, and TCP would try
  * for a quarter of an hour. The voters wait as long as this for a primary that reads nothing. */
 #define HOP_LIMIT_MS 30000
-/* A relay ends an idle hop 20 to 30 s into a cut, and the primary after 9 to 18 s. Otherwise the
- * primary would give jobs to clients that are gone. A user timeout would end slow readers too. */
-#define RELAYED_KEEPALIVE_S 9
+/* A relay's idle hop may be a blocked worker's, whose job the primary has sent into the cut. So it
+ * outlasts a cut of minutes, as a client's own connection does. */
+#define RELAY_KEEPALIVE_S 300
 
 void connection_watch_path(struct server *server, connection_number number)
 {
@@ -393,7 +393,7 @@ void connection_watch_path(struct server *server, connection_number number)
     if (connection->must_return)
         io_order_send(server, connection);
     else if (connection->handle != LOOP_HANDLE_NONE)
-        loop_set_keepalive(server->loop, connection->handle, RELAYED_KEEPALIVE_S);
+        socket_probe_often(loop_descriptor(server->loop, connection->handle));
 }
 
 static void connection_made(struct server *server, struct connection *connection,
@@ -409,6 +409,8 @@ static void connection_made(struct server *server, struct connection *connection
          * would deliver requests that were given up, behind the client's newer ones. */
         socket_reset_at_close(names->fd);
         socket_watch_path(names->fd, HOP_LIMIT_MS);
+        if (connection->kind == CONNECTION_RELAY)
+            loop_set_keepalive(server->loop, event->handle, RELAY_KEEPALIVE_S);
     }
     names->is_tls = connection->secure != NULL;
     if (names->is_tls)

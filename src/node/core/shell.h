@@ -94,7 +94,7 @@ enum node_effect_type {
     NODE_CLOSE,         /* at once; no NODE_CLOSED follows */
     NODE_CLOSE_FLUSHED, /* when its output is sent, or fails to be: NODE_CLOSED follows then */
     NODE_END_OUTPUT,    /* when its output is sent, the peer is told that no more will come */
-    NODE_WATCH_PATH,    /* a relay's hop: if its path is cut, end it before the relay does */
+    NODE_WATCH_PATH,    /* a relay's hop: notice soon if the relay has ended it during a cut */
     NODE_HOLD,          /* do not read from it until NODE_UNHOLD */
     NODE_UNHOLD,
     NODE_PREFER,  /* read it before other clients: they depend on it */

@@ -93,7 +93,8 @@ struct relay {
 
     bool is_due;            /* the primary may have changed */
     struct node_id primary; /* at the last look */
-    time_ms doubted_ms;     /* since when that one has been in doubt; 0: it is not */
+    struct node_id run_id;  /* of the primary's process; none: not heard yet */
+    time_ms doubted_ms;     /* since when the primary has been in doubt; 0: it is not */
     time_ms asked_ms;       /* for login_find_key */
     time_ms warned_ms;
     struct silence silence;

@@ -253,16 +253,31 @@ static void check_draining(struct node *node)
     }
 }
 
+/* Returns true for another node than before, or another process: a host that reboots quickly is
+ * never replaced, and has closed nothing. */
+static bool note_process(struct relay *relay, const struct shard_primary *primary)
+{
+    const struct node_id *run_id = &primary->peer.standalone.run_id;
+    bool has_changed = !node_id_equal(&relay->primary, &primary->peer.id);
+    if (!node_id_is_none(run_id) && !node_id_is_none(&relay->run_id))
+        has_changed |= !node_id_equal(run_id, &relay->run_id);
+    if (has_changed || !node_id_is_none(run_id)) relay->run_id = *run_id;
+    relay->primary = primary->peer.id;
+    return has_changed;
+}
+
 /* A node that is cut off never hears of the successor. After a lasting doubt it lets its clients
  * go too, so that they can try another node. */
 static void follow_primary(struct node *node, const struct shard_primary *primary)
 {
     struct relay *relay = node->relay;
     time_ms now_ms = node->clock.now_ms;
-    bool has_changed = !node_id_equal(&relay->primary, &primary->peer.id);
-    relay->primary = primary->peer.id;
-    /* A primary that is new, or back on the bus, gets the whole wait again. */
-    if (has_changed || (primary->doubt == NULL && relay->doubted_ms != 0)) silence_end(relay);
+    bool has_changed = note_process(relay, primary);
+    /* A primary that is new or back on the bus gets the whole wait again, as does a new fault. */
+    bool is_back = primary->doubt == NULL && relay->doubted_ms != 0;
+    bool is_new_fault =
+        primary->doubt != NULL && relay->doubted_ms == 0 && relay->silence.gone_ms != 0;
+    if (has_changed || is_back || is_new_fault) silence_end(relay);
     if (primary->doubt == NULL || has_changed) relay->doubted_ms = 0;
     if (primary->doubt != NULL && relay->doubted_ms == 0) relay->doubted_ms = now_ms;
     bool is_lost = primary->doubt != NULL && now_ms - relay->doubted_ms >= RELAY_WAIT_MS;

@@ -4,7 +4,7 @@
  * clients share it, so none has to find out anew that the primary is gone.
  *
  * Unlike the proxy, the relay keeps its open hops whatever the verdict. The primary cannot ping
- * such a hop, and would give jobs to one whose reset it has missed. TCP's keepalive ends them. */
+ * such a hop, and would give jobs to one whose reset it has missed. TCP's timeouts end them. */
 #include "node/relay/internal.h"
 
 #include "node/relay/verdict.h"
@@ -24,8 +24,8 @@ bool silence_ends_wait(struct node *node, const struct relayed *relayed, bool ac
 {
     time_ms since_ms = node->relay->silence.since_ms;
     time_ms own_ms = node_waited_ms(node, relayed->since_ms);
-    /* Only an attempt can show that the primary is back, so it gets time for an answer. */
-    if (relayed->hop != NULL && own_ms < VERDICT_LATE_MS) return false;
+    /* Only an attempt can show that a primary which the bus trusts is back, so it gets a moment. */
+    if (node->relay->doubted_ms == 0 && own_ms < VERDICT_LATE_MS) return false;
     struct verdict_facts facts = {
         .silent_ms = MAX(own_ms, since_ms == 0 ? 0 : node_waited_ms(node, since_ms)),
         .timeout_ms = RELAY_WAIT_MS,

@@ -76,14 +76,41 @@ class Relays(Case):
         wait_until(lambda: Client(self.lost.options["primary-port"]).call("PING") == "PONG", 30)
         self.assertIsNone(self.primary.call("GET", "k"))
 
-    def test_the_primary_ends_a_cut_connection_although_the_bus_answers(self):
-        """The relay will give the connection up, and its reset would not arrive."""
+    @eirtest.long
+    def test_a_cut_of_the_client_port_ends_requests_and_loses_no_job(self):
+        """The bus still answers, so the primary gives jobs to the workers behind the cut."""
         self.start(cluster_node_timeout=60000)
-        self.start_workers()
+        worker, leaver, writer = (Client(self.lost.options["primary-port"], timeout=90)
+                                  for _ in range(3))
+        worker.send("BRPOP", "during", 0)
+        leaver.send("BRPOP", "after", 0)
+        writer.call("PING")
+        wait_until(lambda: blocked_count(self.primary) == 2)
         with self.without_goodbyes():
-            wait_until(lambda: blocked_count(self.primary) == 3, 40, "the cut workers are closed")
-        self.primary.call("LPUSH", "jobs", *"abc")
-        self.assertEqual([worker.read()[1] for worker in self.workers[3:]], [b"a", b"b", b"c"])
+            leaver.close()
+            self.primary.call("BLPOP", "nothing", 3)  # the writer's hop is the last to time out
+            writer.send("SET", "k", "old")
+            self.assertEqual(writer.read_until_closed(), b"")
+            self.primary.call("LPUSH", "during", "job")
+        self.assertEqual(worker.read(), [b"during", b"job"])
+        wait_until(lambda: blocked_count(self.primary) == 0, 15, "the leaver is closed")
+
+    def test_idle_clients_of_a_primary_that_has_restarted_unnoticed_are_closed(self):
+        self.start(cluster_node_timeout=60000, cluster_replica_no_failover="yes", appendonly="yes")
+        self.start_workers()
+        with outages.dropped("ip daddr %s tcp sport %d"
+                             % (outages.address_of(self.lost), self.primary.port)):
+            self.primary.kill()
+            self.primary.start()
+            self.assertEqual(self.workers[0].read_until_closed(), b"")
+
+    def test_a_new_fault_gets_a_new_wait(self):
+        self.start(cluster_node_timeout=60000)
+        with self.without_goodbyes():
+            refused = Client(self.lost.options["primary-port"], timeout=60)
+            self.assertIn(b"-MASTERDOWN", refused.read_until_closed())
+        self.primary.kill()
+        self.assertEqual(Client(self.lost.options["primary-port"]).call("PING"), "PONG")
 
     def test_clients_share_one_wait_for_a_silent_primary(self):
         self.start(cluster_node_timeout=60000)
