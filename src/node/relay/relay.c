@@ -165,7 +165,7 @@ static void place_waiting(struct node *node, const struct shard_primary *primary
             why_not = "this node is stopping";
         else if (login_find_key(node, &primary->peer.id, &node->relay->asked_ms) == NULL)
             why_not = "this node and the primary have not proved the same cluster-secret, "
-                      "requirepass or primaryauth";
+                      "requirepass or primaryauth, or the primary is too busy to answer";
     }
     bool is_in_other_mode =
         primary->doubt == NULL && !primary->is_myself && !primary->peer.standalone.is_present;

@@ -112,6 +112,17 @@ class Relays(Case):
         self.primary.kill()
         self.assertEqual(Client(self.lost.options["primary-port"]).call("PING"), "PONG")
 
+    def test_a_client_that_comes_after_a_quiet_time_gets_a_new_wait(self):
+        """Nothing has told the relay whether the primary was back meanwhile."""
+        self.start(cluster_node_timeout=60000)
+        port = self.lost.options["primary-port"]
+        with self.without_goodbyes():
+            self.assertIn(b"-MASTERDOWN", Client(port, timeout=60).read_until_closed())
+            self.primary.call("BLPOP", "nothing", 2)
+            later = Client(port)
+            self.primary.call("BLPOP", "nothing", 1.5)
+        self.assertEqual(later.call("PING"), "PONG")
+
     def test_clients_share_one_wait_for_a_silent_primary(self):
         self.start(cluster_node_timeout=60000)
         port = self.lost.options["primary-port"]
