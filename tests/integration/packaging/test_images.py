@@ -60,10 +60,11 @@ class Image(unittest.TestCase):
             client.wait(lambda: len(shards()) == 3, "writes to every shard")
 
     def expect_writes_beside_isolated_primary(self, clients, nodes):
-        """It cannot name its successor. Of the clients that know it, only ioredis then asks other
-        nodes, as in a partition of Valkey. Any that connects now finds the successor."""
+        """An isolated primary cannot name its successor. Of the clients that know that primary,
+        only ioredis asks other nodes, as in a partition of Valkey. Any client that connects to
+        another node now finds the successor."""
         self.expect_writes_to_every_shard([one for one in clients if one.name == "ioredis"])
-        port = next(node["client_port"] for node in nodes if node["slots"].startswith("0-"))
+        port = next(node["client_port"] for node in nodes if not node["is_isolated"])
         newcomers = self.start_clients(port)
         self.expect_writes_to_every_shard(newcomers)
         for client in newcomers:
