@@ -106,7 +106,6 @@ def check_citations(tree: Tree) -> Iterator[str]:
     for path, text in tree.texts.items():
         cited = re.findall(r"docs/[\w/-]+\.md\b", text)
         if path in ("README.md", "tests/README.md", "tools/README.md") or path.startswith("docs/"):
-            text = re.sub(r"ninja -C \S+ \S+", "", text)  # a build target is not in the tree
             cited += re.findall(r"(?<![\w/])(?:src|tests|tools|packaging)/[\w./-]*\w", text)
         for name in sorted(set(cited)):
             if not (tree.root / name).exists():

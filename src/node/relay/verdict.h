@@ -12,7 +12,7 @@ enum verdict {
     VERDICT_ANSWERS,
     VERDICT_LATE,   /* a request for all members leaves it out */
     VERDICT_SILENT, /* no hop to it is opened, and a request that has none fails at once */
-    VERDICT_GONE,   /* its open hops are given up */
+    VERDICT_GONE,   /* the proxy gives up its open hops; a relay refuses waiting clients */
 };
 
 /* A member that is well answers much sooner, from anywhere. */
