@@ -25,7 +25,7 @@ static bool refuse(struct call *call, const char *text)
 
 static bool refuse_overlap(struct call *call, const struct slot_ranges *ranges, int first, int last)
 {
-    const struct slot_range *other = ranges->items;
+    const struct job_range *other = ranges->items;
     ensure(other != NULL); /* an earlier range holds the slot */
     while (other->last < first || other->first > last) other++;
     reply_error_format(call, "ERR Slot range %d-%d overlaps with previous range %u-%u.", first,
@@ -83,7 +83,7 @@ static bool may_take_part(struct call *call)
 
 /* ---- MIGRATESLOTS ---- */
 
-struct group {
+struct move_group {
     struct slot_ranges ranges;
     struct node_id target;
     const struct bytes *login; /* borrowed: user and password; NULL: the node's own */
@@ -104,7 +104,8 @@ static bool read_target(struct call *call, uint32_t *at, struct node_id *target)
     return index > 0;
 }
 
-static bool read_group(struct call *call, uint32_t *at, struct slot_set *named, struct group *group)
+static bool read_group(struct call *call, uint32_t *at, struct slot_set *named,
+                       struct move_group *group)
 {
     ptrdiff_t owner;
     /* valkey-cli 9.1 sends the terminator of this word too, and Valkey accepts that. */
@@ -138,7 +139,7 @@ void cluster_migrateslots(struct call *call)
         if (call_arg_is(call, at, "auth")) call_hide_from(call, at + 1);
     if (!may_take_part(call)) return;
     /* A valid group has at least five arguments, and at least one slot of its own. */
-    struct group *groups =
+    struct move_group *groups =
         memory_alloc_zero((MIN(call->argc / 5, SLOT_COUNT) + 1) * sizeof(*groups));
     struct slot_set named = { { 0 } };
     size_t count = 0;
@@ -146,7 +147,7 @@ void cluster_migrateslots(struct call *call)
     for (uint32_t at = 2; is_valid && at < call->argc;)
         is_valid = read_group(call, &at, &named, &groups[count++]);
     for (size_t i = 0; i < count; i++) {
-        struct group *group = &groups[i];
+        struct move_group *group = &groups[i];
         struct slot_job *job =
             is_valid ? slot_export_start(node_of(call), &group->target, &group->ranges) : NULL;
         if (job != NULL && group->login != NULL)
@@ -221,7 +222,7 @@ void cluster_getslotmigrations(struct call *call)
 
 /* ---- SYNCSLOTS ---- */
 
-struct offer {
+struct move_offer {
     struct node_id name, source;
     struct slot_ranges ranges;
     struct database_set pinned; /* the source's pinned databases in these slots */
@@ -243,7 +244,7 @@ static bool read_name(const struct call *call, uint32_t at, struct node_id *name
     return true;
 }
 
-static bool read_offer(struct call *call, struct offer *offer)
+static bool read_offer(struct call *call, struct move_offer *offer)
 {
     for (uint32_t at = 3; at < call->argc;) {
         struct bytes word = call_arg(call, at++);
@@ -265,7 +266,7 @@ static bool read_offer(struct call *call, struct offer *offer)
     return is_complete || refuse(call, "ERR syntax error");
 }
 
-static bool can_keep_pinned(struct call *call, const struct offer *offer)
+static bool can_keep_pinned(struct call *call, const struct move_offer *offer)
 {
     const struct database_set *closed = &engine_permit(call->engine)->closed_databases;
     for (uint32_t db = 0; db < database_set_end(&offer->pinned); db++) {
@@ -279,7 +280,7 @@ static bool can_keep_pinned(struct call *call, const struct offer *offer)
     return true;
 }
 
-static bool may_import(struct call *call, const struct offer *offer)
+static bool may_import(struct call *call, const struct move_offer *offer)
 {
     const struct node *node = node_of(call);
     ptrdiff_t source = cluster_peer_find(node->cluster, &offer->source);
@@ -303,7 +304,7 @@ static bool may_import(struct call *call, const struct offer *offer)
 static void establish(struct call *call)
 {
     struct node *node = node_of(call);
-    struct offer offer = { 0 };
+    struct move_offer offer = { 0 };
     if (is_stream(call)) {
         if (read_offer(call, &offer)) slot_replica_begin_import(node, &offer.name, &offer.ranges);
     } else if (may_take_part(call) && read_offer(call, &offer) && may_import(call, &offer)) {

@@ -14,7 +14,7 @@ struct slice {
     uint32_t size;
 };
 
-struct sample {
+struct metric_sample {
     struct metric metric;
     struct slice labels;
     struct slice own;
@@ -30,7 +30,7 @@ struct family {
 };
 
 struct metric_page {
-    struct buffer samples; /* struct sample */
+    struct buffer samples; /* struct metric_sample */
     struct buffer text;    /* of labels */
     struct buffer points;  /* struct slice: the label of each */
     struct buffer spreads; /* double */
@@ -41,7 +41,7 @@ struct metric_page {
     uint32_t hint;          /* the family found last; repeated metrics usually keep their order */
 };
 
-#define SAMPLES_RESERVED (1024 * sizeof(struct sample)) /* enough for a typical node */
+#define SAMPLES_RESERVED (1024 * sizeof(struct metric_sample)) /* enough for a typical node */
 
 struct metric_page *metric_page_create(void)
 {
@@ -114,7 +114,7 @@ void metric_label(struct metric_page *page, const struct metric_label *labels, s
 void metric_add(struct metric_page *page, const struct metric *metric,
                 const struct metric_label *own, const struct metric_value *value)
 {
-    const struct sample sample = {
+    const struct metric_sample sample = {
         .metric = *metric,
         .labels = page->labels,
         .own = own->name != NULL ? append_labels(page, own, 1) : (struct slice){ 0 },
@@ -138,7 +138,7 @@ struct metric_points metric_points(struct metric_page *page, const char *label,
 void metric_add_spread(struct metric_page *page, const struct metric *metric,
                        struct metric_points points, const double *values)
 {
-    const struct sample sample = {
+    const struct metric_sample sample = {
         .metric = *metric,
         .labels = page->labels,
         .points = points,
@@ -151,9 +151,9 @@ void metric_add_spread(struct metric_page *page, const struct metric *metric,
 
 /* ---- grouping ----------------------------------------------------------------------------- */
 
-static struct sample *sample_at(const struct metric_page *page, uint32_t index)
+static struct metric_sample *sample_at(const struct metric_page *page, uint32_t index)
 {
-    return (struct sample *)page->samples.data + index;
+    return (struct metric_sample *)page->samples.data + index;
 }
 
 static struct family *family_at(const struct metric_page *page, uint32_t index)
@@ -186,8 +186,8 @@ static struct bytes slice_bytes(const struct metric_page *page, struct slice sli
     return bytes_of(page->text.data + slice.start, slice.size);
 }
 
-static bool is_same_series(const struct metric_page *page, const struct sample *a,
-                           const struct sample *b)
+static bool is_same_series(const struct metric_page *page, const struct metric_sample *a,
+                           const struct metric_sample *b)
 {
     const char *suffix = a->metric.suffix != NULL ? a->metric.suffix : "";
     return strcmp(a->metric.name, b->metric.name) == 0 &&
@@ -196,7 +196,7 @@ static bool is_same_series(const struct metric_page *page, const struct sample *
            bytes_equal(slice_bytes(page, a->own), slice_bytes(page, b->own));
 }
 
-static uint64_t series_hash(const struct metric_page *page, const struct sample *sample)
+static uint64_t series_hash(const struct metric_page *page, const struct metric_sample *sample)
 {
     static const struct hash_key key = { { 0 } };
     uint64_t labels = hash_bytes(&key, slice_bytes(page, sample->labels));
@@ -212,7 +212,7 @@ static void drop_replaced(struct metric_page *page, uint32_t count)
     while (room < 2 * count) room *= 2;
     uint32_t *seen = memory_alloc_zero(room * sizeof(*seen)); /* sample index plus 1 */
     for (uint32_t at = 0; at < count; at++) {
-        struct sample *sample = sample_at(page, at);
+        struct metric_sample *sample = sample_at(page, at);
         uint32_t place = (uint32_t)series_hash(page, sample) & (room - 1);
         while (seen[place] != 0 && !is_same_series(page, sample_at(page, seen[place] - 1), sample))
             place = (place + 1) & (room - 1);
@@ -224,7 +224,7 @@ static void drop_replaced(struct metric_page *page, uint32_t count)
 
 static void group(struct metric_page *page)
 {
-    uint32_t count = (uint32_t)(page->samples.size / sizeof(struct sample));
+    uint32_t count = (uint32_t)(page->samples.size / sizeof(struct metric_sample));
     drop_replaced(page, count);
     for (uint32_t at = 0; at < count; at++) {
         if (sample_at(page, at)->is_replaced) continue;
@@ -262,7 +262,7 @@ static void print_value(const struct metric_value *value, struct buffer *into)
 }
 
 /* Prints one line: the name, the shared labels, the sample's own label, and the value. */
-static void print_line(const struct metric_page *page, const struct sample *sample,
+static void print_line(const struct metric_page *page, const struct metric_sample *sample,
                        const char *suffix, struct slice own, const struct metric_value *value,
                        struct buffer *into)
 {
@@ -289,7 +289,7 @@ static bool is_duplicate(const struct metric_page *page, const struct slice *poi
     return false;
 }
 
-static void print_spread(const struct metric_page *page, const struct sample *sample,
+static void print_spread(const struct metric_page *page, const struct metric_sample *sample,
                          struct buffer *into)
 {
     const struct slice *points = (const struct slice *)page->points.data + sample->points.first;
@@ -307,7 +307,7 @@ static void print_spread(const struct metric_page *page, const struct sample *sa
     print_line(page, sample, "_count", (struct slice){ 0 }, &all, into);
 }
 
-static void print_sample(const struct metric_page *page, const struct sample *sample,
+static void print_sample(const struct metric_page *page, const struct metric_sample *sample,
                          struct buffer *into)
 {
     if (sample->points.count > 0)

@@ -85,7 +85,7 @@ struct event *event_copy(const struct event *event)
 
 /* ---- sentences ---------------------------------------------------------------------------- */
 
-struct line {
+struct event_line {
     struct buffer text;
     int64_t last_number; /* for {s} */
 };
@@ -108,7 +108,7 @@ bool event_text_is_plain(struct bytes text)
 }
 
 /* Every text may come from a client or from another node, and must not forge a line of the log. */
-static void print_text(struct line *line, struct bytes text)
+static void print_text(struct event_line *line, struct bytes text)
 {
     while (text.size > 0) {
         struct bytes character = bytes_of(text.data, text_character_size(text));
@@ -122,14 +122,14 @@ static void print_text(struct line *line, struct bytes text)
     }
 }
 
-static void print_number(struct line *line, int64_t number)
+static void print_number(struct event_line *line, int64_t number)
 {
     buffer_append_int(&line->text, number);
     line->last_number = number;
 }
 
 /* As in CLUSTER NODES and MOVED, so that one search finds a node in all of them. */
-static void print_address(struct line *line, const struct event_node *node)
+static void print_address(struct event_line *line, const struct event_node *node)
 {
     struct bytes host = bytes_or_empty(node->host);
     if (host.size == 0) {
@@ -140,7 +140,7 @@ static void print_address(struct line *line, const struct event_node *node)
     if (node->port != 0) buffer_printf(&line->text, ":%u", node->port);
 }
 
-static void print_node(struct line *line, const struct event_node *node)
+static void print_node(struct event_line *line, const struct event_node *node)
 {
     if (id_of(node).size > 0) {
         print_text(line, id_of(node));
@@ -154,7 +154,7 @@ static void print_node(struct line *line, const struct event_node *node)
     }
 }
 
-static void print_slots(struct line *line, const struct event_slots *slots)
+static void print_slots(struct event_line *line, const struct event_slots *slots)
 {
     unsigned shown = 0;
     buffer_append_text(&line->text, slots->count == 0 ? "no slot" : "slot");
@@ -169,7 +169,7 @@ static void print_slots(struct line *line, const struct event_slots *slots)
 }
 
 /* The placeholders are explained in event_table.def. */
-static void print_placeholder(struct line *line, struct bytes word, const struct event *event)
+static void print_placeholder(struct event_line *line, struct bytes word, const struct event *event)
 {
     struct buffer *text = &line->text;
     /* clang-format off */
@@ -202,7 +202,7 @@ static void print_placeholder(struct line *line, struct bytes word, const struct
 
 char *event_format(const struct event *event, const char *sentence)
 {
-    struct line line = { 0 };
+    struct event_line line = { 0 };
     for (const char *at = sentence; *at != 0; at++) {
         if (*at != '{') {
             buffer_append_byte(&line.text, *at);

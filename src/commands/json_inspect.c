@@ -160,12 +160,12 @@ static void resp(struct call *call)
 
 /* ---- DEBUG ---- */
 
-struct census {
+struct json_census {
     int64_t descendants;
     uint32_t depth; /* of the deepest */
 };
 
-static void count_below(const struct json_value *value, struct census *census)
+static void count_below(const struct json_value *value, struct json_census *census)
 {
     struct json_cursor cursor;
     struct json_value child;
@@ -179,7 +179,7 @@ static void count_below(const struct json_value *value, struct census *census)
 
 static void reply_fields(struct json_request *request, const struct json_value *match)
 {
-    struct census census = { .descendants = !json_is_container(match) };
+    struct json_census census = { .descendants = !json_is_container(match) };
     count_below(match, &census);
     reply_integer(request->call, census.descendants);
 }
@@ -196,7 +196,7 @@ static void debug_fields(struct call *call)
 
 static void reply_depth(struct json_request *request, const struct json_value *root)
 {
-    struct census census = { 0 };
+    struct json_census census = { 0 };
     count_below(root, &census);
     reply_integer(request->call, census.depth);
 }

@@ -10,7 +10,7 @@
 enum outcome { OUTCOME_ABSENT = -1, OUTCOME_DELETED = 1, OUTCOME_REFERENCED = 2 };
 
 /* An id of the request. */
-struct target {
+struct delete_target {
     struct stream_id id;
     uint32_t index; /* of its argument */
 };
@@ -25,7 +25,7 @@ struct deletion {
     struct group_place place; /* with a group for XACKDEL only */
     enum stream_reference_mode mode;
     struct stream_id_list ids;
-    struct target *targets; /* owned; the ids to delete */
+    struct delete_target *targets; /* owned; the ids to delete */
     size_t target_count;
     int8_t *outcomes;         /* owned; an enum outcome for each of `ids` */
     struct buffer other_acks; /* of struct acknowledgement, by DELREF */
@@ -106,7 +106,7 @@ static void propagate_other_acks(struct call *call, struct deletion *deletion)
 
 static int compare_targets(const void *left, const void *right)
 {
-    const struct target *a = left, *b = right;
+    const struct delete_target *a = left, *b = right;
     int order = stream_id_compare(a->id, b->id);
     return order != 0 ? order : (a->index > b->index) - (a->index < b->index);
 }
@@ -118,19 +118,20 @@ static void choose_targets(struct call *call, struct deletion *deletion)
     struct stream_group *group = deletion->place.group;
     effect_begin(deletion, group);
     for (uint32_t i = 0; i < deletion->ids.count; i++) {
-        struct target target = { call_stream_id_at(call, &deletion->ids, i),
-                                 deletion->ids.first + i };
+        struct delete_target target = { call_stream_id_at(call, &deletion->ids, i),
+                                        deletion->ids.first + i };
         if (group != NULL && !stream_pending_remove(group, target.id)) continue;
         deletion->targets[deletion->target_count++] = target;
         effect_add(call, deletion, target.index);
     }
     if (group != NULL && deletion->target_count > 0) propagate_acks(call, deletion, group);
-    qsort(deletion->targets, deletion->target_count, sizeof(struct target), compare_targets);
+    qsort(deletion->targets, deletion->target_count, sizeof(struct delete_target), compare_targets);
 }
 
 /* `references` is NULL for KEEPREF. */
 static enum outcome delete_target(struct call *call, struct deletion *deletion,
-                                  struct stream_references *references, const struct target *target)
+                                  struct stream_references *references,
+                                  const struct delete_target *target)
 {
     struct acknowledgement ack = { .index = target->index };
     if (deletion->mode == STREAM_ACKED && stream_references_exist(references, target->id))
@@ -152,7 +153,7 @@ static void delete_targets(struct call *call, struct deletion *deletion)
     if (references != NULL) stream_references_init(references, place->stream);
     effect_begin(deletion, NULL);
     for (size_t i = 0; i < deletion->target_count; i++) {
-        const struct target *target = &deletion->targets[i];
+        const struct delete_target *target = &deletion->targets[i];
         deletion->outcomes[target->index - deletion->ids.first] =
             (int8_t)delete_target(call, deletion, references, target);
     }

@@ -32,7 +32,7 @@ struct script_coroutine *engine_coroutine(struct engine *engine)
 
 static void exchange_context(struct engine *engine)
 {
-    struct request_context *other = &engine->runner.other;
+    struct saved_request *other = &engine->runner.other;
     EXCHANGE(engine->clock, other->clock);
     EXCHANGE(engine->access, other->access);
     EXCHANGE(engine->running, other->running);
@@ -143,10 +143,10 @@ static void become_long(struct engine *engine)
     coroutine->began_paused = engine->clock.now_ms < engine_stream_paused_until_ms(engine);
     coroutine->began_leased = permit_has_lease(&engine->permit, engine->clock.now_ms);
     coroutine->caller->is_suspended = true;
-    runner->other = (struct request_context){ .clock = engine->clock,
-                                              .access = engine->access,
-                                              .begin_ticks = engine->begin_ticks,
-                                              .nowhere_writer = engine->nowhere_writer };
+    runner->other = (struct saved_request){ .clock = engine->clock,
+                                            .access = engine->access,
+                                            .begin_ticks = engine->begin_ticks,
+                                            .nowhere_writer = engine->nowhere_writer };
     output_init(&runner->other.nowhere);
     output_init(&runner->other.after);
     runner->pushes = (struct resp_writer){ .output = &runner->other.after };

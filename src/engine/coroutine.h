@@ -27,7 +27,7 @@ enum coroutine_state {
 struct running_script {
     const char *name; /* borrowed: its digest, or the function's name */
     bool is_function;
-    const struct inner *inner;
+    const struct inner_call *inner;
     const char *ending; /* the error with which it must end; NULL: it continues */
     time_ms started_ms;
     size_t memory_max; /* for the data, set at its first write; 0: no limit */

@@ -10,7 +10,7 @@
 
 /* The engine's per-request state. It is swapped at each switch, so requests that run between two
  * slices have their own, and the clock stands still only for the script. */
-struct request_context {
+struct saved_request {
     struct engine_clock clock;
     struct access access;
     struct session *running;
@@ -27,16 +27,16 @@ struct coroutine_runner {
     struct script_coroutine coroutine;
     struct fiber *fiber; /* owned; NULL until the first script */
     struct batch_item item;
-    struct buffer arguments;      /* item.argc times struct bytes, then their data */
-    struct output_mark reply;     /* where the reply of a transaction begins */
-    uint64_t reply_from;          /* the same for any request, as wait/uncommitted.h counts */
-    bool must_wait;               /* the request has not run */
-    const char *cancelled;        /* the error of the whole request; NULL: it continues */
-    bool is_orphan;               /* the caller has disconnected: destroy its session at the end */
-    struct request_context other; /* suspended: the request's; running: the turn's */
-    struct resp_writer pushes;    /* suspended: pushes that follow the caller's reply */
-    time_ms slice_ms;             /* when the current slice began, */
-    uint64_t slice_ticks;         /* by both clocks */
+    struct buffer arguments;    /* item.argc times struct bytes, then their data */
+    struct output_mark reply;   /* where the reply of a transaction begins */
+    uint64_t reply_from;        /* the same for any request, as wait/uncommitted.h counts */
+    bool must_wait;             /* the request has not run */
+    const char *cancelled;      /* the error of the whole request; NULL: it continues */
+    bool is_orphan;             /* the caller has disconnected: destroy its session at the end */
+    struct saved_request other; /* suspended: the request's; running: the turn's */
+    struct resp_writer pushes;  /* suspended: pushes that follow the caller's reply */
+    time_ms slice_ms;           /* when the current slice began, */
+    uint64_t slice_ticks;       /* by both clocks */
 
     uint64_t spent_ns;   /* on scripts in this turn */
     uint64_t last_id;    /* the session whose script ran last */

@@ -39,7 +39,8 @@ static const char *refused_on_hop(const struct engine *engine, const struct call
 }
 
 /* On entry call->slot is the slot of the declared keys; on return it is that of the call's keys. */
-static const char *refused_by_slot(struct engine *engine, struct call *call, struct inner *inner)
+static const char *refused_by_slot(struct engine *engine, struct call *call,
+                                   struct inner_call *inner)
 {
     if (!engine->permit.is_cluster) return NULL;
     struct slot_keys keys =
@@ -70,7 +71,7 @@ static const char *refused_by_slot(struct engine *engine, struct call *call, str
 
 /* Writes cannot be rolled back, so a script that has begun to write is allowed to continue. */
 static const char *refused_by_state(const struct engine *engine, uint32_t flags,
-                                    const struct inner *inner)
+                                    const struct inner_call *inner)
 {
     const struct permit *permit = &engine->permit;
     bool writes = flags & CMD_WRITE;
@@ -97,7 +98,8 @@ static const char *refused_by_state(const struct engine *engine, uint32_t flags,
 
 /* Standalone client mode. The script was admitted, but the permit may have changed between two
  * slices. Returns true if the call was refused and answered. */
-static bool refuse_unserved(struct engine *engine, struct call *call, const struct inner *inner)
+static bool refuse_unserved(struct engine *engine, struct call *call,
+                            const struct inner_call *inner)
 {
     uint32_t flags = call->entry->flags;
     if (inner->has_written || !(flags & (CMD_READ | CMD_WRITE))) return false;
@@ -153,7 +155,7 @@ static const char *refused_by_row(const struct call *call)
 }
 
 /* Returns true if the call was refused and answered. */
-static bool refuse(struct engine *engine, struct call *call, struct inner *inner)
+static bool refuse(struct engine *engine, struct call *call, struct inner_call *inner)
 {
     const char *text = coroutine_before_command(engine);
     if (text == NULL) text = refused_by_row(call);
@@ -180,7 +182,8 @@ static void offer_declared(const struct coroutine_runner *runner, struct call *c
     call->key_count = call->key_step = 1;
 }
 
-void inner_run(struct call *outer, struct inner *inner, const struct bytes *argv, uint32_t argc)
+void inner_run(struct call *outer, struct inner_call *inner, const struct bytes *argv,
+               uint32_t argc)
 {
     struct engine *engine = outer->engine;
     struct call call;
@@ -222,7 +225,7 @@ bool inner_knows(const struct engine *engine, const struct bytes *argv, uint32_t
     return engine_find_entry(engine, argv, argc) != NULL;
 }
 
-bool inner_has_permission(struct engine *engine, const struct inner *inner,
+bool inner_has_permission(struct engine *engine, const struct inner_call *inner,
                           const struct bytes *argv, uint32_t argc)
 {
     struct call call;

@@ -14,7 +14,7 @@ enum inner_flag {
 };
 
 /* The state of one execution of a script. */
-struct inner {
+struct inner_call {
     struct session *session; /* borrowed; of kind SESSION_SCRIPT: its database and protocol */
     uint32_t flags;          /* enum inner_flag */
     int32_t slot;            /* of the keys so far, including the declared ones; -1: none */
@@ -32,11 +32,12 @@ enum inner_reader {
 };
 
 /* Runs the command, or replies with the error that refuses it. */
-void inner_run(struct call *outer, struct inner *inner, const struct bytes *argv, uint32_t argc);
+void inner_run(struct call *outer, struct inner_call *inner, const struct bytes *argv,
+               uint32_t argc);
 /* True if a command or subcommand of this name exists. */
 bool inner_knows(const struct engine *engine, const struct bytes *argv, uint32_t argc);
 /* True if the script's caller may run this command, which must exist. Nothing is logged. */
-bool inner_has_permission(struct engine *engine, const struct inner *inner,
+bool inner_has_permission(struct engine *engine, const struct inner_call *inner,
                           const struct bytes *argv, uint32_t argc);
 
 #endif

@@ -7,7 +7,7 @@
 
 #define ELEMENT_SAMPLES 32
 
-struct visit {
+struct slot_visit {
     struct slot_memory_walk *walk;
     int64_t effort; /* used */
 };
@@ -20,7 +20,7 @@ static void prefetch_entry(void *context, const struct table_cell *cell)
 
 static void measure_entry(void *context, const struct table_cell *cell)
 {
-    struct visit *visit = context;
+    struct slot_visit *visit = context;
     const struct entry *entry = table_cell_entry(cell);
     visit->walk->bytes += entry_memory(entry, ELEMENT_SAMPLES);
     visit->walk->key_count++;
@@ -43,7 +43,7 @@ bool keyspace_measure_slot(const struct keyspace *keyspace, struct slot_memory_w
             if (*effort <= 0) return false;
             if (walk->bucket + 1 < table_bucket_count(table))
                 table_visit_bucket(table, walk->bucket + 1, prefetch_entry, NULL);
-            struct visit visit = { .walk = walk };
+            struct slot_visit visit = { .walk = walk };
             table_visit_bucket(table, walk->bucket, measure_entry, &visit);
             *effort -= MAX(visit.effort, 1);
         }

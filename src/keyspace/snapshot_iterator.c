@@ -36,7 +36,7 @@ struct table_progress {
 };
 
 /* One database, as it was when the iterator opened. */
-struct view {
+struct snapshot_view {
     uint32_t db;                     /* its number at that time */
     const struct database *database; /* its current location: in the keyspace, or `flushed` */
     struct database flushed;
@@ -44,16 +44,17 @@ struct view {
     uint32_t tables_left;
     uint64_t *unread;               /* owned; one bit per slot */
     struct table_progress **tables; /* owned; by slot; NULL: not begun, or finished */
-    struct view *next;
+    struct snapshot_view *next;
 };
 
 struct snapshot_iterator {
     struct keyspace *keyspace;      /* borrowed */
     struct snapshot_iterator *next; /* in the keyspace's list of incomplete iterators */
     struct snapshot_iterator_encoder *encoder;
-    struct view *views;      /* owned */
-    struct view *walked;     /* all earlier views are read */
-    struct view **views_now; /* owned; by current database number; NULL: has no snapshot data */
+    struct snapshot_view *views;  /* owned */
+    struct snapshot_view *walked; /* all earlier views are read */
+    struct snapshot_view *
+        *views_now; /* owned; by current database number; NULL: has no snapshot data */
     struct preserved preserved;
     struct snapshot_iterator_progress progress; /* without large collections */
     size_t spent;                               /* bytes encoded in the current slice */
@@ -78,23 +79,24 @@ static void bit_flip(uint64_t *bits, size_t index)
 
 /* ---- Opening and dropping ---- */
 
-static struct view *view_create(const struct keyspace *keyspace, uint32_t db)
+static struct snapshot_view *view_create(const struct keyspace *keyspace, uint32_t db)
 {
     size_t slot_count = keyspace->is_clustered ? SLOT_COUNT : 1;
-    struct view *view = memory_alloc(sizeof(*view));
-    *view =
-        (struct view){ .db = db,
-                       .database = keyspace_database(keyspace, db),
-                       .unread = memory_alloc_zero(bits_size(slot_count)),
-                       .tables = memory_alloc_zero(slot_count * sizeof(struct table_progress *)) };
+    struct snapshot_view *view = memory_alloc(sizeof(*view));
+    *view = (struct snapshot_view){ .db = db,
+                                    .database = keyspace_database(keyspace, db),
+                                    .unread = memory_alloc_zero(bits_size(slot_count)),
+                                    .tables = memory_alloc_zero(slot_count *
+                                                                sizeof(struct table_progress *)) };
     return view;
 }
 
 /* NULL when the database has no key in these slots. */
-static struct view *view_open(struct snapshot_iterator *iterator, uint32_t db, const uint8_t *slots)
+static struct snapshot_view *view_open(struct snapshot_iterator *iterator, uint32_t db,
+                                       const uint8_t *slots)
 {
     const struct database *database = keyspace_database(iterator->keyspace, db);
-    struct view *view = NULL;
+    struct snapshot_view *view = NULL;
     for (uint32_t slot = 0; (slot = database_next_slot(database, slot)) < SLOT_COUNT; slot++) {
         if (slots != NULL && !(slots[slot / 8] >> slot % 8 & 1)) continue;
         if (view == NULL) view = view_create(iterator->keyspace, db);
@@ -114,13 +116,13 @@ struct snapshot_iterator *snapshot_iterator_open(struct keyspace *keyspace,
         .keyspace = keyspace,
         .next = keyspace->iterators,
         .encoder = options->encoder,
-        .views_now = memory_alloc_zero(keyspace->database_count * sizeof(struct view *)),
+        .views_now = memory_alloc_zero(keyspace->database_count * sizeof(struct snapshot_view *)),
         .TEST_FIELD(misses_changes) = TEST_HOOK(options->misses_changes),
     };
     preserved_init(&iterator->preserved, keyspace, options->encoder);
-    struct view **last = &iterator->views;
+    struct snapshot_view **last = &iterator->views;
     for (uint32_t db = 0; db < keyspace->database_count; db++) {
-        struct view *view = view_open(iterator, db, options->slots);
+        struct snapshot_view *view = view_open(iterator, db, options->slots);
         if (view == NULL) continue;
         *last = iterator->views_now[db] = view;
         last = &view->next;
@@ -135,7 +137,7 @@ static size_t progress_size(const struct table *table)
     return sizeof(struct table_progress) + table->bucket_count * sizeof(uint16_t);
 }
 
-static void table_done(struct view *view, uint32_t slot)
+static void table_done(struct snapshot_view *view, uint32_t slot)
 {
     if (view->tables[slot] != NULL)
         memory_waits(MEMORY_SNAPSHOTS, -(int64_t)progress_size(&view->tables[slot]->shape));
@@ -146,7 +148,7 @@ static void table_done(struct view *view, uint32_t slot)
 }
 
 /* At least one table must be unread. */
-static uint32_t view_next_slot(struct view *view)
+static uint32_t view_next_slot(struct snapshot_view *view)
 {
     while (view->unread[view->slot / 64] == 0) view->slot = (view->slot / 64 + 1) * 64;
     while (!bit_at(view->unread, view->slot)) view->slot++;
@@ -160,7 +162,7 @@ static void snapshot_iterator_end(struct snapshot_iterator *iterator)
     while (*place != iterator) place = &(*place)->next;
     *place = iterator->next;
     while (iterator->views != NULL) {
-        struct view *view = iterator->views;
+        struct snapshot_view *view = iterator->views;
         iterator->views = view->next;
         while (view->tables_left > 0) table_done(view, view_next_slot(view));
         memory_free(view->unread);
@@ -198,8 +200,8 @@ size_t snapshot_iterators_count(const struct keyspace *keyspace)
 /* ---- Encoding a range ---- */
 
 /* Returns the progress of an unread table, and creates it on first use. */
-static struct table_progress *progress_of(struct snapshot_iterator *iterator, struct view *view,
-                                          uint32_t slot)
+static struct table_progress *progress_of(struct snapshot_iterator *iterator,
+                                          struct snapshot_view *view, uint32_t slot)
 {
     if (view->tables[slot] != NULL) return view->tables[slot];
     const struct table *table = database_table(view->database, slot);
@@ -220,7 +222,7 @@ static struct table_progress *progress_of(struct snapshot_iterator *iterator, st
 }
 
 /* NULL if the table has no keys left; its unread parts were empty then. */
-static const struct table *table_now(const struct view *view, uint32_t slot)
+static const struct table *table_now(const struct snapshot_view *view, uint32_t slot)
 {
     const struct table_progress *progress = view->tables[slot];
     return progress->dropped.count > 0 ? &progress->dropped : database_table(view->database, slot);
@@ -277,8 +279,8 @@ static void range_visit(const struct table *table, struct range_visit *visit)
 }
 
 /* Encodes those of `parts` that are unread. Frees the table's progress after its last range. */
-static void range_encode(struct snapshot_iterator *iterator, struct view *view, uint32_t slot,
-                         size_t range, uint16_t parts)
+static void range_encode(struct snapshot_iterator *iterator, struct snapshot_view *view,
+                         uint32_t slot, size_t range, uint16_t parts)
 {
     struct table_progress *progress = view->tables[slot];
     parts &= (uint16_t)~progress->read[range];
@@ -313,7 +315,7 @@ static bool walk_step(struct snapshot_iterator *iterator)
 {
     while (iterator->walked != NULL && iterator->walked->tables_left == 0)
         iterator->walked = iterator->walked->next;
-    struct view *view = iterator->walked;
+    struct snapshot_view *view = iterator->walked;
     if (view == NULL) return false;
     uint32_t slot = view_next_slot(view);
     struct table_progress *progress = progress_of(iterator, view, slot);
@@ -353,10 +355,10 @@ static const struct entry *entry_now(const struct keyspace *keyspace, const stru
 }
 
 /* Returns the iterator's view if it still has to read the table now in this slot, else NULL. */
-static struct view *view_that_needs(const struct snapshot_iterator *iterator, uint32_t db,
-                                    uint32_t slot)
+static struct snapshot_view *view_that_needs(const struct snapshot_iterator *iterator, uint32_t db,
+                                             uint32_t slot)
 {
-    struct view *view = iterator->views_now[db];
+    struct snapshot_view *view = iterator->views_now[db];
     if (view == NULL || !bit_at(view->unread, slot)) return NULL;
     const struct table_progress *progress = view->tables[slot];
     return progress != NULL && progress->dropped.count > 0 ? NULL : view;
@@ -366,7 +368,7 @@ void snapshot_iterators_save_key(struct keyspace *keyspace, const struct key *ke
 {
     for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
          iterator = iterator->next) {
-        struct view *view = view_that_needs(iterator, key->db, key->slot);
+        struct snapshot_view *view = view_that_needs(iterator, key->db, key->slot);
         if (view == NULL) continue;
         const struct table_progress *progress = progress_of(iterator, view, key->slot);
         size_t range = table_bucket_at(&progress->shape, key->hash);
@@ -448,7 +450,7 @@ size_t snapshot_iterators_drop_database(struct keyspace *keyspace, uint32_t db)
     struct shared_garbage *shared_garbage = garbage == NULL ? NULL : shared_garbage_create(garbage);
     for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
          iterator = iterator->next) {
-        struct view *view = iterator->views_now[db];
+        struct snapshot_view *view = iterator->views_now[db];
         if (shared_garbage != NULL)
             preserved_pin_tables(&iterator->preserved, shared_garbage,
                                  view != NULL && view->tables_left > 0);
@@ -468,7 +470,7 @@ size_t snapshot_iterators_drop_slot(struct keyspace *keyspace, uint32_t db, uint
     ensure(before.count > 0);
     for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
          iterator = iterator->next) {
-        struct view *view = view_that_needs(iterator, db, slot);
+        struct snapshot_view *view = view_that_needs(iterator, db, slot);
         if (view != NULL) progress_of(iterator, view, slot); /* while the table can be asked */
     }
     struct garbage *garbage = NULL;
@@ -476,7 +478,7 @@ size_t snapshot_iterators_drop_slot(struct keyspace *keyspace, uint32_t db, uint
     struct shared_garbage *shared_garbage = shared_garbage_create(garbage);
     for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
          iterator = iterator->next) {
-        struct view *view = view_that_needs(iterator, db, slot);
+        struct snapshot_view *view = view_that_needs(iterator, db, slot);
         preserved_pin_tables(&iterator->preserved, shared_garbage, view != NULL);
         if (view != NULL) view->tables[slot]->dropped = before;
     }
@@ -484,7 +486,8 @@ size_t snapshot_iterators_drop_slot(struct keyspace *keyspace, uint32_t db, uint
     return count;
 }
 
-static void view_renumber(struct snapshot_iterator *iterator, struct view *view, uint32_t db)
+static void view_renumber(struct snapshot_iterator *iterator, struct snapshot_view *view,
+                          uint32_t db)
 {
     iterator->views_now[db] = view;
     if (view != NULL) view->database = keyspace_database(iterator->keyspace, db);
@@ -494,7 +497,7 @@ void snapshot_iterators_swap(struct keyspace *keyspace, uint32_t first, uint32_t
 {
     for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
          iterator = iterator->next) {
-        struct view *view = iterator->views_now[first];
+        struct snapshot_view *view = iterator->views_now[first];
         view_renumber(iterator, iterator->views_now[second], first);
         view_renumber(iterator, view, second);
     }

@@ -21,7 +21,7 @@ struct pin {
     struct shared_garbage *shared_garbage; /* holds a reference */
 };
 
-struct large {
+struct large_value {
     struct list_link link;
     struct snapshot_iterator_key key;
     struct entry *shell;                   /* owned, but not its object */
@@ -75,17 +75,17 @@ void preserved_init(struct preserved *preserved, struct keyspace *keyspace,
     list_init(&preserved->large);
 }
 
-static struct large *large_first(const struct preserved *preserved)
+static struct large_value *large_first(const struct preserved *preserved)
 {
-    return LIST_FIRST(&preserved->large, struct large, link);
+    return LIST_FIRST(&preserved->large, struct large_value, link);
 }
 
-static struct large *large_find(const struct preserved *preserved, const void *value)
+static struct large_value *large_find(const struct preserved *preserved, const void *value)
 {
     return number_map_find(&preserved->large_by_value, (uintptr_t)value);
 }
 
-static void large_destroy(struct preserved *preserved, struct large *large)
+static void large_destroy(struct preserved *preserved, struct large_value *large)
 {
     number_map_remove(&preserved->large_by_value, (uintptr_t)entry_value(large->shell));
     list_remove(&large->link);
@@ -97,7 +97,7 @@ static void large_destroy(struct preserved *preserved, struct large *large)
 
 void preserved_fini(struct preserved *preserved)
 {
-    LIST_EACH(&preserved->large, struct large, large, link) large_destroy(preserved, large);
+    LIST_EACH(&preserved->large, struct large_value, large, link) large_destroy(preserved, large);
     number_map_fini(&preserved->large_by_value);
     pins_release(&preserved->for_tables, preserved->keyspace);
 }
@@ -113,7 +113,7 @@ bool preserved_add(struct preserved *preserved, const struct snapshot_iterator_k
     if (value_memory(content.type, content.pointer, PARTS_SAMPLED) <= ITERATOR_PIECE_BYTES)
         return false;
 
-    struct large *large = memory_alloc_zero(sizeof(*large));
+    struct large_value *large = memory_alloc_zero(sizeof(*large));
     large->shell =
         entry_create(NULL, entry_key(entry), &content, entry_expiry_ms(entry), entry_clock(entry));
     large->key =
@@ -130,7 +130,7 @@ bool preserved_has(const struct preserved *preserved, const void *value)
 
 bool preserved_read(struct preserved *preserved)
 {
-    struct large *large = large_first(preserved);
+    struct large_value *large = large_first(preserved);
     if (large == NULL) return false;
     preserved->is_first_begun =
         !preserved->encoder->piece(preserved->encoder, &large->key, !preserved->is_first_begun);
@@ -142,7 +142,7 @@ bool preserved_read(struct preserved *preserved)
 
 void preserved_prioritize(struct preserved *preserved, const void *value)
 {
-    struct large *large = large_find(preserved, value), *first = large_first(preserved);
+    struct large_value *large = large_find(preserved, value), *first = large_first(preserved);
     ensure(large != NULL && first != NULL);
     if (large == first) return;
     list_remove(&large->link);
@@ -151,7 +151,7 @@ void preserved_prioritize(struct preserved *preserved, const void *value)
 
 void preserved_finish(struct preserved *preserved, const void *value)
 {
-    struct large *large = large_find(preserved, value);
+    struct large_value *large = large_find(preserved, value);
     ensure(large != NULL);
     if (large == large_first(preserved) && preserved->is_first_begun) {
         while (preserved->is_first_begun) preserved_read(preserved);
@@ -165,7 +165,7 @@ void preserved_finish(struct preserved *preserved, const void *value)
 void preserved_pin_value(struct preserved *preserved, const void *value,
                          struct shared_garbage *shared_garbage)
 {
-    struct large *large = large_find(preserved, value);
+    struct large_value *large = large_find(preserved, value);
     ensure(large != NULL && large->shared_garbage == NULL);
     large->shared_garbage = shared_garbage;
     shared_garbage->references++;

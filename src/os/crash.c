@@ -44,25 +44,25 @@ static struct {
 
 /* ---- lines, without printf ---------------------------------------------------------------- */
 
-struct line {
+struct crash_line {
     char text[640];
     size_t size;
 };
 
-static void line_add(struct line *line, const char *text)
+static void line_add(struct crash_line *line, const char *text)
 {
     for (; *text != 0 && line->size < sizeof(line->text) - 1; text++)
         line->text[line->size++] = *text;
 }
 
-static void line_add_number(struct line *line, int64_t number)
+static void line_add_number(struct crash_line *line, int64_t number)
 {
     char text[NUMBER_TEXT_MAX + 1];
     text[number_print(number, text)] = 0;
     line_add(line, text);
 }
 
-static void line_add_hex(struct line *line, uint64_t value, int digits_min)
+static void line_add_hex(struct crash_line *line, uint64_t value, int digits_min)
 {
     char text[17] = "";
     int at = 16;
@@ -73,7 +73,7 @@ static void line_add_hex(struct line *line, uint64_t value, int digits_min)
     line_add(line, text + at);
 }
 
-static void line_end(struct line *line)
+static void line_end(struct crash_line *line)
 {
     line->text[line->size++] = '\n'; /* line_add leaves room for it */
     crash_write(bytes_of(line->text, line->size));
@@ -98,7 +98,7 @@ static void write_text(const char *text)
 /* path(function+0x12) [0x55d0c0de] */
 static void print_address(const struct symbols *symbols, uintptr_t address)
 {
-    struct line line = { .size = 0 };
+    struct crash_line line = { .size = 0 };
     struct symbol symbol = symbols_find(symbols, address);
     if (symbol.module != NULL) {
         line_add(&line, symbol.module);
@@ -116,14 +116,14 @@ static void print_address(const struct symbols *symbols, uintptr_t address)
 
 #if EIR_HAS_UNWINDER
 /* Uses the compiler's unwinder, because backtrace(3) exists only in glibc. */
-struct walk {
+struct stack_walk {
     const struct symbols *symbols;
     int count;
 };
 
 static _Unwind_Reason_Code print_frame(struct _Unwind_Context *frame, void *context)
 {
-    struct walk *walk = context;
+    struct stack_walk *walk = context;
     uintptr_t address = (uintptr_t)_Unwind_GetIP(frame);
     if (address == 0 || walk->count++ == FRAMES_MAX) return _URC_END_OF_STACK;
     print_address(walk->symbols, address);
@@ -132,7 +132,7 @@ static _Unwind_Reason_Code print_frame(struct _Unwind_Context *frame, void *cont
 
 static void print_backtrace(const struct symbols *symbols)
 {
-    struct walk walk = { .symbols = symbols };
+    struct stack_walk walk = { .symbols = symbols };
     write_text("\nBacktrace:\n");
     _Unwind_Backtrace(print_frame, &walk);
 }
@@ -183,7 +183,7 @@ static void print_stack(const ucontext_t *at)
 
 /* ---- registers ---------------------------------------------------------------------------- */
 
-static void print_register(struct line *line, const char *name, uint64_t value, bool is_last)
+static void print_register(struct crash_line *line, const char *name, uint64_t value, bool is_last)
 {
     line_add(line, name);
     line_add(line, ":");
@@ -196,7 +196,7 @@ static void print_register(struct line *line, const char *name, uint64_t value, 
 
 static void print_registers(const ucontext_t *at)
 {
-    struct line line = { .size = 0 };
+    struct crash_line line = { .size = 0 };
     write_text("\n------ REGISTERS ------\n");
 #if defined(__x86_64__)
     static const struct {
@@ -232,7 +232,7 @@ static void print_registers(const ucontext_t *at)
 static void print_signal(const siginfo_t *info)
 {
     const struct crash_watcher *watcher = crash.watcher;
-    struct line line = { .size = 0 };
+    struct crash_line line = { .size = 0 };
     write_text("\n\n=== EIR BUG REPORT START: Cut & paste starting from here ===\n");
     line_add(&line, watcher->program);
     line_add(&line, " crashed by signal: ");

@@ -40,7 +40,7 @@ enum client_state {
     CLIENT_WAITING, /* for http_deliver */
 };
 
-struct client {
+struct http_client {
     enum client_state state;
     loop_handle handle;
     time_ms since_ms;   /* when it entered its state */
@@ -59,7 +59,7 @@ struct http {
     struct worker *thread; /* owned */
     bool is_started;
     struct pauses pauses;
-    struct client clients[CLIENTS_MAX];
+    struct http_client clients[CLIENTS_MAX];
     atomic_size_t clients_allowed;
     atomic_size_t ceiling; /* of the descriptors of all but the first CLIENTS_MIN */
     atomic_bool is_ending;
@@ -81,27 +81,28 @@ static const char *status_text(int status)
     }
 }
 
-static void client_enter(struct client *client, enum client_state state, time_ms timeout_ms)
+static void client_enter(struct http_client *client, enum client_state state, time_ms timeout_ms)
 {
     client->state = state;
     client->since_ms = clock_now_ms();
     client->timeout_ms = timeout_ms;
 }
 
-static time_ms client_left_ms(const struct http *http, const struct client *client, time_ms now_ms)
+static time_ms client_left_ms(const struct http *http, const struct http_client *client,
+                              time_ms now_ms)
 {
     return client->timeout_ms - pauses_running_ms(&http->pauses, client->since_ms, now_ms);
 }
 
-static void client_close(struct http *http, struct client *client)
+static void client_close(struct http *http, struct http_client *client)
 {
     loop_close(http->loop, client->handle);
     buffer_fini(&client->input);
     buffer_fini(&client->output);
-    *client = (struct client){ .state = CLIENT_NONE };
+    *client = (struct http_client){ .state = CLIENT_NONE };
 }
 
-static void client_send(struct http *http, struct client *client)
+static void client_send(struct http *http, struct http_client *client)
 {
     size_t left = client->output.size - client->sent;
     const struct iovec slice = { .iov_base = client->output.data + client->sent, .iov_len = left };
@@ -111,7 +112,7 @@ static void client_send(struct http *http, struct client *client)
     if (!client->has_more_input) client_close(http, client);
 }
 
-static void client_answer(struct http *http, struct client *client,
+static void client_answer(struct http *http, struct http_client *client,
                           const struct http_answer *answer)
 {
     struct buffer *output = &client->output;
@@ -128,7 +129,7 @@ static void client_answer(struct http *http, struct client *client,
     client_send(http, client);
 }
 
-static void client_refuse(struct http *http, struct client *client, int status)
+static void client_refuse(struct http *http, struct http_client *client, int status)
 {
     struct http_answer answer = { .status = status };
     if (status == 405) answer.fields = "Allow: GET, HEAD\r\n";
@@ -140,7 +141,8 @@ static void client_refuse(struct http *http, struct client *client, int status)
 
 /* ---- requests ----------------------------------------------------------------------------- */
 
-static void take_request(struct http *http, struct client *client, const struct http_head *head)
+static void take_request(struct http *http, struct http_client *client,
+                         const struct http_head *head)
 {
     client->has_more_input = head->size < client->input.size;
     client->wants_head_only = bytes_equal(head->method, BYTES("HEAD"));
@@ -164,7 +166,7 @@ static void take_request(struct http *http, struct client *client, const struct 
     buffer_fini(&answer.text);
 }
 
-static void take_bytes(struct http *http, struct client *client, struct bytes bytes)
+static void take_bytes(struct http *http, struct http_client *client, struct bytes bytes)
 {
     if (client->state != CLIENT_READING) {
         client->has_more_input = true;
@@ -182,15 +184,15 @@ static void take_bytes(struct http *http, struct client *client, struct bytes by
     }
 }
 
-static bool is_evicted_before(const struct client *a, const struct client *b)
+static bool is_evicted_before(const struct http_client *a, const struct http_client *b)
 {
     if (a->state != b->state) return a->state < b->state;
     return a->since_ms + a->timeout_ms < b->since_ms + b->timeout_ms;
 }
 
-static struct client *find_place(struct http *http, int fd)
+static struct http_client *find_place(struct http *http, int fd)
 {
-    struct client *first = &http->clients[0];
+    struct http_client *first = &http->clients[0];
     bool is_spare = (size_t)fd < atomic_load(&http->ceiling);
     size_t allowed = is_spare ? atomic_load(&http->clients_allowed) : CLIENTS_MIN;
     for (size_t i = 0; i < allowed; i++) {
@@ -203,15 +205,15 @@ static struct client *find_place(struct http *http, int fd)
 
 static void accept_client(struct http *http, loop_handle handle)
 {
-    struct client *client = find_place(http, loop_descriptor(http->loop, handle));
-    *client = (struct client){ .handle = handle };
+    struct http_client *client = find_place(http, loop_descriptor(http->loop, handle));
+    *client = (struct http_client){ .handle = handle };
     client_enter(client, CLIENT_READING, REQUEST_TIMEOUT_MS);
     loop_set_tag(http->loop, handle, (uint64_t)(client - http->clients) + 1);
     loop_allow_half_close(http->loop, handle);
 }
 
 /* Some clients shut down their sending side after the request, and wait for the response. */
-static void take_end(struct http *http, struct client *client)
+static void take_end(struct http *http, struct http_client *client)
 {
     client->has_more_input = false;
     if (client->state == CLIENT_READING || client->state == CLIENT_CLOSING)
@@ -245,7 +247,7 @@ static void take_event(struct http *http, const struct loop_event *event)
         return;
     }
     if (event->tag == TAG_LISTENER) return; /* the listener was closed from outside */
-    struct client *client = &http->clients[event->tag - 1];
+    struct http_client *client = &http->clients[event->tag - 1];
     /* The client was evicted earlier in this batch of events. */
     if (client->state == CLIENT_NONE || client->handle != event->handle) return;
     switch (event->type) {
@@ -262,7 +264,7 @@ static int end_overdue(struct http *http)
     time_ms now_ms = clock_now_ms();
     time_ms next_ms = TIME_NEVER;
     for (size_t i = 0; i < CLIENTS_MAX; i++) {
-        struct client *client = &http->clients[i];
+        struct http_client *client = &http->clients[i];
         if (client->state == CLIENT_NONE) continue;
         bool is_overdue = client_left_ms(http, client, now_ms) <= 0;
         if (is_overdue && client->state == CLIENT_WAITING) {

@@ -25,7 +25,7 @@ enum token {
     TOKEN_WRONG, /* `problem` says why */
 };
 
-struct level {
+struct decode_level {
     uint32_t count; /* of an array's elements */
     uint32_t is_object;
 };
@@ -266,21 +266,21 @@ static void expected(struct decoder *decoder, const char *what, enum token token
 
 /* --- Tables --- */
 
-static struct level *innermost(struct decoder *decoder)
+static struct decode_level *innermost(struct decoder *decoder)
 {
-    return (struct level *)(void *)(decoder->levels.data + decoder->levels.size) - 1;
+    return (struct decode_level *)(void *)(decoder->levels.data + decoder->levels.size) - 1;
 }
 
 static void open_table(struct decoder *decoder, enum token token)
 {
     if (token != TOKEN_OBJECT_BEGIN && token != TOKEN_ARRAY_BEGIN)
         expected(decoder, "value", token);
-    size_t depth = decoder->levels.size / sizeof(struct level) + 1;
+    size_t depth = decoder->levels.size / sizeof(struct decode_level) + 1;
     /* Room for a key, a value, and what an error pushes. */
     if (depth > (size_t)decoder->options->decode_depth || !lua_checkstack(decoder->lua, 6))
         luaL_error(decoder->lua, "Found too many nested data structures (%d) at character %d",
                    (int)depth, (int)(decoder->at - decoder->start));
-    struct level level = { .is_object = token == TOKEN_OBJECT_BEGIN };
+    struct decode_level level = { .is_object = token == TOKEN_OBJECT_BEGIN };
     text_append(&decoder->levels, &level, sizeof(level));
     lua_newtable(decoder->lua);
 }
@@ -290,7 +290,7 @@ static void open_table(struct decoder *decoder, enum token token)
 static bool closes_table(struct decoder *decoder, enum token token)
 {
     if (token != (innermost(decoder)->is_object ? TOKEN_OBJECT_END : TOKEN_ARRAY_END)) return false;
-    decoder->levels.size -= sizeof(struct level);
+    decoder->levels.size -= sizeof(struct decode_level);
     return true;
 }
 
@@ -308,7 +308,7 @@ static enum token begin_element(struct decoder *decoder, enum token token)
  * end. */
 static enum token store_value(struct decoder *decoder)
 {
-    struct level *level = innermost(decoder);
+    struct decode_level *level = innermost(decoder);
     if (level->is_object)
         lua_rawset(decoder->lua, -3);
     else

@@ -12,7 +12,7 @@
 #include <math.h>
 #include <stdio.h>
 
-struct level {
+struct encode_level {
     uint32_t count;  /* elements written so far */
     uint32_t length; /* of an array; 0: it is an object */
 };
@@ -163,11 +163,11 @@ static uint32_t array_length(struct encoder *encoder)
 /* Starts to write the table on top of the stack. */
 static void open_table(struct encoder *encoder)
 {
-    size_t depth = encoder->levels.size / sizeof(struct level) + 1;
+    size_t depth = encoder->levels.size / sizeof(struct encode_level) + 1;
     /* Room for a key, a value, and what the functions here push. */
     if (depth > (size_t)encoder->options->encode_depth || !lua_checkstack(encoder->lua, 6))
         luaL_error(encoder->lua, "Cannot serialise, excessive nesting (%d)", (int)depth);
-    struct level level = { .length = array_length(encoder) };
+    struct encode_level level = { .length = array_length(encoder) };
     text_append(&encoder->levels, &level, sizeof(level));
     text_append_byte(&encoder->json, level.length > 0 ? '[' : '{');
     if (level.length == 0) lua_pushnil(encoder->lua); /* before the first key */
@@ -192,7 +192,8 @@ static void write_key(struct encoder *encoder)
 static bool next_value(struct encoder *encoder)
 {
     lua_State *lua = encoder->lua;
-    struct level *level = (struct level *)(void *)(encoder->levels.data + encoder->levels.size) - 1;
+    struct encode_level *level =
+        (struct encode_level *)(void *)(encoder->levels.data + encoder->levels.size) - 1;
     bool is_array = level->length > 0;
     if (is_array ? level->count == level->length : !lua_next(lua, -2)) {
         text_append_byte(&encoder->json, is_array ? ']' : '}');

@@ -13,14 +13,14 @@
  * as steps and can be interrupted. */
 #define PIECE_SIZE 256
 
-struct source {
+struct script_source {
     bool needs_blank; /* prefixed to bytecode, so that it fails to parse as source */
     struct bytes rest;
 };
 
 static const char *read_piece(lua_State *lua, void *context, size_t *size)
 {
-    struct source *source = context;
+    struct script_source *source = context;
     if (source->needs_blank) {
         source->needs_blank = false;
         *size = 1;
@@ -41,8 +41,9 @@ static bool compile(lua_State *lua, struct bytes code, const char *name)
         lua_pushliteral(lua, "code is too long");
         return false;
     }
-    struct source source = { .needs_blank = code.size > 0 && code.data[0] == LUA_SIGNATURE[0],
-                             .rest = code };
+    struct script_source source = { .needs_blank =
+                                        code.size > 0 && code.data[0] == LUA_SIGNATURE[0],
+                                    .rest = code };
     lua_pushstring(lua, name); /* keeps the name reachable for the collector */
     int status = lua_load(lua, read_piece, &source, name);
     lua_remove(lua, -2);

@@ -119,7 +119,7 @@ static uint32_t flags_by_name(struct engine *engine, uint32_t flags, struct byte
 
 /* --- running ----------------------------------------------------------------------------- */
 
-static bool read_key_count(struct call *call, struct run *run)
+static bool read_key_count(struct call *call, struct script_run *run)
 {
     int64_t number;
     const char *error = NULL;
@@ -153,7 +153,7 @@ static bool may_start(struct call *call, uint32_t declared)
     return call_is_allowed(call, as_command(0, declared));
 }
 
-static void start(struct interpreter *interpreter, struct run *run, uint32_t declared)
+static void start(struct interpreter *interpreter, struct script_run *run, uint32_t declared)
 {
     struct call *call = run->call;
     if (!may_start(call, declared)) return;
@@ -166,7 +166,7 @@ static void start(struct interpreter *interpreter, struct run *run, uint32_t dec
     script_run(interpreter, run);
 }
 
-static void start_script(struct scripts *scripts, struct run *run, struct script *script)
+static void start_script(struct scripts *scripts, struct script_run *run, struct script *script)
 {
     run->name = script->digest;
     run->function = script->function;
@@ -174,18 +174,18 @@ static void start_script(struct scripts *scripts, struct run *run, struct script
     start(&scripts->eval, run, script->flags);
 }
 
-static struct run begin(struct call *call)
+static struct script_run begin(struct call *call)
 {
     call_show(call);              /* MONITOR shows it before the commands it calls */
     call_propagate_nothing(call); /* only its effects are replicated */
-    return (struct run){ .call = call, .key_at = 3 };
+    return (struct script_run){ .call = call, .key_at = 3 };
 }
 
 static void eval(struct call *call)
 {
     struct scripts *scripts = call_scripts(call);
     char digest[DIGEST_SIZE + 1];
-    struct run run = begin(call);
+    struct script_run run = begin(call);
     if (!read_key_count(call, &run)) return;
     script_digest(call_arg(call, 1), digest);
     struct script *script = cache_find(&scripts->cache, bytes_of(digest, DIGEST_SIZE));
@@ -196,7 +196,7 @@ static void eval(struct call *call)
 static void evalsha(struct call *call)
 {
     struct scripts *scripts = call_scripts(call);
-    struct run run = begin(call);
+    struct script_run run = begin(call);
     struct script *script = cache_find(&scripts->cache, call_arg(call, 1));
     if (script == NULL)
         reply_error(call, "NOSCRIPT No matching script.");
@@ -207,7 +207,7 @@ static void evalsha(struct call *call)
 static void fcall(struct call *call)
 {
     struct scripts *scripts = call_scripts(call);
-    struct run run = begin(call);
+    struct script_run run = begin(call);
     struct function *function = libraries_find_function(&scripts->libraries, call_arg(call, 1));
     if (function == NULL) {
         reply_error(call, "ERR Function not found");

@@ -102,7 +102,7 @@ struct scripts {
     unsigned limit_lifts; /* above 0: the memory limit is off, for code that must not fail */
     bool has_lacked_memory;
 
-    struct run *run;         /* the current run; NULL: none */
+    struct script_run *run;  /* the current run; NULL: none */
     struct loading *loading; /* NULL: no library is loading */
     uint64_t deadline_ticks; /* of script_prepare */
     uint64_t steps_untimed;
@@ -175,7 +175,7 @@ struct load_request {
 bool libraries_load(struct scripts *scripts, const struct load_request *request);
 
 /* invoke.c: the Lua side of a run, including the reply. */
-void script_invoke(struct interpreter *interpreter, struct run *run);
+void script_invoke(struct interpreter *interpreter, struct script_run *run);
 /* Its entry point and error handler, which a new interpreter stores in its registry. */
 int run_in_lua(lua_State *lua);
 int run_on_error(lua_State *lua);
@@ -187,7 +187,7 @@ void push_error(lua_State *lua, struct bytes text, bool is_counted);
 /* Pushes "ERR " followed by the raised value, which must not be a table. */
 void push_error_text(lua_State *lua, int index);
 /* values_out.c: replies with the top value, and pops it. */
-void reply_value(lua_State *lua, struct run *run);
+void reply_value(lua_State *lua, struct script_run *run);
 
 /* eval.c: compiles a script and caches it. On failure, replies with the error and returns NULL. */
 struct script *script_make(struct call *call, struct bytes text, const char *digest, bool is_kept);

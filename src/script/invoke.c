@@ -53,7 +53,7 @@ static void set_arguments(lua_State *lua, enum kept name, const struct bytes *ar
 
 int run_in_lua(lua_State *lua)
 {
-    struct run *run = interpreter_of(lua)->scripts->run;
+    struct script_run *run = interpreter_of(lua)->scripts->run;
     const struct bytes *keys = run->call->argv + run->key_at;
     uint32_t other_count = run->call->argc - run->key_at - run->key_count;
     if (run->is_function) {
@@ -126,7 +126,7 @@ static void reply_failure(struct scripts *scripts, struct call *call, int status
 }
 
 /* The script's commands run in its caller's database, with its READONLY and NO-TOUCH flags. */
-static void prepare_calls(struct scripts *scripts, struct run *run)
+static void prepare_calls(struct scripts *scripts, struct script_run *run)
 {
     const uint32_t inherited = SESSION_READONLY | SESSION_NO_TOUCH;
     if (scripts->session == NULL) {
@@ -142,7 +142,7 @@ static void prepare_calls(struct scripts *scripts, struct run *run)
     run->inner.readers = INNER_ALL_READERS;
 }
 
-void script_invoke(struct interpreter *interpreter, struct run *run)
+void script_invoke(struct interpreter *interpreter, struct script_run *run)
 {
     struct scripts *scripts = interpreter->scripts;
     lua_State *lua = interpreter->lua;

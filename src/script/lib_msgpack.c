@@ -18,14 +18,14 @@
 /* Tables nested deeper become nil, so that a cyclic table terminates. */
 #define PACK_DEPTH_MAX 16
 
-struct packer {
+struct msgpack_packer {
     lua_State *lua;
     struct text text;
     struct steps steps;
 };
 
 /* Writes a type byte and a number of `size` bytes. */
-static void pack_head(struct packer *packer, uint8_t type, uint64_t value, size_t size)
+static void pack_head(struct msgpack_packer *packer, uint8_t type, uint64_t value, size_t size)
 {
     uint8_t *bytes = (uint8_t *)text_reserve(&packer->text, 1 + size);
     bytes[0] = type;
@@ -34,13 +34,13 @@ static void pack_head(struct packer *packer, uint8_t type, uint64_t value, size_
 }
 
 /* Uses the smallest of the consecutive type codes from `type` on that can hold the value. */
-static void pack_unsigned(struct packer *packer, uint8_t type, uint64_t value)
+static void pack_unsigned(struct msgpack_packer *packer, uint8_t type, uint64_t value)
 {
     int log = value <= UINT8_MAX ? 0 : value <= UINT16_MAX ? 1 : value <= UINT32_MAX ? 2 : 3;
     pack_head(packer, (uint8_t)(type + log), value, (size_t)1 << log);
 }
 
-static void pack_integer(struct packer *packer, int64_t value)
+static void pack_integer(struct msgpack_packer *packer, int64_t value)
 {
     if (value >= -32 && value <= 127) {
         text_append_byte(&packer->text, (char)value);
@@ -52,7 +52,7 @@ static void pack_integer(struct packer *packer, int64_t value)
     }
 }
 
-static void pack_number(struct packer *packer, double number)
+static void pack_number(struct msgpack_packer *packer, double number)
 {
     if (number == floor(number) && number >= -0x1p63 && number < 0x1p63) {
         pack_integer(packer, (int64_t)number);
@@ -70,7 +70,7 @@ static void pack_number(struct packer *packer, double number)
     }
 }
 
-static void pack_string(struct packer *packer, int index)
+static void pack_string(struct msgpack_packer *packer, int index)
 {
     size_t size;
     const char *data = lua_tolstring(packer->lua, index, &size);
@@ -84,7 +84,7 @@ static void pack_string(struct packer *packer, int index)
 }
 
 /* Counts the entries of the top table, and finds out whether its keys are exactly 1 to n. */
-static size_t count_entries(struct packer *packer, bool *is_array)
+static size_t count_entries(struct msgpack_packer *packer, bool *is_array)
 {
     lua_State *lua = packer->lua;
     size_t count = 0;
@@ -102,10 +102,10 @@ static size_t count_entries(struct packer *packer, bool *is_array)
     return count;
 }
 
-static void pack_table(struct packer *packer, int depth);
+static void pack_table(struct msgpack_packer *packer, int depth);
 
 /* Packs the value on top, and pops it. */
-static void pack_value(struct packer *packer, int depth)
+static void pack_value(struct msgpack_packer *packer, int depth)
 {
     lua_State *lua = packer->lua;
     int type = lua_type(lua, -1);
@@ -123,7 +123,7 @@ static void pack_value(struct packer *packer, int depth)
     steps_add(&packer->steps, 1);
 }
 
-static void pack_table(struct packer *packer, int depth)
+static void pack_table(struct msgpack_packer *packer, int depth)
 {
     lua_State *lua = packer->lua;
     bool is_array;
@@ -153,7 +153,7 @@ static int pack(lua_State *lua)
 {
     int count = lua_gettop(lua);
     luaL_argcheck(lua, count > 0, 0, "MessagePack pack needs input.");
-    struct packer packer = { .lua = lua, .steps = { .lua = lua } };
+    struct msgpack_packer packer = { .lua = lua, .steps = { .lua = lua } };
     text_init(&packer.text, lua);
     luaL_checkstack(lua, 2, "too many values");
     for (int i = 1; i <= count; ++i) {
@@ -167,19 +167,19 @@ static int pack(lua_State *lua)
 /* --- Unpacking --- */
 
 /* An incomplete table. It is on the Lua stack; a map has its pending key above it. */
-struct level {
+struct msgpack_level {
     uint32_t left; /* elements; of a map, keys and values */
     uint32_t next; /* the index of an array's next element; 0: a map */
 };
 
-struct unpacker {
+struct msgpack_unpacker {
     lua_State *lua;
     const uint8_t *at, *end;
     struct text levels;
     struct steps steps;
 };
 
-static const uint8_t *take_bytes(struct unpacker *unpacker, size_t size)
+static const uint8_t *take_bytes(struct msgpack_unpacker *unpacker, size_t size)
 {
     if ((size_t)(unpacker->end - unpacker->at) < size)
         luaL_error(unpacker->lua, "Missing bytes in input.");
@@ -187,7 +187,7 @@ static const uint8_t *take_bytes(struct unpacker *unpacker, size_t size)
     return unpacker->at - size;
 }
 
-static uint64_t take_number(struct unpacker *unpacker, size_t size)
+static uint64_t take_number(struct msgpack_unpacker *unpacker, size_t size)
 {
     const uint8_t *bytes = take_bytes(unpacker, size);
     uint64_t value = 0;
@@ -195,7 +195,7 @@ static uint64_t take_number(struct unpacker *unpacker, size_t size)
     return value;
 }
 
-static void push_string(struct unpacker *unpacker, size_t size)
+static void push_string(struct msgpack_unpacker *unpacker, size_t size)
 {
     lua_pushlstring(unpacker->lua, (const char *)take_bytes(unpacker, size), size);
     steps_add(&unpacker->steps, size / 16);
@@ -203,18 +203,18 @@ static void push_string(struct unpacker *unpacker, size_t size)
 
 /* Pushes a table, and returns true if it is complete (empty). Nothing is preallocated, because
  * `count` is untrusted. */
-static bool push_table(struct unpacker *unpacker, uint32_t count, bool is_array)
+static bool push_table(struct msgpack_unpacker *unpacker, uint32_t count, bool is_array)
 {
     luaL_checkstack(unpacker->lua, 6, "tables are nested too deeply");
     lua_newtable(unpacker->lua);
     if (count == 0) return true;
     if (!is_array && count > UINT32_MAX / 2) luaL_error(unpacker->lua, "Missing bytes in input.");
-    struct level level = { .left = is_array ? count : 2 * count, .next = is_array };
+    struct msgpack_level level = { .left = is_array ? count : 2 * count, .next = is_array };
     text_append(&unpacker->levels, &level, sizeof(level));
     return false;
 }
 
-static void push_float(struct unpacker *unpacker, uint8_t type)
+static void push_float(struct msgpack_unpacker *unpacker, uint8_t type)
 {
     if (type == 0xCA) {
         uint32_t bits = (uint32_t)take_number(unpacker, sizeof(bits));
@@ -230,7 +230,7 @@ static void push_float(struct unpacker *unpacker, uint8_t type)
 }
 
 /* Pushes the value with this type byte. Returns false for a table whose elements follow. */
-static bool push_typed(struct unpacker *unpacker, uint8_t type)
+static bool push_typed(struct msgpack_unpacker *unpacker, uint8_t type)
 {
     lua_State *lua = unpacker->lua;
     size_t size = (size_t)1 << (type & 3); /* for integers, whose types come in groups of four */
@@ -261,7 +261,7 @@ static bool push_typed(struct unpacker *unpacker, uint8_t type)
     }
 }
 
-static bool push_value(struct unpacker *unpacker)
+static bool push_value(struct msgpack_unpacker *unpacker)
 {
     uint8_t type = *take_bytes(unpacker, 1);
     steps_add(&unpacker->steps, 1);
@@ -278,10 +278,10 @@ static bool push_value(struct unpacker *unpacker)
 }
 
 /* Stores the top value in the innermost table. Returns true if that completes the table. */
-static bool store_value(struct unpacker *unpacker)
+static bool store_value(struct msgpack_unpacker *unpacker)
 {
-    struct level *level =
-        (struct level *)(void *)(unpacker->levels.data + unpacker->levels.size) - 1;
+    struct msgpack_level *level =
+        (struct msgpack_level *)(void *)(unpacker->levels.data + unpacker->levels.size) - 1;
     --level->left;
     if (level->next > 0)
         lua_rawseti(unpacker->lua, -2, (int)level->next++);
@@ -293,7 +293,7 @@ static bool store_value(struct unpacker *unpacker)
 }
 
 /* Pushes a whole value. */
-static void unpack_value(struct unpacker *unpacker)
+static void unpack_value(struct msgpack_unpacker *unpacker)
 {
     for (;;) {
         bool is_complete = push_value(unpacker);
@@ -317,7 +317,7 @@ static int unpack_values(lua_State *lua, lua_Integer limit, lua_Integer offset, 
         return luaL_error(lua, "Start offset %d greater than input length %d.", (int)offset,
                           (int)size);
 
-    struct unpacker unpacker = { .lua = lua, .steps = { .lua = lua } };
+    struct msgpack_unpacker unpacker = { .lua = lua, .steps = { .lua = lua } };
     text_init(&unpacker.levels, lua);
     unpacker.at = (const uint8_t *)data + offset;
     unpacker.end = (const uint8_t *)data + size;

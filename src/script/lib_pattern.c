@@ -49,7 +49,7 @@ static struct pattern *read_pattern(lua_State *lua, const char *text, void *room
 static int search(lua_State *lua, struct bytes subject, const char *text, bool is_find)
 {
     max_align_t room[64]; /* 1 KiB: some twenty items */
-    struct match match;
+    struct pattern_match match;
     bool is_anchored = *text == '^';
     const char *at = subject.data + check_start(lua, subject.size);
     match_init(&match, lua, read_pattern(lua, text + is_anchored, room, sizeof(room)), subject);
@@ -92,7 +92,7 @@ static int string_match(lua_State *lua)
 /* --- gmatch --- */
 
 struct iteration {
-    struct match match;
+    struct pattern_match match;
     const char *at;     /* where the next match may start */
     uint64_t pattern[]; /* Lua aligns its blocks to eight bytes, no more */
 };
@@ -100,7 +100,7 @@ struct iteration {
 static int iterate(lua_State *lua)
 {
     struct iteration *iteration = lua_touserdata(lua, lua_upvalueindex(2));
-    struct match *match = &iteration->match;
+    struct pattern_match *match = &iteration->match;
     size_t size;
     const char *subject = lua_tolstring(lua, lua_upvalueindex(1), &size);
     /* The iterator may be called from a different coroutine each time. */
@@ -132,7 +132,7 @@ static int string_gmatch(lua_State *lua)
 /* Kept in a userdata to save C stack: the script's callback may call gsub again, up to two hundred
  * levels deep. */
 struct substitution {
-    struct match match;
+    struct pattern_match match;
     struct text result;
     uint64_t pattern[]; /* Lua aligns its blocks to eight bytes, no more */
 };
@@ -190,7 +190,7 @@ static void append_answer(struct substitution *gsub, const char *start, const ch
 
 static lua_Integer substitute(struct substitution *gsub, lua_Integer count_max, bool is_anchored)
 {
-    struct match *match = &gsub->match;
+    struct pattern_match *match = &gsub->match;
     bool is_text = lua_isstring(match->steps.lua, 3);
     const char *at = match->start;
     lua_Integer count = 0;

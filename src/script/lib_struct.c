@@ -27,7 +27,7 @@ struct format {
     size_t alignment;
 };
 
-struct field {
+struct format_field {
     char letter;
     size_t size;
     size_t padding; /* before it */
@@ -86,7 +86,8 @@ static size_t field_size(struct format *format, char letter)
 }
 
 /* Returns the padding that aligns the field at this offset. */
-static size_t padding_for(const struct format *format, const struct field *field, size_t offset)
+static size_t padding_for(const struct format *format, const struct format_field *field,
+                          size_t offset)
 {
     size_t size = MIN(field->size, format->alignment);
     if (size == 0 || field->letter == 'c') return 0;
@@ -110,7 +111,7 @@ static void read_control(struct format *format, char letter)
 }
 
 /* Reads the next field, to be placed at this offset. Returns false at the end of the format. */
-static bool read_field(struct format *format, size_t offset, struct field *field)
+static bool read_field(struct format *format, size_t offset, struct format_field *field)
 {
     while (*format->at != '\0') {
         char letter = *format->at++;
@@ -156,7 +157,8 @@ static uint64_t read_integer(const struct format *format, const char *bytes, siz
     return value;
 }
 
-static double number_of(const struct format *format, const struct field *field, const char *bytes)
+static double number_of(const struct format *format, const struct format_field *field,
+                        const char *bytes)
 {
     uint64_t value = read_integer(format, bytes, field->size);
     if (field->letter == 'f') {
@@ -177,8 +179,8 @@ static double number_of(const struct format *format, const struct field *field, 
 
 /* --- The functions --- */
 
-static void pack_number(struct text *text, const struct format *format, const struct field *field,
-                        double number)
+static void pack_number(struct text *text, const struct format *format,
+                        const struct format_field *field, double number)
 {
     uint64_t bits = bits_of(number);
     if (field->letter == 'f') {
@@ -197,7 +199,7 @@ static int pack(lua_State *lua)
     struct format format = format_of(lua);
     struct steps steps = { .lua = lua };
     struct text text;
-    struct field field;
+    struct format_field field;
     int argument = 2;
     lua_pushnil(lua); /* so that errors report a missing argument as nil */
     text_init(&text, lua);
@@ -242,7 +244,7 @@ static int unpack(lua_State *lua)
 {
     struct format format = format_of(lua);
     struct steps steps = { .lua = lua };
-    struct field field;
+    struct format_field field;
     size_t data_size;
     const char *data = luaL_checklstring(lua, 2, &data_size);
     /* A negative one fails the bounds check. */
@@ -278,7 +280,7 @@ static int unpack(lua_State *lua)
 static int size(lua_State *lua)
 {
     struct format format = format_of(lua);
-    struct field field;
+    struct format_field field;
     size_t offset = 0;
     while (read_field(&format, offset, &field)) {
         luaL_argcheck(lua, field.letter != 's', 1, "option 's' has no fixed size");

@@ -16,7 +16,7 @@
 /* The largest memoization bitmap. A search that would need more still counts its steps. */
 #define VISITED_BYTES_MAX (4 * MIB)
 
-void match_init(struct match *match, lua_State *lua, const struct pattern *pattern,
+void match_init(struct pattern_match *match, lua_State *lua, const struct pattern *pattern,
                 struct bytes subject)
 {
     match->pattern = pattern;
@@ -31,7 +31,7 @@ void match_init(struct match *match, lua_State *lua, const struct pattern *patte
     match->slot = lua_gettop(lua);
 }
 
-static void add_work(struct match *match, size_t steps)
+static void add_work(struct pattern_match *match, size_t steps)
 {
     match->work += steps;
     steps_add(&match->steps, steps);
@@ -39,7 +39,7 @@ static void add_work(struct match *match, size_t steps)
 
 /* --- Memoization --- */
 
-static void begin_memoization(struct match *match)
+static void begin_memoization(struct pattern_match *match)
 {
     size_t places = (size_t)(match->end - match->start) + 1;
     if (places > VISITED_BYTES_MAX || match->pattern->item_count > VISITED_BYTES_MAX) return;
@@ -51,7 +51,7 @@ static void begin_memoization(struct match *match)
 }
 
 /* Returns whether this item was already tried at this position, and marks it as tried. */
-static bool was_tried(struct match *match, const struct item *item, const char *at)
+static bool was_tried(struct pattern_match *match, const struct pattern_item *item, const char *at)
 {
     if (match->visited == NULL) {
         if (match->work < MEMOIZE_AFTER_STEPS || !match->pattern->can_memoize) return false;
@@ -68,14 +68,14 @@ static bool was_tried(struct match *match, const struct item *item, const char *
 
 /* --- Captures --- */
 
-static void capture_open(struct match *match, const char *at, ptrdiff_t size)
+static void capture_open(struct pattern_match *match, const char *at, ptrdiff_t size)
 {
     if (match->capture_count >= CAPTURES_MAX) luaL_error(match->steps.lua, "too many captures");
     match->captures[match->capture_count++] = (struct capture){ .start = at, .size = size };
 }
 
 /* Returns the last capture that is still open. */
-static struct capture *capture_to_close(struct match *match)
+static struct capture *capture_to_close(struct pattern_match *match)
 {
     for (int i = match->capture_count - 1; i >= 0; --i)
         if (match->captures[i].size == CAPTURE_OPEN) return &match->captures[i];
@@ -84,8 +84,8 @@ static struct capture *capture_to_close(struct match *match)
 }
 
 /* Matches a back-reference. Returns its end, or NULL. */
-static const char *match_back_reference(struct match *match, const struct item *item,
-                                        const char *at)
+static const char *match_back_reference(struct pattern_match *match,
+                                        const struct pattern_item *item, const char *at)
 {
     int index = item->byte - '1';
     if (index < 0 || index >= match->capture_count || match->captures[index].size == CAPTURE_OPEN)
@@ -98,7 +98,8 @@ static const char *match_back_reference(struct match *match, const struct item *
 
 /* --- Items --- */
 
-static bool matches_byte(const struct match *match, const struct item *item, uint8_t byte)
+static bool matches_byte(const struct pattern_match *match, const struct pattern_item *item,
+                         uint8_t byte)
 {
     switch (item->kind) {
     case ITEM_BYTE: return byte == item->byte;
@@ -108,13 +109,15 @@ static bool matches_byte(const struct match *match, const struct item *item, uin
     }
 }
 
-static bool matches_one(const struct match *match, const struct item *item, const char *at)
+static bool matches_one(const struct pattern_match *match, const struct pattern_item *item,
+                        const char *at)
 {
     return at < match->end && matches_byte(match, item, (uint8_t)*at);
 }
 
 /* Matches %b. Returns the position after the balancing closing byte, or NULL. */
-static const char *match_balance(struct match *match, const struct item *item, const char *at)
+static const char *match_balance(struct pattern_match *match, const struct pattern_item *item,
+                                 const char *at)
 {
     if (at == match->end || (uint8_t)*at != item->byte) return NULL;
     size_t depth = 1;
@@ -130,7 +133,8 @@ static const char *match_balance(struct match *match, const struct item *item, c
     return at < match->end ? at + 1 : NULL;
 }
 
-static bool is_frontier(const struct match *match, const struct item *item, const char *at)
+static bool is_frontier(const struct pattern_match *match, const struct pattern_item *item,
+                        const char *at)
 {
     const struct set *set = &match->pattern->sets[item->number];
     uint8_t before = at == match->start ? '\0' : (uint8_t)at[-1];
@@ -142,7 +146,7 @@ static bool is_frontier(const struct match *match, const struct item *item, cons
 
 /* The current path through the pattern. The first path that reaches ITEM_END is the match. */
 struct path {
-    const struct item *item; /* the next one */
+    const struct pattern_item *item; /* the next one */
     const char *at;
     struct choice *choice; /* one past the last open choice point */
 };
@@ -154,9 +158,9 @@ static void push_choice(struct path *path, const char *at, const char *lowest)
 
 /* Matches a repeated item: takes its preferred length, and records a choice point for the
  * others. */
-static bool take_repeat(struct match *match, struct path *path)
+static bool take_repeat(struct pattern_match *match, struct path *path)
 {
-    const struct item *item = path->item;
+    const struct pattern_item *item = path->item;
     const char *at = path->at;
     if (was_tried(match, item, at)) return false;
     if (item->repeat == REPEAT_FEW) {
@@ -175,9 +179,9 @@ static bool take_repeat(struct match *match, struct path *path)
 }
 
 /* Matches an item that has no alternatives. */
-static bool take_special(struct match *match, struct path *path)
+static bool take_special(struct pattern_match *match, struct path *path)
 {
-    const struct item *item = path->item;
+    const struct pattern_item *item = path->item;
     switch (item->kind) {
     case ITEM_OPEN:
     case ITEM_POSITION:
@@ -205,7 +209,7 @@ static bool take_special(struct match *match, struct path *path)
     return path->at != NULL;
 }
 
-static bool take_item(struct match *match, struct path *path)
+static bool take_item(struct pattern_match *match, struct path *path)
 {
     if (path->item->kind > ITEM_SET) return take_special(match, path);
     if (path->item->repeat != REPEAT_ONCE) return take_repeat(match, path);
@@ -216,11 +220,11 @@ static bool take_item(struct match *match, struct path *path)
 }
 
 /* Backtracks to the last choice point that has an alternative. Returns false if there is none. */
-static bool backtrack(struct match *match, struct path *path)
+static bool backtrack(struct pattern_match *match, struct path *path)
 {
     for (; path->choice > match->pattern->choices; --path->choice) {
         struct choice *choice = &path->choice[-1];
-        const struct item *item = choice->item;
+        const struct pattern_item *item = choice->item;
         if (item->kind == ITEM_CLOSE) {
             choice->capture->size = CAPTURE_OPEN;
             continue;
@@ -243,7 +247,7 @@ static bool backtrack(struct match *match, struct path *path)
     return false;
 }
 
-const char *match_at(struct match *match, const char *from)
+const char *match_at(struct pattern_match *match, const char *from)
 {
     struct path path = { match->pattern->items, from, match->pattern->choices };
     match->capture_count = 0;
@@ -258,7 +262,7 @@ const char *match_at(struct match *match, const char *from)
 
 /* --- Results --- */
 
-void match_push_capture(struct match *match, int index, const char *start, const char *end)
+void match_push_capture(struct pattern_match *match, int index, const char *start, const char *end)
 {
     lua_State *lua = match->steps.lua;
     if (index >= match->capture_count) {
@@ -274,7 +278,7 @@ void match_push_capture(struct match *match, int index, const char *start, const
         lua_pushlstring(lua, capture->start, (size_t)capture->size);
 }
 
-int match_push_captures(struct match *match, const char *start, const char *end)
+int match_push_captures(struct pattern_match *match, const char *start, const char *end)
 {
     int count = match->capture_count == 0 && start != NULL ? 1 : match->capture_count;
     luaL_checkstack(match->steps.lua, count, "too many captures");

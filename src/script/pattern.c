@@ -55,7 +55,7 @@ static bool is_letter(uint8_t byte)
     return (kinds[byte] & IS_LETTER) != 0;
 }
 
-bool class_has(const struct item *item, uint8_t byte)
+bool class_has(const struct pattern_item *item, uint8_t byte)
 {
     return ((kinds[byte] & item->number) != 0) != (item->other != 0);
 }
@@ -70,7 +70,7 @@ bool pattern_set_has(const struct set *set, uint8_t byte)
 
 enum { ERROR_PERCENT, ERROR_SET, ERROR_FRONTIER, ERROR_BALANCE };
 
-void pattern_raise(lua_State *lua, const struct item *item)
+void pattern_raise(lua_State *lua, const struct pattern_item *item)
 {
     static const char *const errors[] = {
         [ERROR_PERCENT] = "malformed pattern (ends with '%%')",
@@ -102,20 +102,20 @@ static struct counts count_parts(const char *text)
 size_t pattern_size(const char *text)
 {
     struct counts counts = count_parts(text);
-    return sizeof(struct pattern) + counts.items * sizeof(struct item) +
+    return sizeof(struct pattern) + counts.items * sizeof(struct pattern_item) +
            counts.choices * sizeof(struct choice) + counts.sets * sizeof(struct set);
 }
 
-struct reader {
+struct pattern_reader {
     const char *text; /* what is left */
-    struct item *item;
+    struct pattern_item *item;
     struct set *sets;
     uint32_t set_count;
 };
 
-static void item_break(struct item *item, uint32_t error)
+static void item_break(struct pattern_item *item, uint32_t error)
 {
-    *item = (struct item){ .kind = ITEM_ERROR, .number = error };
+    *item = (struct pattern_item){ .kind = ITEM_ERROR, .number = error };
 }
 
 static void set_add_range(struct set *set, uint8_t first, uint8_t last)
@@ -150,7 +150,7 @@ static const char *set_end(const char *text)
 }
 
 /* Reads a set after its `[`. */
-static void read_set(struct reader *reader, struct item *item)
+static void read_set(struct pattern_reader *reader, struct pattern_item *item)
 {
     const char *at = reader->text;
     const char *end = set_end(at);
@@ -176,7 +176,7 @@ static void read_set(struct reader *reader, struct item *item)
 }
 
 /* Reads what follows a `%`. */
-static void read_escaped(struct reader *reader, struct item *item)
+static void read_escaped(struct pattern_reader *reader, struct pattern_item *item)
 {
     uint8_t byte = (uint8_t)*reader->text;
     if (byte == '\0') {
@@ -191,10 +191,10 @@ static void read_escaped(struct reader *reader, struct item *item)
 }
 
 /* Reads an item that matches one byte, and its quantifier. */
-static void read_single(struct reader *reader, struct item *item)
+static void read_single(struct pattern_reader *reader, struct pattern_item *item)
 {
     char byte = *reader->text++;
-    *item = (struct item){ .kind = ITEM_BYTE, .byte = (uint8_t)byte };
+    *item = (struct pattern_item){ .kind = ITEM_BYTE, .byte = (uint8_t)byte };
     if (byte == '.') {
         item->kind = ITEM_ANY;
     } else if (byte == '[') {
@@ -215,7 +215,7 @@ static void read_single(struct reader *reader, struct item *item)
 }
 
 /* `%b()`, `%f[a]` and `%1` take no quantifier: a `*` after them is a literal. */
-static bool read_special(struct reader *reader, struct item *item)
+static bool read_special(struct pattern_reader *reader, struct pattern_item *item)
 {
     const char *text = reader->text;
     if (text[0] != '%') return false;
@@ -224,17 +224,18 @@ static bool read_special(struct reader *reader, struct item *item)
             item_break(item, ERROR_BALANCE);
             return true;
         }
-        *item = (struct item){ ITEM_BALANCE, .byte = (uint8_t)text[2], .other = (uint8_t)text[3] };
+        *item = (struct pattern_item){ ITEM_BALANCE, .byte = (uint8_t)text[2],
+                                       .other = (uint8_t)text[3] };
         reader->text += 4;
     } else if (text[1] == 'f') {
-        *item = (struct item){ .kind = ITEM_FRONTIER };
+        *item = (struct pattern_item){ .kind = ITEM_FRONTIER };
         reader->text += 3;
         if (text[2] == '[')
             read_set(reader, item);
         else
             item_break(item, ERROR_FRONTIER);
     } else if (text[1] >= '0' && text[1] <= '9') {
-        *item = (struct item){ .kind = ITEM_BACK_REFERENCE, .byte = (uint8_t)text[1] };
+        *item = (struct pattern_item){ .kind = ITEM_BACK_REFERENCE, .byte = (uint8_t)text[1] };
         reader->text += 2;
     } else {
         return false;
@@ -242,17 +243,17 @@ static bool read_special(struct reader *reader, struct item *item)
     return true;
 }
 
-static void read_item(struct reader *reader, struct item *item)
+static void read_item(struct pattern_reader *reader, struct pattern_item *item)
 {
     const char *text = reader->text;
     if (text[0] == '(' && text[1] == ')') {
-        *item = (struct item){ .kind = ITEM_POSITION };
+        *item = (struct pattern_item){ .kind = ITEM_POSITION };
         reader->text += 2;
     } else if (text[0] == '(' || text[0] == ')') {
-        *item = (struct item){ .kind = text[0] == '(' ? ITEM_OPEN : ITEM_CLOSE };
+        *item = (struct pattern_item){ .kind = text[0] == '(' ? ITEM_OPEN : ITEM_CLOSE };
         ++reader->text;
     } else if (text[0] == '$' && text[1] == '\0') {
-        *item = (struct item){ .kind = ITEM_TAIL };
+        *item = (struct pattern_item){ .kind = ITEM_TAIL };
         ++reader->text;
     } else if (!read_special(reader, item)) {
         read_single(reader, item);
@@ -265,9 +266,9 @@ struct pattern *pattern_read(const char *text, void *memory)
     struct pattern *pattern = memory;
     struct choice *choices = (struct choice *)(pattern + 1);
     struct set *sets = (struct set *)(choices + counts.choices);
-    struct item *items = (struct item *)(sets + counts.sets);
-    struct reader reader = { .text = text, .sets = sets };
-    struct item *item = items;
+    struct pattern_item *items = (struct pattern_item *)(sets + counts.sets);
+    struct pattern_reader reader = { .text = text, .sets = sets };
+    struct pattern_item *item = items;
     bool has_back_reference = false;
 
     while (*reader.text != '\0') {
@@ -275,7 +276,7 @@ struct pattern *pattern_read(const char *text, void *memory)
         has_back_reference = has_back_reference || item->kind == ITEM_BACK_REFERENCE;
         if (item++->kind == ITEM_ERROR) break; /* later items are never reached */
     }
-    *item = (struct item){ .kind = ITEM_END };
+    *item = (struct pattern_item){ .kind = ITEM_END };
     *pattern = (struct pattern){ .items = items,
                                  .sets = sets,
                                  .choices = choices,

@@ -35,7 +35,7 @@ enum item_repeat {
     REPEAT_FEW
 }; /* ? * + - */
 
-struct item {
+struct pattern_item {
     uint8_t kind;
     uint8_t repeat;
     uint8_t byte;    /* ITEM_BYTE, the first of ITEM_BALANCE, the digit of ITEM_BACK_REFERENCE */
@@ -59,7 +59,7 @@ struct capture {
 
 /* A choice point: an alternative not yet tried, or a capture to undo on backtracking. */
 struct choice {
-    const struct item *item;
+    const struct pattern_item *item;
     const char *at; /* where the item ends on the current path */
     union {
         const char *lowest;      /* its earliest possible end */
@@ -68,7 +68,7 @@ struct choice {
 };
 
 struct pattern {
-    const struct item *items;
+    const struct pattern_item *items;
     const struct set *sets;
     struct choice *choices; /* as many as one match can have open at a time */
     size_t item_count;
@@ -78,7 +78,7 @@ struct pattern {
 #define CAPTURES_MAX 32
 
 /* A search for a pattern in a subject. */
-struct match {
+struct pattern_match {
     const struct pattern *pattern;
     const char *start, *end; /* the subject, which is zero-terminated */
     struct steps steps;
@@ -96,20 +96,20 @@ size_t pattern_size(const char *text);
 struct pattern *pattern_read(const char *text, void *memory);
 
 /* Whether the byte belongs to an ITEM_CLASS, or to a set. */
-bool class_has(const struct item *item, uint8_t byte);
+bool class_has(const struct pattern_item *item, uint8_t byte);
 bool pattern_set_has(const struct set *set, uint8_t byte);
 /* Raises the error of an ITEM_ERROR. */
-void pattern_raise(lua_State *lua, const struct item *item);
+void pattern_raise(lua_State *lua, const struct pattern_item *item);
 
 /* Uses one slot of the Lua stack. */
-void match_init(struct match *match, lua_State *lua, const struct pattern *pattern,
+void match_init(struct pattern_match *match, lua_State *lua, const struct pattern *pattern,
                 struct bytes subject);
 /* Returns the end of the match that starts exactly at `from`, or NULL. */
-const char *match_at(struct match *match, const char *from);
+const char *match_at(struct pattern_match *match, const char *from);
 /* Pushes a capture. If there are none, capture 0 is the whole match, from `start` to `end`. */
-void match_push_capture(struct match *match, int index, const char *start, const char *end);
+void match_push_capture(struct pattern_match *match, int index, const char *start, const char *end);
 /* Pushes all captures and returns their number. If there are none, pushes the whole match, or
  * nothing if `start` is NULL. */
-int match_push_captures(struct match *match, const char *start, const char *end);
+int match_push_captures(struct pattern_match *match, const char *start, const char *end);
 
 #endif

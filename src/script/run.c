@@ -6,7 +6,7 @@
 #include "base/number.h"
 
 /* The client of a killed script gets the reason, even if the script caught the error. */
-static void reply_ended(const struct run *run, const char *ending, struct output_mark start)
+static void reply_ended(const struct script_run *run, const char *ending, struct output_mark start)
 {
     struct call *call = run->call;
     struct buffer text = { 0 };
@@ -30,7 +30,7 @@ static size_t own_memory(const struct scripts *scripts)
            arguments;
 }
 
-void script_run(struct interpreter *interpreter, struct run *run)
+void script_run(struct interpreter *interpreter, struct script_run *run)
 {
     struct scripts *scripts = interpreter->scripts;
     struct running_script sliced = { .name = run->name,

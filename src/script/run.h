@@ -7,9 +7,9 @@
 struct interpreter;
 struct lua_State;
 
-struct run {
+struct script_run {
     struct call *call;
-    struct inner inner;
+    struct inner_call inner;
     const char *name; /* borrowed: a script's digest, a function's name */
     bool is_function;
     int function;    /* reference in the interpreter */
@@ -19,7 +19,7 @@ struct run {
 };
 
 /* Runs the script that `run` describes, and replies to its call. */
-void script_run(struct interpreter *interpreter, struct run *run);
+void script_run(struct interpreter *interpreter, struct script_run *run);
 
 /* steps.c: installs the hook that counts instructions. */
 void steps_watch(struct lua_State *lua);

@@ -13,7 +13,7 @@
 #define COUNT_MIN 8 /* fewer do not repay the allocation */
 #define SIGN_BIT  (UINT64_C(1) << 63)
 
-struct item {
+struct sort_item {
     uint64_t rank;    /* orders numbers, and strings by their first eight bytes */
     const char *data; /* borrowed from the table; empty for a number */
     uint32_t size;
@@ -21,25 +21,25 @@ struct item {
 };
 
 /* Describes the top value. Returns false if it cannot be sorted here. */
-static bool read_item(lua_State *lua, int type, struct item *item)
+static bool read_item(lua_State *lua, int type, struct sort_item *item)
 {
     if (lua_type(lua, -1) != type) return false;
     if (type == LUA_TNUMBER) {
         double number = lua_tonumber(lua, -1);
         uint64_t bits;
         memcpy(&bits, &number, sizeof(bits));
-        *item = (struct item){ .rank = bits & SIGN_BIT ? ~bits : bits | SIGN_BIT, .data = "" };
+        *item = (struct sort_item){ .rank = bits & SIGN_BIT ? ~bits : bits | SIGN_BIT, .data = "" };
         return !isnan(number) && bits != SIGN_BIT;
     }
     size_t size;
     const char *data = lua_tolstring(lua, -1, &size);
-    *item = (struct item){ .data = data, .size = (uint32_t)size };
+    *item = (struct sort_item){ .data = data, .size = (uint32_t)size };
     for (size_t i = 0; i < MIN(size, sizeof(item->rank)); i++)
         item->rank |= (uint64_t)(uint8_t)data[i] << (56 - 8 * i);
     return size <= UINT32_MAX;
 }
 
-static bool is_before(const struct item *a, const struct item *b, struct steps *steps)
+static bool is_before(const struct sort_item *a, const struct sort_item *b, struct steps *steps)
 {
     if (a->rank != b->rank) return a->rank < b->rank;
     size_t common = MIN(a->size, b->size);
@@ -49,10 +49,10 @@ static bool is_before(const struct item *a, const struct item *b, struct steps *
 }
 
 /* Merges the sorted runs from[0, middle) and from[middle, end). */
-static void merge(const struct item *from, size_t middle, size_t end, struct item *to,
+static void merge(const struct sort_item *from, size_t middle, size_t end, struct sort_item *to,
                   struct steps *steps)
 {
-    const struct item *left = from, *right = from + middle;
+    const struct sort_item *left = from, *right = from + middle;
     for (size_t i = 0; i < end; i++) {
         bool takes_right =
             left == from + middle || (right < from + end && is_before(right, left, steps));
@@ -62,13 +62,13 @@ static void merge(const struct item *from, size_t middle, size_t end, struct ite
 }
 
 /* Returns whichever of the two arrays holds the result. */
-static struct item *merge_sort(struct item *items, struct item *spare, size_t count,
-                               struct steps *steps)
+static struct sort_item *merge_sort(struct sort_item *items, struct sort_item *spare, size_t count,
+                                    struct steps *steps)
 {
     for (size_t run = 1; run < count; run *= 2) {
         for (size_t at = 0; at < count; at += 2 * run)
             merge(items + at, MIN(run, count - at), MIN(2 * run, count - at), spare + at, steps);
-        struct item *merged = spare;
+        struct sort_item *merged = spare;
         spare = items;
         items = merged;
     }
@@ -77,7 +77,7 @@ static struct item *merge_sort(struct item *items, struct item *spare, size_t co
 
 /* Moves the table's values along the cycles of the permutation. Every index exists already, so
  * nothing is allocated and nothing can fail. */
-static void rearrange(lua_State *lua, struct item *sorted, int count)
+static void rearrange(lua_State *lua, struct sort_item *sorted, int count)
 {
     size_t moves = 0;
     for (int start = 1; start <= count; start++) {
@@ -95,7 +95,7 @@ static void rearrange(lua_State *lua, struct item *sorted, int count)
 
 static int allocate_items(lua_State *lua)
 {
-    lua_newuserdata(lua, 2 * lua_objlen(lua, 1) * sizeof(struct item));
+    lua_newuserdata(lua, 2 * lua_objlen(lua, 1) * sizeof(struct sort_item));
     return 1;
 }
 
@@ -118,7 +118,7 @@ static int common_type(lua_State *lua, int count, struct steps *steps)
 bool sort_plain_array(lua_State *lua)
 {
     size_t count = lua_objlen(lua, 1);
-    if (count < COUNT_MIN || count > INT32_MAX / (2 * sizeof(struct item))) return false;
+    if (count < COUNT_MIN || count > INT32_MAX / (2 * sizeof(struct sort_item))) return false;
     struct steps steps = { .lua = lua };
     int type = common_type(lua, (int)count, &steps);
     if (type == LUA_TNONE) return false;
@@ -127,7 +127,7 @@ bool sort_plain_array(lua_State *lua)
     lua_pushcfunction(lua, allocate_items);
     lua_pushvalue(lua, 1);
     bool is_possible = lua_pcall(lua, 1, 1, 0) == 0;
-    struct item *items = lua_touserdata(lua, -1);
+    struct sort_item *items = lua_touserdata(lua, -1);
     for (size_t i = 0; i < count && is_possible; i++) {
         lua_rawgeti(lua, 1, (int)i + 1);
         is_possible = read_item(lua, type, &items[i]);

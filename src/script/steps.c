@@ -8,7 +8,7 @@
 
 static void hook(lua_State *lua, lua_Debug *place);
 
-static void note_line(lua_State *lua, struct run *run)
+static void note_line(lua_State *lua, struct script_run *run)
 {
     lua_Debug place;
     for (int level = 0; run->ended_line == 0 && lua_getstack(lua, level, &place); level++) {
@@ -20,7 +20,7 @@ static void note_line(lua_State *lua, struct run *run)
 /* Ends the script with a memory error, the only error for which Lua calls no handler. An xpcall
  * handler would run inside the hook, where nothing is counted, for an unlimited time. If the script
  * catches the error, the next instruction raises it again. */
-static void raise_end(lua_State *lua, struct run *run)
+static void raise_end(lua_State *lua, struct script_run *run)
 {
     note_line(lua, run);
     lua_sethook(lua, hook, LUA_MASKCOUNT, 1);

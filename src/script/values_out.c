@@ -23,7 +23,7 @@ struct reply_frame {
 
 struct reply_writing {
     lua_State *lua;
-    struct run *run;
+    struct script_run *run;
     struct resp_writer *writer;
     struct scripts *scripts;
     size_t depth;
@@ -250,7 +250,7 @@ static void write_next(struct reply_writing *writing)
     write_top(writing);
 }
 
-void reply_value(lua_State *lua, struct run *run)
+void reply_value(lua_State *lua, struct script_run *run)
 {
     struct reply_writing writing = {
         .lua = lua, .run = run, .writer = run->call->writer, .scripts = interpreter_of(lua)->scripts

@@ -49,7 +49,7 @@ static const char *what_is_missing(const struct config *config)
 }
 
 /* One attempt to load the files. */
-struct reload {
+struct keyring_reload {
     struct node_job job;
     struct config *config; /* owned; a copy, since the loop may change the original */
     uint64_t generation;
@@ -60,7 +60,7 @@ struct reload {
     struct buffer why;
 };
 
-static bool is_acceptable(struct reload *reload)
+static bool is_acceptable(struct keyring_reload *reload)
 {
     for (enum certificate_use use = 0; use < CERTIFICATE_USE_COUNT; use++) {
         struct certificate one = tls_setup_certificate(reload->setup, use);
@@ -90,7 +90,7 @@ static bool is_acceptable(struct reload *reload)
 
 static void reload_run(struct node_job *job)
 {
-    struct reload *reload = CONTAINER_OF(job, struct reload, job);
+    struct keyring_reload *reload = CONTAINER_OF(job, struct keyring_reload, job);
     struct tls_options options = options_of(reload->config);
     /* The digest comes first, so that files which change during the load are loaded again next
      * time. */
@@ -109,7 +109,7 @@ static void reload_run(struct node_job *job)
 
 static void reload_destroy(struct node_job *job)
 {
-    struct reload *reload = CONTAINER_OF(job, struct reload, job);
+    struct keyring_reload *reload = CONTAINER_OF(job, struct keyring_reload, job);
     config_destroy(reload->config);
     tls_setup_destroy(reload->setup);
     buffer_fini(&reload->why);
@@ -125,11 +125,11 @@ static bool is_verified_as_client(const struct config *config)
            (config->tls_replication && config->tls_auth_clients != CONFIG_TLS_AUTH_NO);
 }
 
-static struct reload *reload_create(const struct keyring *keyring, const struct config *config,
-                                    struct node_clock clock)
+static struct keyring_reload *reload_create(const struct keyring *keyring,
+                                            const struct config *config, struct node_clock clock)
 {
-    struct reload *reload = memory_alloc(sizeof(*reload));
-    *reload = (struct reload){
+    struct keyring_reload *reload = memory_alloc(sizeof(*reload));
+    *reload = (struct keyring_reload){
         .job = { .queue = QUEUE_CERTIFICATES, .run = reload_run, .destroy = reload_destroy },
         .config = config_copy(config),
         .generation = keyring->generation,
@@ -146,7 +146,7 @@ static struct reload *reload_create(const struct keyring *keyring, const struct 
 }
 
 /* Replaces control characters, so that no file name can break a line of INFO or of the log. */
-static void print_why(const struct reload *reload, char *text, size_t capacity)
+static void print_why(const struct keyring_reload *reload, char *text, size_t capacity)
 {
     size_t size = MIN(reload->why.size, capacity - 1);
     for (size_t i = 0; i < size; i++)
@@ -154,7 +154,7 @@ static void print_why(const struct reload *reload, char *text, size_t capacity)
     text[size] = 0;
 }
 
-static void take_setup(struct keyring *keyring, struct reload *reload)
+static void take_setup(struct keyring *keyring, struct keyring_reload *reload)
 {
     tls_setup_destroy(keyring->setup);
     keyring->setup = reload->setup;
@@ -175,7 +175,7 @@ bool keyring_configure(struct keyring *keyring, const struct config *config,
         keyring_fini(keyring);
         return true;
     }
-    struct reload *reload = reload_create(keyring, config, clock);
+    struct keyring_reload *reload = reload_create(keyring, config, clock);
     /* A certificate from another CA may be intended, unless the cluster bus would reject it. */
     reload->must_fit[TLS_FIT_CA] &= config->cluster_enabled && config->tls_cluster;
     /* Ciphers may be set before the matching certificate, so only new files get a trial
@@ -227,12 +227,12 @@ void keyring_watch(struct keyring *keyring, const struct config *config, struct 
     if (keyring->is_reloading || clock.now_ms - keyring->reloaded_ms < period_ms) return;
     keyring->is_reloading = true;
     keyring->reloaded_ms = clock.now_ms;
-    struct reload *reload = reload_create(keyring, config, clock);
+    struct keyring_reload *reload = reload_create(keyring, config, clock);
     reload->digest = keyring->digest;
     worker_queues_submit(queues, &reload->job);
 }
 
-static void take_result(struct keyring *keyring, struct reload *reload)
+static void take_result(struct keyring *keyring, struct keyring_reload *reload)
 {
     if (reload->setup != NULL) {
         take_setup(keyring, reload);
@@ -251,7 +251,7 @@ static void take_result(struct keyring *keyring, struct reload *reload)
 
 void keyring_reload_done(struct keyring *keyring, struct node_job *job)
 {
-    struct reload *reload = CONTAINER_OF(job, struct reload, job);
+    struct keyring_reload *reload = CONTAINER_OF(job, struct keyring_reload, job);
     keyring->is_reloading = false;
     if (reload->generation == keyring->generation) take_result(keyring, reload);
     reload_destroy(job);

@@ -34,7 +34,7 @@ static void survey_snapshot(struct bytes bytes, size_t step)
 {
     struct backup_manifest manifest = { 0 };
     slot_set_add_range(&backup_manifest_add_part(&manifest, BACKUP_PART_SNAPSHOT)->slots, 0, 9999);
-    struct survey *survey = survey_create(&manifest, 1900000000000);
+    struct snapshot_survey *survey = survey_create(&manifest, 1900000000000);
     bool is_good = true;
     for (size_t at = 0; is_good && at < bytes.size; at += step)
         is_good = survey_feed(survey, 0, bytes_of(bytes.data + at, MIN(step, bytes.size - at)));

@@ -34,7 +34,7 @@ static void read_state(struct bytes text)
 
 static void read_options(struct bytes text)
 {
-    struct words argv = { 0 };
+    struct word_list argv = { 0 };
     struct local_options options;
     for (struct bytes line; bytes_next_part(&text, '\n', &line);)
         words_adopt(&argv, bytes_copy_text(line));

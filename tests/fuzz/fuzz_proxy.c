@@ -30,10 +30,10 @@ static void check_message(struct bytes input)
 }
 
 /* A plan for two slots: MGET alone, or a transaction with each way to merge. */
-static void draft_plan(struct draft *draft, enum merge merge)
+static void draft_plan(struct request_draft *draft, enum merge merge)
 {
-    static const struct route by_key = { .key_step = 1, .merge = MERGE_BY_KEY },
-                              sum = { .key_step = 1, .merge = MERGE_SUM }, whole = { 0 };
+    static const struct command_route by_key = { .key_step = 1, .merge = MERGE_BY_KEY },
+                                      sum = { .key_step = 1, .merge = MERGE_SUM }, whole = { 0 };
     const struct bytes argv[] = { BYTES("command"), BYTES("a"), BYTES("b"), BYTES("a") };
     const struct split_command commands[] = { { &by_key, argv, 4, 0 },
                                               { &sum, argv, 3, 0 },
@@ -43,7 +43,7 @@ static void draft_plan(struct draft *draft, enum merge merge)
 
 static void check_merge(enum merge merge, const struct bytes *values, size_t count, size_t variant)
 {
-    struct draft draft = { 0 };
+    struct request_draft draft = { 0 };
     if (merge >= MERGE_PLAN) draft_plan(&draft, merge);
     buffer_append_text(&draft.text, "request");
     for (size_t i = 0; merge < MERGE_PLAN && i < count; i++)
@@ -73,7 +73,7 @@ static void check_replies(struct bytes input)
     struct bytes values[VALUES_MAX];
     size_t count = 0, variant = input.size, size;
     for (; count < VALUES_MAX && resp_skip(input, &size) == RESP_READY; count++) {
-        struct frame frame;
+        struct hop_frame frame;
         struct fed_message message;
         values[count] = bytes_of(input.data, size);
         input = bytes_from(input, size);
@@ -281,8 +281,9 @@ static void send_message(struct end *end, uint8_t bits, uint8_t value)
 
 static void send_frame(struct end *end, uint8_t bits, uint8_t value)
 {
-    struct frame frame = { value % FRAME_TYPE_COUNT, bytes_text(texts[value / 8 % COUNT_OF(texts)]),
-                           bytes_text(texts[bits % COUNT_OF(texts)]) };
+    struct hop_frame frame = { value % FRAME_TYPE_COUNT,
+                               bytes_text(texts[value / 8 % COUNT_OF(texts)]),
+                               bytes_text(texts[bits % COUNT_OF(texts)]) };
     struct output output;
     output_init(&output);
     frame_write(&frame, &output);

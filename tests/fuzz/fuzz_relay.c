@@ -32,7 +32,7 @@ static void check_parsers(struct bytes input)
         relay_challenge_print(number, challenge);
         ensure(bytes_equal(bytes_from(input, RELAY_QUESTION.size), bytes_text(challenge)));
     }
-    struct introduction first, second;
+    struct relay_introduction first, second;
     result = introduction_read(input, &first);
     ensure(result != RELAY_READ_MORE || input.size < RELAY_INTRODUCTION_MAX);
     if (result != RELAY_READ_DONE) return;

@@ -518,6 +518,39 @@ def check_globals(tree):
                           "mutable state: %s" % " ".join(words))
 
 
+# --- One name, one struct ---
+
+OLD_FILES = "tests/tree/old_files.txt"
+# These second definitions keep their names because old files use them, and those get no rename.
+NAMES_IN_OLD_FILES = {
+    ("channel", "src/os/channel.h"),
+    ("cluster_options", "src/tools/client/cluster_options.h"),
+    ("cursor", "src/cluster/codec/cursor.h"),
+    ("link", "src/node/core/links.h"),
+    ("load", "src/node/load.h"),
+    ("member", "src/tools/client/members.h"),
+    ("snapshot_job", "src/node/snapshot/job.h"),
+    ("source", "src/node/repl/source_record.h"),
+    ("transfer", "src/cluster/state/transfer_state.h"),
+}
+
+
+def check_struct_names(tree: Tree) -> Iterator[Problem]:
+    """A search for a struct's name finds one definition, so a newer file may not add a second."""
+    old: set[str] = set()
+    if os.path.exists(os.path.join(tree.root, OLD_FILES)):
+        old = set(File(tree.root, OLD_FILES).lines)
+    first: dict[str, str] = {}
+    for file in sorted(tree.sources, key=lambda file: file.path not in old):
+        for match in re.finditer(r"\bstruct\s+(\w+)\s*\{", file.code):
+            name = match.group(1)
+            if (name, file.path) in NAMES_IN_OLD_FILES:
+                continue
+            if first.setdefault(name, file.path) != file.path and file.path not in old:
+                yield Problem(file.path, file.line_at(match.start()),
+                              "struct %s is also defined in %s" % (name, first[name]))
+
+
 # --- Purposes, and the pages about the source ---
 
 
@@ -585,7 +618,7 @@ def check_design(tree: Tree) -> Iterator[Problem]:
 
 
 CHECKS = [check_layers, check_sublayers, check_circles, check_sizes, check_doors, check_globals,
-          check_purposes, check_tour, check_design]
+          check_struct_names, check_purposes, check_tour, check_design]
 
 
 def check(root):

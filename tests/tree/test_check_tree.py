@@ -36,6 +36,17 @@ class Rules(unittest.TestCase):
         files["src/base/a.h"] = OPENING + '#include "resp/b.h"\n'
         self.expect(files, "src/base/a.h:2", "base may not include resp")
 
+    def test_only_an_old_file_may_define_a_struct_name_a_second_time(self):
+        definition = OPENING + "struct pair {\n    int a;\n};\n"
+        files = {"src/base/a.h": definition, "src/resp/b.c": OPENING + "struct pair;\n"}
+        self.expect_none(files)
+        files["src/resp/b.c"] = definition
+        self.expect(files, "src/resp/b.c:2", "struct pair is also defined in src/base/a.h")
+        files[check_tree.OLD_FILES] = "src/resp/b.c\n"
+        self.expect(files, "src/base/a.h:2", "struct pair is also defined in src/resp/b.c")
+        files[check_tree.OLD_FILES] += "src/base/a.h\n"
+        self.expect_none(files)
+
     def test_each_program_of_tools_has_its_own_layers(self):
         files = {"src/keyspace/a.h": OPENING,
                  "src/tools/check/main.c": OPENING + '#include "keyspace/a.h"\n'}

@@ -29,7 +29,7 @@ static status_text keep(struct status *status, const char *text)
 
 /* ---- a stand-alone server: itself, its primary and its replicas ---- */
 
-struct listing {
+struct status_listing {
     const struct node *node;
     struct status *status;
 };
@@ -44,7 +44,7 @@ static struct status_node *add_node(struct status *status, const char *host, uin
 
 static void add_replica(void *context, const struct follower_view *view)
 {
-    const struct listing *listing = context;
+    const struct status_listing *listing = context;
     struct status_node *replica = add_node(listing->status, view->ip, view->port);
     replica->role = ROLE_REPLICA;
     replica->primary = 0;
@@ -68,7 +68,7 @@ static void take_server(struct status *status, const struct node *node)
         add_node(status, view.host, view.port)->condition =
             view.state >= REPLICA_SYNC ? CONDITION_UP : CONDITION_UNKNOWN;
     }
-    struct listing listing = { node, status };
+    struct status_listing listing = { node, status };
     primary_each(node->primary, node->clock.now_ms, add_replica, &listing);
 }
 

@@ -5,7 +5,7 @@
 #include "cluster/consensus/shared_files.h"
 
 /* A request, with the shards and the member that it names; each is NULL where there is none. */
-struct change {
+struct metadata_change {
     struct metadata *metadata;
     const struct metadata_request *request;
     const struct request_context *context;
@@ -13,18 +13,18 @@ struct change {
     struct metadata_member *member;
 };
 
-static uint16_t index_of(const struct change *change, const struct metadata_shard *shard)
+static uint16_t index_of(const struct metadata_change *change, const struct metadata_shard *shard)
 {
     return shard != NULL ? (uint16_t)(shard - change->metadata->shards) : NO_SHARD;
 }
 
 /* The request names the member, and the shard that it is in. */
-static bool names_member(const struct change *change)
+static bool names_member(const struct metadata_change *change)
 {
     return change->member != NULL && change->member->shard == index_of(change, change->shard);
 }
 
-static bool is_primary(const struct change *change)
+static bool is_primary(const struct metadata_change *change)
 {
     return change->shard != NULL &&
            node_id_equal(&change->shard->primary.node, &change->request->node);
@@ -61,7 +61,7 @@ void metadata_complete_fence(struct metadata *metadata, struct metadata_shard *s
     metadata_raise_epoch(metadata, shard, context);
 }
 
-static void leave_shard(const struct change *change)
+static void leave_shard(const struct metadata_change *change)
 {
     if (change->shard == NULL) return;
     change->member->in_sync_incarnation = 0;
@@ -71,12 +71,12 @@ static void leave_shard(const struct change *change)
 
 /* --- the types: each returns false, and has changed nothing, if it is impossible --- */
 
-static bool apply_cancel(const struct change *change)
+static bool apply_cancel(const struct metadata_change *change)
 {
     return change->shard != NULL;
 }
 
-static bool may_lead(const struct change *change)
+static bool may_lead(const struct metadata_change *change)
 {
     const struct metadata_request *request = change->request;
     if (change->shard->has_in_sync_set && request->incarnation == 0) return false;
@@ -87,7 +87,7 @@ static bool may_lead(const struct change *change)
                            &(struct process){ request->node, request->incarnation });
 }
 
-static bool apply_promote(const struct change *change)
+static bool apply_promote(const struct metadata_change *change)
 {
     const struct metadata_request *request = change->request;
     struct metadata_shard *shard = change->shard;
@@ -108,14 +108,14 @@ static bool apply_promote(const struct change *change)
     return true;
 }
 
-static bool apply_end_tenure(const struct change *change)
+static bool apply_end_tenure(const struct metadata_change *change)
 {
     if (change->shard == NULL || change->shard->state != SHARD_SERVING) return false;
     change->shard->state = SHARD_FENCING;
     return true;
 }
 
-static bool apply_raise_epoch(const struct change *change)
+static bool apply_raise_epoch(const struct metadata_change *change)
 {
     if (change->shard == NULL) return false;
     metadata_raise_epoch(change->metadata, change->shard, change->context);
@@ -125,7 +125,7 @@ static bool apply_raise_epoch(const struct change *change)
 /* Slots that move between shards without a mark are an operator's, or move for balance. They rest,
  * and if a shard is added or emptied that way, the planner must not undo it. Call it before the
  * move. */
-static void keep_shape(const struct change *change)
+static void keep_shape(const struct metadata_change *change)
 {
     struct metadata *metadata = change->metadata;
     struct metadata_shape *shape = &metadata->shape;
@@ -149,7 +149,7 @@ static void keep_shape(const struct change *change)
 
 /* A serving source holds the slots at the revision that is named; a vacant one cannot write. The
  * primary of one that is being fenced knows of neither. */
-static bool apply_move_slots(const struct change *change)
+static bool apply_move_slots(const struct metadata_change *change)
 {
     const struct metadata_request *request = change->request;
     uint16_t *owners = change->metadata->owners;
@@ -169,7 +169,7 @@ static bool apply_move_slots(const struct change *change)
     return true;
 }
 
-static bool apply_join_shard(const struct change *change)
+static bool apply_join_shard(const struct metadata_change *change)
 {
     struct metadata *metadata = change->metadata;
     if (!names_member(change) || change->shard == NULL || change->target == NULL) return false;
@@ -189,7 +189,7 @@ static bool apply_join_shard(const struct change *change)
     return true;
 }
 
-static bool apply_new_shard(const struct change *change)
+static bool apply_new_shard(const struct metadata_change *change)
 {
     const struct metadata_request *request = change->request;
     if (!names_member(change) || change->shard == NULL || is_primary(change)) return false;
@@ -203,7 +203,7 @@ static bool apply_new_shard(const struct change *change)
 }
 
 /* The slots of a shard without members are free to be taken, so their primary is fenced first. */
-static bool apply_remove_member(const struct change *change)
+static bool apply_remove_member(const struct metadata_change *change)
 {
     if (!names_member(change)) return false;
     if (is_primary(change)) {
@@ -218,7 +218,7 @@ static bool apply_remove_member(const struct change *change)
     return true;
 }
 
-static bool apply_reshape(const struct change *change)
+static bool apply_reshape(const struct metadata_change *change)
 {
     struct metadata_shape *shape = &change->metadata->shape;
     const struct reshape *reshape = &change->request->reshape;
@@ -271,7 +271,7 @@ bool reshape_holds(const struct metadata *metadata, const struct metadata_reques
 }
 
 /* Requests of every shard were judged by the former number of copies. */
-static bool apply_share(const struct change *change)
+static bool apply_share(const struct metadata_change *change)
 {
     const struct metadata_request *request = change->request;
     struct metadata *metadata = change->metadata;
@@ -284,14 +284,14 @@ static bool apply_share(const struct change *change)
     return true;
 }
 
-static bool apply_note_files(const struct change *change)
+static bool apply_note_files(const struct metadata_change *change)
 {
     const struct metadata_request *request = change->request;
     return shared_digest(request->change) != request->shared_base &&
            shared_apply_note(change->metadata, &request->node, request->change);
 }
 
-static bool apply_set_in_sync(const struct change *change)
+static bool apply_set_in_sync(const struct metadata_change *change)
 {
     const struct processes *wanted = &change->request->in_sync;
     if (change->shard == NULL) return false;
@@ -300,7 +300,7 @@ static bool apply_set_in_sync(const struct change *change)
     return true;
 }
 
-static bool apply_leave_in_sync(const struct change *change)
+static bool apply_leave_in_sync(const struct metadata_change *change)
 {
     if (change->shard == NULL || !names_member(change) || is_primary(change)) return false;
     if (change->shard->state != SHARD_SERVING) return false;
@@ -310,7 +310,7 @@ static bool apply_leave_in_sync(const struct change *change)
 }
 
 static const struct {
-    bool (*apply)(const struct change *change);
+    bool (*apply)(const struct metadata_change *change);
     bool touches_members;
 } rows[REQUEST_TYPE_END] = {
     [REQUEST_CANCEL] = { apply_cancel, false },
@@ -370,12 +370,12 @@ enum request_verdict request_apply(struct metadata *metadata,
                                    const struct request_context *context)
 {
     if (request_is_settled(metadata, request)) return REQUEST_OUTDATED;
-    struct change change = { .metadata = metadata,
-                             .request = request,
-                             .context = context,
-                             .shard = find_named(metadata, &request->shard),
-                             .target = find_named(metadata, &request->target),
-                             .member = metadata_find_member(metadata, &request->node) };
+    struct metadata_change change = { .metadata = metadata,
+                                      .request = request,
+                                      .context = context,
+                                      .shard = find_named(metadata, &request->shard),
+                                      .target = find_named(metadata, &request->target),
+                                      .member = metadata_find_member(metadata, &request->node) };
     bool is_possible = metadata->group.phase == GROUP_ON &&
                        !names_future(request, context->version) &&
                        (change.shard == NULL || change.shard != change.target);

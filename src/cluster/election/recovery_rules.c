@@ -54,7 +54,7 @@ static void keep_best(const struct recovery_case *shard, const struct copy **bes
 }
 
 /* Each is NULL if there is none such. All but the first three are the best of their kind. */
-struct census {
+struct copy_census {
     const struct copy *primary;
     const struct copy *absent;   /* one that loads, or else the primary, or else any */
     const struct copy *complete; /* the complete copy with the lowest position */
@@ -62,9 +62,9 @@ struct census {
     bool has_data; /* a copy reaches the minimum position */
 };
 
-static struct census take_census(const struct recovery_case *shard)
+static struct copy_census take_census(const struct recovery_case *shard)
 {
-    struct census census = { 0 };
+    struct copy_census census = { 0 };
     for (const struct copy *copy = shard->copies; copy < shard->copies + shard->count; copy++) {
         if (copy->is_primary) census.primary = copy;
         if (copy->presence == COPY_GONE && !HAS_PLANT(shard, PLANT_RECOVERY_IGNORES_GONE)) continue;
@@ -111,7 +111,8 @@ static time_ms left_of_minute_ms(const struct recovery_case *shard, const struct
 
 /* --- without an in-sync set --- */
 
-static enum recovery_row find_row(const struct recovery_case *shard, const struct census *census)
+static enum recovery_row find_row(const struct recovery_case *shard,
+                                  const struct copy_census *census)
 {
     const struct copy *primary = census->primary;
     bool is_back = primary->presence == COPY_HEARD;
@@ -155,7 +156,7 @@ static bool has_failed(const struct recovery_case *shard, const struct copy *pri
     return crashed > 1 && crashed >= voters->majority;
 }
 
-static bool has_last_resort(const struct recovery_case *shard, const struct census *census)
+static bool has_last_resort(const struct recovery_case *shard, const struct copy_census *census)
 {
     if (shard->policy != LOSS_AUTO) return shard->policy == LOSS_YES;
     const struct copy *winner = census->standing;
@@ -165,7 +166,7 @@ static bool has_last_resort(const struct recovery_case *shard, const struct cens
            !winner->is_below_minimum && winner->is_recent;
 }
 
-static time_ms find_left_ms(const struct recovery_case *shard, const struct census *census,
+static time_ms find_left_ms(const struct recovery_case *shard, const struct copy_census *census,
                             enum recovery_row row)
 {
     /* The voters have applied rows 4 and 5 before they marked the primary as failed. They do not
@@ -200,7 +201,7 @@ static time_ms find_left_ms(const struct recovery_case *shard, const struct cens
 
 /* An empty shard that served by itself would turn a missing volume into missing keys. Nodes without
  * names serve, because their users delete the data files to empty a cluster. */
-static bool awaits_volume(const struct recovery_case *shard, const struct census *census)
+static bool awaits_volume(const struct recovery_case *shard, const struct copy_census *census)
 {
     if (HAS_PLANT(shard, PLANT_EMPTY_SHARD_WAITS)) return true;
     if (!shard->misses_volume && census->primary->presence != COPY_GONE) return false;
@@ -210,7 +211,7 @@ static bool awaits_volume(const struct recovery_case *shard, const struct census
 /* The best copy cannot be promoted by itself. It is a Valkey node, which the voters must elect. Or
  * it has been asked in vain, and no other replica has more than the primary. */
 static struct recovery_verdict defer_to_best(const struct recovery_case *shard,
-                                             const struct census *census,
+                                             const struct copy_census *census,
                                              struct recovery_verdict verdict)
 {
     const struct copy *next = census->standing;
@@ -224,7 +225,7 @@ static struct recovery_verdict defer_to_best(const struct recovery_case *shard,
 }
 
 static struct recovery_verdict decide_by_table(const struct recovery_case *shard,
-                                               const struct census *census)
+                                               const struct copy_census *census)
 {
     enum recovery_row row = find_row(shard, census);
     if (row == ROW_NO_DATA && awaits_volume(shard, census))
@@ -270,7 +271,7 @@ struct set_census {
 };
 
 static struct set_census take_set_census(const struct recovery_case *shard,
-                                         const struct census *census)
+                                         const struct copy_census *census)
 {
     struct set_census set = { 0 };
     for (const struct copy *copy = shard->copies; copy < shard->copies + shard->count; copy++) {
@@ -292,7 +293,7 @@ static struct set_census take_set_census(const struct recovery_case *shard,
 
 /* No process of the set can take over, and a copy is complete. */
 static struct recovery_verdict choose_complete(const struct recovery_case *shard,
-                                               const struct census *census,
+                                               const struct copy_census *census,
                                                const struct set_census *set)
 {
     const struct copy *winner = set->successor, *primary = census->primary;
@@ -351,7 +352,7 @@ static struct recovery_verdict replace_absent(const struct recovery_case *shard,
 }
 
 static struct recovery_verdict choose_beside_process(const struct recovery_case *shard,
-                                                     const struct census *census,
+                                                     const struct copy_census *census,
                                                      const struct set_census *set)
 {
     const struct copy *primary = census->primary;
@@ -370,7 +371,7 @@ static struct recovery_verdict choose_beside_process(const struct recovery_case 
 }
 
 static struct recovery_verdict choose_without_process(const struct recovery_case *shard,
-                                                      const struct census *census,
+                                                      const struct copy_census *census,
                                                       const struct set_census *set)
 {
     time_ms left_ms = 0;
@@ -391,7 +392,7 @@ static struct recovery_verdict choose_without_process(const struct recovery_case
 
 /* The set protects synchronous writes. The others can be lost as without one, and that is said. */
 static struct recovery_verdict decide_with_set(const struct recovery_case *shard,
-                                               const struct census *census)
+                                               const struct copy_census *census)
 {
     struct set_census set = take_set_census(shard, census);
     struct recovery_verdict verdict = set.process != NULL
@@ -406,7 +407,7 @@ static struct recovery_verdict decide_with_set(const struct recovery_case *shard
 
 struct recovery_verdict recovery_decide(const struct recovery_case *shard)
 {
-    struct census census = take_census(shard);
+    struct copy_census census = take_census(shard);
     struct recovery_verdict verdict =
         shard->has_in_sync_set ? decide_with_set(shard, &census) : decide_by_table(shard, &census);
     /* Without a quorum this node may not know the policy, and nodes that return together with the

@@ -11,24 +11,24 @@
 /* A caller with another secret calls again several times a second. */
 #define UNPROVED_MS 5000
 
-struct report {
+struct report_text {
     struct buffer text;
     bool needs_operator; /* starting more nodes is not the remedy */
 };
 
-static void print_address(struct report *report, const char *host, unsigned port)
+static void print_address(struct report_text *report, const char *host, unsigned port)
 {
     ensure(host != NULL);
     buffer_printf(&report->text, strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host, port);
 }
 
-static void print_peer(struct report *report, const struct peer *peer)
+static void print_peer(struct report_text *report, const struct peer *peer)
 {
     buffer_append_text(&report->text, "; node ");
     print_address(report, peer->address.ip, address_port(&peer->address, false));
 }
 
-static void print_others(struct report *report, unsigned count)
+static void print_others(struct report_text *report, unsigned count)
 {
     ensure(count > 0);
     if (count > 1) buffer_printf(&report->text, " (and %u more)", count - 1);
@@ -65,7 +65,7 @@ static enum obstacle obstacle_of(const struct cluster *cluster, const struct pee
     return said->flags & INTRODUCTION_HAS_DATA ? OBSTACLE_DATA : OBSTACLE_NOT_FORMING;
 }
 
-static void print_shape(struct report *report, const struct introduction *said,
+static void print_shape(struct report_text *report, const struct introduction *said,
                         const struct plan_shape *mine)
 {
     if (said->shards != mine->shards)
@@ -75,7 +75,7 @@ static void print_shape(struct report *report, const struct introduction *said,
                       mine->replicas_per_shard);
 }
 
-static void print_peers(const struct cluster *cluster, struct report *report)
+static void print_peers(const struct cluster *cluster, struct report_text *report)
 {
     static const struct {
         const char *text;
@@ -119,7 +119,7 @@ static bool is_worth_naming(const struct cluster *cluster, const struct seed_pro
     return !seeds_is_other_family(cluster, probe);
 }
 
-static void print_seeds_in(const struct cluster *cluster, struct report *report,
+static void print_seeds_in(const struct cluster *cluster, struct report_text *report,
                            enum seed_state state, const char *text)
 {
     const struct seeds *seeds = &cluster->formation.seeds;
@@ -149,7 +149,7 @@ static void print_seeds_in(const struct cluster *cluster, struct report *report,
         buffer_append_text(&report->text, seed_silent_without_secret);
 }
 
-static void print_seeds(const struct cluster *cluster, struct report *report)
+static void print_seeds(const struct cluster *cluster, struct report_text *report)
 {
     static const struct {
         enum seed_state state;
@@ -181,7 +181,7 @@ static void print_seeds(const struct cluster *cluster, struct report *report)
 
 /* --- the agreement --- */
 
-static void print_awaited(const struct cluster *cluster, struct report *report)
+static void print_awaited(const struct cluster *cluster, struct report_text *report)
 {
     const struct agreement *agreement = &cluster->formation.agreement;
     const struct agreement_set *set = agreement_find(agreement, agreement->set);
@@ -200,7 +200,7 @@ static void print_awaited(const struct cluster *cluster, struct report *report)
     if (agreement->phase == FORMATION_LOCKED) buffer_append_text(&report->text, forming_peer_gone);
 }
 
-static void print_rival_data(const struct cluster *cluster, struct report *report)
+static void print_rival_data(const struct cluster *cluster, struct report_text *report)
 {
     const struct agreement *agreement = &cluster->formation.agreement;
     if (agreement_count_with_data(agreement) <= 1) return;
@@ -215,7 +215,7 @@ static void print_rival_data(const struct cluster *cluster, struct report *repor
     report->needs_operator = true;
 }
 
-static void print_open(const struct cluster *cluster, struct report *report)
+static void print_open(const struct cluster *cluster, struct report_text *report)
 {
     const struct formation *formation = &cluster->formation;
     const struct agreement *agreement = &formation->agreement;
@@ -245,7 +245,7 @@ static void print_open(const struct cluster *cluster, struct report *report)
         buffer_append_text(&report->text, forming_all_seeds);
 }
 
-static void print_reason(const struct cluster *cluster, struct report *report)
+static void print_reason(const struct cluster *cluster, struct report_text *report)
 {
     const struct formation *formation = &cluster->formation;
     const char *text = "";
@@ -266,7 +266,7 @@ static void print_reason(const struct cluster *cluster, struct report *report)
 void formation_report_update(struct cluster *cluster)
 {
     struct formation_report *kept = &cluster->formation.report;
-    struct report report = { 0 };
+    struct report_text report = { 0 };
     print_reason(cluster, &report);
     char text[sizeof(kept->text)] = "";
     for (size_t i = 0; i < MIN(report.text.size, sizeof(text) - 1); i++) {

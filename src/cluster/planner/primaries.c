@@ -14,7 +14,7 @@ struct host {
     bool is_reached;
 };
 
-struct search {
+struct primary_search {
     struct census *census;
     const struct census_member **sorted; /* owned; the members of shards with slots, by host */
     struct host *hosts;                  /* owned */
@@ -32,14 +32,15 @@ static int compare_hosts(const void *a, const void *b)
     return left->facts->host < right->facts->host ? -1 : 1;
 }
 
-static void search_init(struct search *search, struct census *census)
+static void search_init(struct primary_search *search, struct census *census)
 {
     size_t capacity = census->member_count + 1, count = 0;
-    *search = (struct search){ .census = census,
-                               .sorted = memory_alloc(capacity * sizeof(struct census_member *)),
-                               .hosts = memory_alloc_zero(capacity * sizeof(struct host)),
-                               .host_of = memory_alloc_zero(capacity * sizeof(struct host *)),
-                               .queue = memory_alloc(capacity * sizeof(struct host *)) };
+    *search =
+        (struct primary_search){ .census = census,
+                                 .sorted = memory_alloc(capacity * sizeof(struct census_member *)),
+                                 .hosts = memory_alloc_zero(capacity * sizeof(struct host)),
+                                 .host_of = memory_alloc_zero(capacity * sizeof(struct host *)),
+                                 .queue = memory_alloc(capacity * sizeof(struct host *)) };
     for (size_t i = 0; i < census->member_count; i++) {
         const struct census_member *member = &census->members[i];
         if (member->shard != NULL && member->shard->slots > 0) search->sorted[count++] = member;
@@ -57,7 +58,7 @@ static void search_init(struct search *search, struct census *census)
     }
 }
 
-static void search_fini(struct search *search)
+static void search_fini(struct primary_search *search)
 {
     memory_free(search->queue);
     memory_free(search->host_of);
@@ -65,7 +66,7 @@ static void search_fini(struct search *search)
     memory_free(search->sorted);
 }
 
-static void reach(struct search *search, struct host *host)
+static void reach(struct primary_search *search, struct host *host)
 {
     if (host->is_reached) return;
     ensure(search->queue_end < search->host_count);
@@ -75,7 +76,7 @@ static void reach(struct search *search, struct host *host)
 
 /* A replica of a primary of `host`, on the emptiest host with at most `most` primaries; or NULL.
  * The hosts of the other replicas join the queue. */
-static const struct census_member *visit(struct search *search, const struct host *host,
+static const struct census_member *visit(struct primary_search *search, const struct host *host,
                                          unsigned most)
 {
     const struct census_member *best = NULL;
@@ -99,7 +100,7 @@ static const struct census_member *visit(struct search *search, const struct hos
 
 /* A breadth-first search, from the fullest hosts first. A host that a failed search has reached
  * leads only to hosts that are too full for every later one, so none is visited twice. */
-static const struct census_member *find_successor(struct search *search)
+static const struct census_member *find_successor(struct primary_search *search)
 {
     unsigned gap = TEST_HOOK(search->census->input->primaries_swing) ? 1 : 2;
     for (unsigned level = search->most; level >= gap; level--) {
@@ -130,7 +131,7 @@ static bool is_healthy(const struct census *census)
 void primaries_spread(struct census *census)
 {
     if (!census->shape->rebalances || !census->input->is_calm || !is_healthy(census)) return;
-    struct search search;
+    struct primary_search search;
     search_init(&search, census);
     const struct census_member *replica = find_successor(&search);
     if (replica != NULL)

@@ -68,15 +68,16 @@ static struct census_member *find_worst(struct census *census, const struct cens
     return worst;
 }
 
-struct choice {
+struct replica_choice {
     struct census_member *member; /* NULL: none yet */
     int64_t cost;
     bool has_misfit;                       /* a node was passed over for its memory */
     const struct census_member *differing; /* one passed over for its cluster-pinned-databases */
 };
 
-static void consider(struct census *census, struct choice *choice, struct census_member *member,
-                     const struct census_shard *shard, int64_t extra_cost)
+static void consider(struct census *census, struct replica_choice *choice,
+                     struct census_member *member, const struct census_shard *shard,
+                     int64_t extra_cost)
 {
     int64_t cost = member_cost(census, member, shard, NULL) + extra_cost;
     if (choice->member != NULL &&
@@ -84,7 +85,7 @@ static void consider(struct census *census, struct choice *choice, struct census
          (cost == choice->cost && !member_is_preferred(member, choice->member))))
         return;
     if (replica_fits(census, member, shard))
-        *choice = (struct choice){ member, cost };
+        *choice = (struct replica_choice){ member, cost };
     else if (pinned_databases_differ(member, shard->primary))
         choice->differing = member;
     else
@@ -93,7 +94,7 @@ static void consider(struct census *census, struct choice *choice, struct census
 
 /* Replicas of shards that have more than `least` members. Such a shard would lose its worst member
  * anyway, so taking another costs the difference. */
-static void consider_replicas(struct census *census, struct choice *choice,
+static void consider_replicas(struct census *census, struct replica_choice *choice,
                               const struct census_shard *shard, unsigned least)
 {
     SHARDS_EACH(census, donor)
@@ -120,7 +121,7 @@ static bool has_draining_member(const struct census_shard *shard)
 /* False: there is no node for it. */
 static bool add_replica(struct census *census, struct census_shard *shard)
 {
-    struct choice choice = { 0 };
+    struct replica_choice choice = { 0 };
     bool has_busy_spare = false;
     for (size_t i = 0; i < census->spare_count; i++) {
         struct census_member *spare = census->spares[i];

@@ -11,7 +11,7 @@
 #define SHOWN_MAX         128  /* bytes of a name or a rule that an error repeats */
 #define WORDS_MAX         (ACL_USER_BYTES_MAX / sizeof(struct bytes))
 
-struct reader {
+struct acl_reader {
     struct acl_users *users;
     const struct acl_terms *terms;
     const char *path;
@@ -23,7 +23,7 @@ struct reader {
     size_t capacity;
 };
 
-static void word_add(struct reader *reader, struct bytes word)
+static void word_add(struct acl_reader *reader, struct bytes word)
 {
     if (reader->count == reader->capacity) {
         reader->capacity = MAX(64, 2 * reader->capacity);
@@ -33,7 +33,7 @@ static void word_add(struct reader *reader, struct bytes word)
 }
 
 /* Splits at spaces and at `tab`. Returns false if there are too many words. */
-static bool line_split(struct reader *reader, struct bytes line, char tab)
+static bool line_split(struct acl_reader *reader, struct bytes line, char tab)
 {
     /* The empty string is a valid user name, and its line is written like this. */
     bool is_nameless =
@@ -56,7 +56,7 @@ static void append_shown(struct buffer *into, struct bytes text)
         buffer_append_byte(into, (char)((unsigned char)text.data[i] < ' ' ? '?' : text.data[i]));
 }
 
-static bool refuse_rule(struct reader *reader, struct acl_error *error)
+static bool refuse_rule(struct acl_reader *reader, struct acl_error *error)
 {
     buffer_printf(reader->errors, "%s:%zu: ", reader->path, reader->number);
     if (acl_error_may_be_quoted(error)) {
@@ -69,7 +69,7 @@ static bool refuse_rule(struct reader *reader, struct acl_error *error)
     return false;
 }
 
-static bool words_are_a_user(const struct reader *reader)
+static bool words_are_a_user(const struct acl_reader *reader)
 {
     if (reader->count < 2 || !acl_is_one_word(reader->words[1])) return false;
     struct acl_error error = { 0 };
@@ -82,7 +82,7 @@ static bool words_are_a_user(const struct reader *reader)
 }
 
 /* Valkey splits at spaces only, so a file that it loads may have a tab inside a password. */
-static bool has_tab_in_password(struct reader *reader, struct bytes line)
+static bool has_tab_in_password(struct acl_reader *reader, struct bytes line)
 {
     if (bytes_index_of(line, '\t') < 0) return false;
     if (!line_split(reader, line, '\t') || words_are_a_user(reader)) return false;
@@ -98,7 +98,7 @@ static bool is_role_line(struct bytes line)
     return bytes_starts_with(line, BYTES("role ")) || bytes_starts_with(line, BYTES("role\t"));
 }
 
-static bool name_is_valid(struct reader *reader, struct bytes name, bool is_role)
+static bool name_is_valid(struct acl_reader *reader, struct bytes name, bool is_role)
 {
     /* Not quoted: a password may follow a tab. */
     if (is_role ? !acl_is_role_name(name) : !acl_is_one_word(name)) {
@@ -113,7 +113,7 @@ static bool name_is_valid(struct reader *reader, struct bytes name, bool is_role
     return false;
 }
 
-static bool line_read(struct reader *reader, struct bytes line)
+static bool line_read(struct acl_reader *reader, struct bytes line)
 {
     bool is_role = is_role_line(line);
     if (!line_split(reader, line, has_tab_in_password(reader, line) ? ' ' : '\t'))
@@ -139,7 +139,7 @@ static bool line_read(struct reader *reader, struct bytes line)
 }
 
 /* Reads either the roles or all other lines. */
-static void lines_read(struct reader *reader, struct bytes text, bool of_roles)
+static void lines_read(struct acl_reader *reader, struct bytes text, bool of_roles)
 {
     reader->number = 0;
     for (struct bytes line; reader->invalid < INVALID_LINES_MAX && text_next_line(&text, &line);) {
@@ -155,7 +155,7 @@ bool acl_users_read(struct acl_users *users, const struct acl_terms *terms, cons
 {
     struct acl_terms own = *terms;
     own.roles = users;
-    struct reader reader = { .users = users, .terms = &own, .path = path, .errors = errors };
+    struct acl_reader reader = { .users = users, .terms = &own, .path = path, .errors = errors };
     if (text_is_utf16(text)) {
         buffer_printf(errors, "%s " TEXT_IS_UTF16 ". ", path);
         return false;

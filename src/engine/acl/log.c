@@ -26,16 +26,16 @@ static const struct {
     [ACL_DENIED_CERTIFICATE] = { "tls-cert", NULL, NULL },
 };
 
-struct event {
+struct acl_log_event {
     enum acl_reason reason;
     const char *context;
     struct bytes object;
     struct bytes user;
 };
 
-struct log_entry {
+struct acl_log_entry {
     struct list_link link;
-    struct event event; /* its bytes are in `text` */
+    struct acl_log_event event; /* its bytes are in `text` */
     uint64_t id;
     uint64_t count;
     time_ms created_ms; /* Unix time */
@@ -47,7 +47,8 @@ struct log_entry {
 static void log_trim(struct acl_log *log, size_t count_max)
 {
     for (; log->count > count_max; log->count--) {
-        struct log_entry *oldest = CONTAINER_OF(log->entries.head.previous, struct log_entry, link);
+        struct acl_log_entry *oldest =
+            CONTAINER_OF(log->entries.head.previous, struct acl_log_entry, link);
         list_remove(&oldest->link);
         buffer_fini(&oldest->client);
         memory_free(oldest);
@@ -59,14 +60,14 @@ void acl_log_clear(struct engine *engine)
     log_trim(&engine->acl.log, 0);
 }
 
-static struct log_entry *repeat_find(struct acl_log *log, const struct event *event,
-                                     time_ms wall_ms)
+static struct acl_log_entry *repeat_find(struct acl_log *log, const struct acl_log_event *event,
+                                         time_ms wall_ms)
 {
     size_t seen = 0;
-    LIST_EACH(&log->entries, struct log_entry, entry, link)
+    LIST_EACH(&log->entries, struct acl_log_entry, entry, link)
     {
         if (seen++ == REPEAT_ENTRIES || wall_ms - entry->updated_ms > REPEAT_MS) break;
-        const struct event *old = &entry->event;
+        const struct acl_log_event *old = &entry->event;
         if (old->reason == event->reason && strcmp(old->context, event->context) == 0 &&
             bytes_equal(old->object, event->object) && bytes_equal(old->user, event->user))
             return entry;
@@ -74,11 +75,11 @@ static struct log_entry *repeat_find(struct acl_log *log, const struct event *ev
     return NULL;
 }
 
-static struct log_entry *log_entry_create(struct acl_log *log, const struct event *event,
-                                          time_ms wall_ms)
+static struct acl_log_entry *log_entry_create(struct acl_log *log,
+                                              const struct acl_log_event *event, time_ms wall_ms)
 {
     struct bytes object = event->object, user = event->user;
-    struct log_entry *entry = memory_alloc_zero(sizeof(*entry) + object.size + user.size);
+    struct acl_log_entry *entry = memory_alloc_zero(sizeof(*entry) + object.size + user.size);
     entry->event = *event;
     if (object.size > 0) memcpy(entry->text, object.data, object.size);
     if (user.size > 0) memcpy(entry->text + object.size, user.data, user.size);
@@ -104,10 +105,10 @@ static void log_add(const struct call *call, enum acl_reason reason, struct byte
     size_t count_max = call->engine->settings.acl_log_max;
     log->denied[reason]++;
     if (count_max > 0) {
-        struct event event = { reason, context_of(call->session),
-                               bytes_of(object.data, MIN(object.size, TEXT_MAX)),
-                               bytes_of(user.data, MIN(user.size, TEXT_MAX)) };
-        struct log_entry *entry = repeat_find(log, &event, call->wall_ms);
+        struct acl_log_event event = { reason, context_of(call->session),
+                                       bytes_of(object.data, MIN(object.size, TEXT_MAX)),
+                                       bytes_of(user.data, MIN(user.size, TEXT_MAX)) };
+        struct acl_log_entry *entry = repeat_find(log, &event, call->wall_ms);
         if (entry == NULL) entry = log_entry_create(log, &event, call->wall_ms);
         entry->count++;
         entry->updated_ms = call->wall_ms;
@@ -136,7 +137,7 @@ void acl_log_certificate(struct engine *engine, struct session *session, struct 
     log_add(&call, ACL_DENIED_CERTIFICATE, BYTES_EMPTY, name);
 }
 
-static void log_entry_reply(struct call *call, const struct log_entry *entry)
+static void log_entry_reply(struct call *call, const struct acl_log_entry *entry)
 {
     reply_map(call, 10);
     reply_text(call, "count");
@@ -166,7 +167,7 @@ void acl_log_reply(struct call *call, size_t count_max)
     struct acl_log *log = &call->engine->acl.log;
     size_t left = MIN(count_max, log->count);
     reply_array(call, left);
-    LIST_EACH(&log->entries, struct log_entry, entry, link)
+    LIST_EACH(&log->entries, struct acl_log_entry, entry, link)
     {
         if (left-- == 0) break;
         log_entry_reply(call, entry);

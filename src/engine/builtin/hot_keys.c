@@ -15,7 +15,7 @@
 /* So that a key with a thousandth of the samples is found, however few keys are reported. */
 #define COUNTERS_SPARE 1024
 
-struct counter {
+struct key_counter {
     uint64_t id; /* from the key's secret hash, and its database */
     uint64_t count;
     uint32_t db;
@@ -26,8 +26,8 @@ struct counter {
 struct hot_keys {
     struct hot_keys_options options;
     struct prng prng;
-    time_ms end_ms;            /* of the current window; 0: none has begun */
-    struct counter **counters; /* owned, with their items */
+    time_ms end_ms;                /* of the current window; 0: none has begun */
+    struct key_counter **counters; /* owned, with their items */
     uint32_t count, capacity;
     struct number_map by_id;
     struct hot_key *report; /* owned, with the names; of the last window */
@@ -54,7 +54,8 @@ static void report_truncate(struct hot_keys *hot, size_t count)
 
 static int by_count(const void *a, const void *b)
 {
-    const struct counter *left = *(struct counter *const *)a, *right = *(struct counter *const *)b;
+    const struct key_counter *left = *(struct key_counter *const *)a,
+                             *right = *(struct key_counter *const *)b;
     if (left->count != right->count) return left->count > right->count ? -1 : 1;
     return bytes_compare(bytes_of(left->name, left->name_size),
                          bytes_of(right->name, right->name_size));
@@ -66,7 +67,7 @@ static void report_counters(struct hot_keys *hot)
     qsort((void *)hot->counters, hot->count, sizeof(void *), by_count);
     uint64_t divisor = hot->options.sampling_percent * (uint64_t)hot->options.window_ms;
     for (uint32_t i = 0; i < MIN(hot->count, hot->options.top_count); i++) {
-        const struct counter *counter = hot->counters[i];
+        const struct key_counter *counter = hot->counters[i];
         char *name =
             memcpy(memory_alloc(counter->name_size + 1), counter->name, counter->name_size);
         hot->report[hot->report_count++] = (struct hot_key){
@@ -97,7 +98,7 @@ static void counters_lower(struct hot_keys *hot)
 {
     uint32_t kept = 0;
     for (uint32_t i = 0; i < hot->count; i++) {
-        struct counter *counter = hot->counters[i];
+        struct key_counter *counter = hot->counters[i];
         if (--counter->count > 0) {
             hot->counters[kept++] = counter;
             continue;
@@ -111,7 +112,7 @@ static void counters_lower(struct hot_keys *hot)
 static void count_key(struct hot_keys *hot, const struct key *key)
 {
     uint64_t id = key->hash + key->db * 0x9e3779b97f4a7c15u;
-    struct counter *counter = number_map_find(&hot->by_id, id);
+    struct key_counter *counter = number_map_find(&hot->by_id, id);
     hot->samples++;
     if (counter != NULL) {
         counter->count++;
@@ -120,7 +121,7 @@ static void count_key(struct hot_keys *hot, const struct key *key)
     } else {
         size_t size = MIN(key->bytes.size, (size_t)HOT_KEY_NAME_MAX);
         counter = hot->counters[hot->count++] = memory_alloc(sizeof(*counter) + size);
-        *counter = (struct counter){ .id = id, .count = 1, .db = key->db, .name_size = size };
+        *counter = (struct key_counter){ .id = id, .count = 1, .db = key->db, .name_size = size };
         if (size > 0) memcpy(counter->name, key->bytes.data, size);
         number_map_put(&hot->by_id, id, counter);
     }

@@ -150,7 +150,7 @@ static enum err member_keys_open(struct node *node, char *why)
     return ERR_NONE;
 }
 
-struct saving {
+struct keys_saving {
     struct node_job job;
     struct disk *disk; /* borrowed */
     char *name;        /* owned */
@@ -160,13 +160,13 @@ struct saving {
 
 static void saving_run(struct node_job *job)
 {
-    struct saving *saving = CONTAINER_OF(job, struct saving, job);
+    struct keys_saving *saving = CONTAINER_OF(job, struct keys_saving, job);
     saving->err = disk_replace_private(saving->disk, saving->name, buffer_bytes(&saving->content));
 }
 
 static void saving_done(struct node *node, struct node_job *job)
 {
-    const struct saving *saving = CONTAINER_OF(job, struct saving, job);
+    const struct keys_saving *saving = CONTAINER_OF(job, struct keys_saving, job);
     struct member_keys *keys = keys_of(node);
     if (saving->err && keys->retry_ms == 0)
         log_warning("Can't save %s: %s. Do not restart this node with another password until it "
@@ -179,7 +179,7 @@ static void saving_done(struct node *node, struct node_job *job)
 
 static void saving_destroy(struct node_job *job)
 {
-    struct saving *saving = CONTAINER_OF(job, struct saving, job);
+    struct keys_saving *saving = CONTAINER_OF(job, struct keys_saving, job);
     memory_free(saving->name);
     buffer_fini(&saving->content);
     memory_free(saving);
@@ -191,8 +191,8 @@ static void member_keys_save(struct node *node)
     if (!keys->is_unsaved || keys->is_saving || node->clock.now_ms < keys->retry_ms) return;
     keys->is_unsaved = false;
     keys->is_saving = true;
-    struct saving *saving = memory_alloc(sizeof(*saving));
-    *saving = (struct saving){
+    struct keys_saving *saving = memory_alloc(sizeof(*saving));
+    *saving = (struct keys_saving){
         .job = { .queue = QUEUE_CONF,
                  .run = saving_run,
                  .done = saving_done,

@@ -113,7 +113,7 @@ struct authenticator *secret_password(struct node *node, enum auth_kind kind)
     return authenticator;
 }
 
-struct reading {
+struct secret_reading {
     struct node_job job;
     struct disk *disk; /* borrowed */
     char *name;        /* owned */
@@ -124,14 +124,14 @@ struct reading {
 
 static void reading_run(struct node_job *job)
 {
-    struct reading *reading = CONTAINER_OF(job, struct reading, job);
+    struct secret_reading *reading = CONTAINER_OF(job, struct secret_reading, job);
     bool is_utf16;
     reading->why = read_file(reading->disk, reading->name, &reading->values, &is_utf16);
 }
 
 static void reading_done(struct node *node, struct node_job *job)
 {
-    const struct reading *reading = CONTAINER_OF(job, struct reading, job);
+    const struct secret_reading *reading = CONTAINER_OF(job, struct secret_reading, job);
     struct secret *secret = node->secret;
     secret->is_reading = false;
     /* A CONFIG SET may have run while the file was being read. */
@@ -146,7 +146,7 @@ static void reading_done(struct node *node, struct node_job *job)
 
 static void reading_destroy(struct node_job *job)
 {
-    struct reading *reading = CONTAINER_OF(job, struct reading, job);
+    struct secret_reading *reading = CONTAINER_OF(job, struct secret_reading, job);
     memory_free(reading->name);
     memory_free(reading);
 }
@@ -158,8 +158,8 @@ void secret_watch(struct node *node)
     if (name[0] == 0 || secret->is_reading || node->clock.now_ms < secret->read_ms) return;
     secret->is_reading = true;
     secret->read_ms = node->clock.now_ms + READ_PERIOD_MS;
-    struct reading *reading = memory_alloc(sizeof(*reading));
-    *reading = (struct reading){
+    struct secret_reading *reading = memory_alloc(sizeof(*reading));
+    *reading = (struct secret_reading){
         .job = { .queue = QUEUE_CONF,
                  .run = reading_run,
                  .done = reading_done,

@@ -57,7 +57,7 @@ unsigned in_sync_count_present(const struct in_sync_facts *facts)
 /* ---- candidates ---- */
 
 /* The offset is beyond every barrier that has passed, and the next barrier is beyond it. */
-static void ask(struct candidate *candidate, bool joins, const struct in_sync_facts *facts,
+static void ask(struct in_sync_candidate *candidate, bool joins, const struct in_sync_facts *facts,
                 struct in_sync_decision *decision)
 {
     candidate->is_joining = joins;
@@ -68,8 +68,8 @@ static void ask(struct candidate *candidate, bool joins, const struct in_sync_fa
 
 /* While the set is short of copies no barrier passes, so a slow replica delays nobody. Returns
  * false if the replica is no candidate any more. */
-static bool advance(struct candidate *candidate, const struct in_sync_facts *facts, bool is_short,
-                    struct in_sync_decision *decision)
+static bool advance(struct in_sync_candidate *candidate, const struct in_sync_facts *facts,
+                    bool is_short, struct in_sync_decision *decision)
 {
     const struct copy_facts *replica = find_replica(facts, &candidate->process);
     if (replica == NULL || !replica->may_be_added) return false;
@@ -107,7 +107,7 @@ static void review_candidates(struct in_sync_policy *policy, const struct in_syn
         if (!replica->may_be_added || processes_have(&facts->committed, &replica->process) ||
             is_candidate(policy, &replica->process.node))
             continue;
-        struct candidate *candidate = &policy->candidates[policy->count++];
+        struct in_sync_candidate *candidate = &policy->candidates[policy->count++];
         candidate->process = replica->process;
         ask(candidate, is_short, facts, decision);
     }
@@ -118,7 +118,7 @@ static void add_caught_up(const struct in_sync_policy *policy, const struct in_s
                           struct processes *set)
 {
     for (unsigned i = 0; i < policy->count; i++) {
-        const struct candidate *candidate = &policy->candidates[i];
+        const struct in_sync_candidate *candidate = &policy->candidates[i];
         const struct copy_facts *replica = find_replica(facts, &candidate->process);
         ensure(replica != NULL);
         if (!candidate->is_joining || replica->offset < candidate->offset) continue;

@@ -25,7 +25,7 @@ struct in_sync_facts {
 };
 
 /* A replica on its way into the set. */
-struct candidate {
+struct in_sync_candidate {
     struct process process;
     bool is_joining; /* barriers wait for it; else its lag is being measured */
     int64_t offset;  /* what it has been asked to acknowledge */
@@ -35,7 +35,7 @@ struct candidate {
 /* What the policy remembers. It is all zero at the start of a tenure. */
 struct in_sync_policy {
     unsigned count;
-    struct candidate candidates[IN_SYNC_MAX];
+    struct in_sync_candidate candidates[IN_SYNC_MAX];
 };
 
 struct in_sync_decision {

@@ -74,7 +74,7 @@ static void send_message(struct node *node, struct link *link, struct buffer *me
 
 /* ---- asking ---- */
 
-struct candidate {
+struct ranked_peer {
     struct link *link;
     struct row *row;
     time_ms urgency;
@@ -113,7 +113,8 @@ static time_ms urgency_of(const struct row *row, time_ms now_ms)
 }
 
 /* Inserts into a list of at most `size`, the most urgent first. Returns its new length. */
-static size_t rank(struct candidate *list, size_t count, size_t size, struct candidate candidate)
+static size_t rank(struct ranked_peer *list, size_t count, size_t size,
+                   struct ranked_peer candidate)
 {
     size_t at = count;
     for (; at > 0 && list[at - 1].urgency < candidate.urgency; at--)
@@ -127,13 +128,14 @@ static void ask_round(struct node *node, struct peer_table *table, size_t size)
     ensure(size <= FIRST_ROUND_SIZE);
     time_ms now_ms = node->clock.now_ms;
     size_t count = 0;
-    struct candidate chosen[FIRST_ROUND_SIZE];
+    struct ranked_peer chosen[FIRST_ROUND_SIZE];
     align_rows(node, table);
     for (uint32_t place = 0; place < node->links.count; place++) {
         struct link *link = node->links.items[place];
         struct row *row = may_ask(node, link) ? find_row(node, table, find_peer(node, link)) : NULL;
         if (row == NULL) continue;
-        count = rank(chosen, count, size, (struct candidate){ link, row, urgency_of(row, now_ms) });
+        count =
+            rank(chosen, count, size, (struct ranked_peer){ link, row, urgency_of(row, now_ms) });
     }
     for (size_t i = 0; i < count; i++) {
         /* Details came with the same release as the keys of members. */

@@ -22,16 +22,16 @@
 enum domain { DOMAIN_HOST, DOMAIN_ZONE, DOMAIN_COUNT };
 
 /* The running nodes that could serve the slots of one primary. */
-struct copies {
+struct shard_copies {
     unsigned count;
     const struct survival_node *first;
     bool is_spread[DOMAIN_COUNT]; /* they are in more than one */
 };
 
-struct judgement {
+struct survival_judgement {
     const struct survival_facts *facts;
     struct survival *survival;
-    struct copies *copies;                     /* owned; by the primary's index */
+    struct shard_copies *copies;               /* owned; by the primary's index */
     int spare_voters;                          /* those that can vote, beyond a majority */
     const struct survival_node *unsaved_voter; /* a reachable one that cannot save, or NULL */
     unsigned fewest_copies;
@@ -40,7 +40,7 @@ struct judgement {
     bool is_unknown[DOMAIN_COUNT]; /* for a node that matters */
 };
 
-__attribute__((format(printf, 2, 3))) static void say(struct judgement *judgement,
+__attribute__((format(printf, 2, 3))) static void say(struct survival_judgement *judgement,
                                                       const char *format, ...)
 {
     char *clause = judgement->survival->clause;
@@ -61,7 +61,7 @@ static bool can_vote(const struct survival_node *node)
     return node->is_voter && node->is_up && !node->cannot_save;
 }
 
-static void count_node(struct judgement *judgement, const struct survival_node *node)
+static void count_node(struct survival_judgement *judgement, const struct survival_node *node)
 {
     judgement->survival->voters += node->is_voter;
     if (!node->is_up || (!node->is_voter && node->owner < 0)) return;
@@ -72,14 +72,14 @@ static void count_node(struct judgement *judgement, const struct survival_node *
         judgement->is_unknown[domain] |= domain_of(node, domain)[0] == '\0';
     if (node->owner < 0) return;
     ensure((size_t)node->owner < judgement->facts->count);
-    struct copies *copies = &judgement->copies[node->owner];
+    struct shard_copies *copies = &judgement->copies[node->owner];
     if (copies->count++ == 0) copies->first = node;
     for (enum domain domain = 0; domain < DOMAIN_COUNT; domain++)
         copies->is_spread[domain] |=
             strcmp(domain_of(node, domain), domain_of(copies->first, domain)) != 0;
 }
 
-static void count_all(struct judgement *judgement)
+static void count_all(struct survival_judgement *judgement)
 {
     const struct survival_facts *facts = judgement->facts;
     const struct survival *survival = judgement->survival;
@@ -107,7 +107,7 @@ static int compare_texts(const void *a, const void *b)
 }
 
 /* Returns how many reachable voters the host or zone with most of them has. */
-static unsigned find_most_voters(const struct judgement *judgement, enum domain domain,
+static unsigned find_most_voters(const struct survival_judgement *judgement, enum domain domain,
                                  const char **name)
 {
     const struct survival_facts *facts = judgement->facts;
@@ -143,7 +143,7 @@ static bool addresses_are_hosts(const struct survival_facts *facts)
 }
 
 /* Names a host or zone whose loss is not survived. False: there is none. */
-static bool say_weak_domain(struct judgement *judgement, enum domain domain)
+static bool say_weak_domain(struct survival_judgement *judgement, enum domain domain)
 {
     const char *kind = domain == DOMAIN_HOST ? "host" : "zone";
     const char *name = "";
@@ -154,7 +154,7 @@ static bool say_weak_domain(struct judgement *judgement, enum domain domain)
         return true;
     }
     for (size_t i = 0; i < judgement->facts->count; i++) {
-        const struct copies *copies = &judgement->copies[i];
+        const struct shard_copies *copies = &judgement->copies[i];
         if (copies->count == 0 || copies->is_spread[domain]) continue;
         name = domain_of(copies->first, domain);
         if (name[0] == '\0') continue;
@@ -167,7 +167,7 @@ static bool say_weak_domain(struct judgement *judgement, enum domain domain)
 
 /* ---- the sentence ---- */
 
-static void say_losses(struct judgement *judgement)
+static void say_losses(struct survival_judgement *judgement)
 {
     unsigned losses = judgement->survival->losses;
     if (losses == 1)
@@ -184,7 +184,7 @@ static void say_losses(struct judgement *judgement)
     if (!judgement->is_unknown[DOMAIN_ZONE]) say(judgement, ", or of any one zone");
 }
 
-static void say_too_few_voters(struct judgement *judgement)
+static void say_too_few_voters(struct survival_judgement *judgement)
 {
     const struct survival_facts *facts = judgement->facts;
     const struct survival *survival = judgement->survival;
@@ -206,7 +206,7 @@ static void say_too_few_voters(struct judgement *judgement)
     }
 }
 
-static void say_no_loss(struct judgement *judgement)
+static void say_no_loss(struct survival_judgement *judgement)
 {
     const struct survival *survival = judgement->survival;
     const struct survival_node *weakest = judgement->weakest;
@@ -234,7 +234,7 @@ static void say_no_loss(struct judgement *judgement)
     }
 }
 
-static void say_advice(struct judgement *judgement)
+static void say_advice(struct survival_judgement *judgement)
 {
     if (judgement->survival->voters < 3)
         say(judgement,
@@ -249,10 +249,10 @@ void survival_judge(const struct survival_facts *facts, struct survival *surviva
 {
     ensure(facts->count > 0);
     *survival = (struct survival){ .losses = 0 };
-    struct judgement judgement = {
+    struct survival_judgement judgement = {
         .facts = facts,
         .survival = survival,
-        .copies = memory_alloc_zero(facts->count * sizeof(struct copies)),
+        .copies = memory_alloc_zero(facts->count * sizeof(struct shard_copies)),
     };
     count_all(&judgement);
     if (judgement.weakest == NULL || survival->voters == 0) {

@@ -22,7 +22,7 @@ void slot_ranges_add(struct slot_ranges *ranges, unsigned first, unsigned last)
     size_t count = ranges->count++;
     if ((count & (count - 1)) == 0) /* full at each power of two */
         ranges->items = memory_realloc(ranges->items, MAX(2 * count, 1) * sizeof(*ranges->items));
-    ranges->items[count] = (struct slot_range){ (uint16_t)first, (uint16_t)last };
+    ranges->items[count] = (struct job_range){ (uint16_t)first, (uint16_t)last };
 }
 
 void slot_ranges_print(const struct slot_ranges *ranges, struct buffer *into)

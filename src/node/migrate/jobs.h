@@ -47,13 +47,13 @@ enum slot_job_end {
     END_COUNT,
 };
 
-struct slot_range {
+struct job_range {
     uint16_t first, last;
 };
 
 /* In the order in which they were named. All zero is empty. */
 struct slot_ranges {
-    struct slot_range *items; /* owned */
+    struct job_range *items; /* owned */
     uint32_t count;
 };
 void slot_ranges_add(struct slot_ranges *ranges, unsigned first, unsigned last);

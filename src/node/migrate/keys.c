@@ -33,7 +33,7 @@
 
 #define DB_UNKNOWN INT64_MIN
 
-struct route {
+struct migrate_route {
     struct list_link link;
     char host[KEY_MIGRATION_HOST_SIZE];
     uint16_t port;
@@ -44,7 +44,7 @@ struct route {
 
 struct key_migration {
     struct list_link link;
-    struct route *route; /* owned */
+    struct migrate_route *route; /* owned */
     uint64_t session_id;
     uint32_t db;
     int64_t target_db;
@@ -73,17 +73,17 @@ struct key_migration {
 
 /* ---- connections ---- */
 
-static void route_connect(struct node *node, struct route *route)
+static void route_connect(struct node *node, struct migrate_route *route)
 {
     route->db = DB_UNKNOWN;
     route->connection = outbound_connect(node, route->host, route->port);
 }
 
-static struct route *route_take(struct node *node, const struct key_migration_plan *plan,
-                                bool *is_kept)
+static struct migrate_route *route_take(struct node *node, const struct key_migration_plan *plan,
+                                        bool *is_kept)
 {
     struct key_migrations *key_migrations = &node->migrations->keys;
-    LIST_EACH(&key_migrations->routes, struct route, kept, link)
+    LIST_EACH(&key_migrations->routes, struct migrate_route, kept, link)
     {
         if (kept->port != plan->port || strcmp(kept->host, plan->host) != 0) continue;
         if (node_link_find(node, kept->connection) == NULL) continue;
@@ -92,7 +92,7 @@ static struct route *route_take(struct node *node, const struct key_migration_pl
         *is_kept = true;
         return kept;
     }
-    struct route *route = memory_alloc_zero(sizeof(*route));
+    struct migrate_route *route = memory_alloc_zero(sizeof(*route));
     memcpy(route->host, plan->host, sizeof(route->host));
     route->port = plan->port;
     route_connect(node, route);
@@ -103,7 +103,7 @@ static struct route *route_take(struct node *node, const struct key_migration_pl
 static void routes_trim(struct node *node)
 {
     struct key_migrations *key_migrations = &node->migrations->keys;
-    LIST_EACH(&key_migrations->routes, struct route, route, link)
+    LIST_EACH(&key_migrations->routes, struct migrate_route, route, link)
     {
         /* Unsolicited input would be taken for the reply to the next key. */
         const struct link *link = node_link_find(node, route->connection);
@@ -526,5 +526,5 @@ void key_migrations_fini(struct key_migrations *key_migrations)
 {
     LIST_EACH(&key_migrations->running, struct key_migration, migration, link)
     key_migration_destroy(migration);
-    LIST_EACH(&key_migrations->routes, struct route, route, link) memory_free(route);
+    LIST_EACH(&key_migrations->routes, struct migrate_route, route, link) memory_free(route);
 }

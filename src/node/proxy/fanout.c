@@ -45,7 +45,7 @@ static void forget_reported(struct proxy_client *client)
     client->wait_outcome = WAIT_NOT_ASKED;
 }
 
-void fanout_note_write(struct node *node, struct proxy_hop *hop, const struct part *part)
+void fanout_note_write(struct node *node, struct proxy_hop *hop, const struct request_part *part)
 {
     struct proxy_client *client = hop->client;
     bool is_anywhere = part->request->reach != REACH_SLOTS;
@@ -239,7 +239,7 @@ struct proxy_request *fanout_create(struct node *node, struct proxy_client *clie
                                     enum reach reach)
 {
     struct proxy *proxy = node->proxy;
-    struct draft *draft = &proxy->draft;
+    struct request_draft *draft = &proxy->draft;
     size_t size = draft->text.size;
     ensure(reach != REACH_SLOTS);
     if (reach == REACH_PRIMARIES) add_primaries(proxy, size);
@@ -259,7 +259,7 @@ struct proxy_request *fanout_create(struct node *node, struct proxy_client *clie
 struct proxy_request *fanout_repeat(struct node *node, struct proxy_client *client,
                                     const struct proxy_request *old)
 {
-    struct draft *draft = &node->proxy->draft;
+    struct request_draft *draft = &node->proxy->draft;
     buffer_append(&draft->text, old->text);
     struct proxy_request *request = fanout_create(node, client, old->reach);
     request->flags |= old->flags;

@@ -187,7 +187,7 @@ static bool feed_take(struct node *node, struct proxy_hop *feed, struct bytes re
         take_message(node, peer, &message);
         return true;
     }
-    struct frame frame;
+    struct hop_frame frame;
     uint64_t number;
     if (!frame_read(reply, &frame) || frame.type != FRAME_SYNCED) return false;
     if (!number_parse_unsigned(frame.text, &number) || number == 0) return false;

@@ -59,7 +59,7 @@ static void note_why(struct proxy_client *client, struct bytes why)
 
 /* Most parts that have not run are sent again. A watched transaction is not, since its watches are
  * gone. */
-static void take_back(struct node *node, struct proxy_client *client, struct part *part)
+static void take_back(struct node *node, struct proxy_client *client, struct request_part *part)
 {
     const struct proxy_request *request = part->request;
     bool is_resp3 = client->session->writer.protocol == 3;
@@ -104,12 +104,12 @@ static struct hop_state state_of(const struct node *node, const struct proxy_cli
 
 /* HOP_STATE also lets requests run again, so it may only go before the first outstanding
  * request. */
-static void send_state(struct node *node, struct proxy_hop *hop, const struct part *part)
+static void send_state(struct node *node, struct proxy_hop *hop, const struct request_part *part)
 {
     const struct proxy_request *request = part->request;
     struct hop_message message = { .type = HOP_STATE, .state = state_of(node, hop->client) };
     struct hop_state *state = &message.state;
-    const struct part *first = LIST_FIRST(&hop->sent, struct part, link);
+    const struct request_part *first = LIST_FIRST(&hop->sent, struct request_part, link);
     ensure(first != NULL && first->request == request);
     if (request->flags & FORWARD_NAMES_SLOT && part->slot != PART_NO_SLOT) {
         state->has_slot = true;
@@ -126,7 +126,7 @@ static void send_state(struct node *node, struct proxy_hop *hop, const struct pa
     hop->state_version = is_lasting ? hop->client->state_version : 0;
 }
 
-static void write_part(struct node *node, struct proxy_hop *hop, const struct part *part)
+static void write_part(struct node *node, struct proxy_hop *hop, const struct request_part *part)
 {
     const struct proxy_request *request = part->request;
     bool has_waited = request->flags & FORWARD_BLOCKS && request->since_ms < node->clock.now_ms;
@@ -171,7 +171,7 @@ static struct proxy_hop *open_hop(struct node *node, struct proxy_client *client
     return hop;
 }
 
-static const char *why_left_out(const struct proxy_peer *peer, const struct part *part)
+static const char *why_left_out(const struct proxy_peer *peer, const struct request_part *part)
 {
     if (peer == NULL) return "the slot has no owner";
     if (peer->why_not != NULL || part->slot != PART_NO_SLOT) return peer->why_not;
@@ -181,7 +181,7 @@ static const char *why_left_out(const struct proxy_peer *peer, const struct part
 }
 
 static struct proxy_hop *find_hop(struct node *node, struct proxy_client *client,
-                                  struct proxy_peer *peer, const struct part *part)
+                                  struct proxy_peer *peer, const struct request_part *part)
 {
     const char *why = why_left_out(peer, part);
     struct proxy_hop *found = why == NULL ? hop_to(client, peer) : NULL;
@@ -226,7 +226,7 @@ static time_ms timeout_of(const struct node *node, const struct pipeline *pipeli
 /* A member that cannot be reached is left out of an answer. But the client may wait for its turn,
  * and a member's key is asked for at the first hop to it, which takes a round trip on the bus. */
 static bool awaits_hop(struct node *node, const struct proxy_client *client,
-                       struct proxy_peer *peer, const struct part *part)
+                       struct proxy_peer *peer, const struct request_part *part)
 {
     if (part->slot != PART_NO_SLOT || why_left_out(peer, part) != NULL) return false;
     if (node_waited_ms(node, part->request->since_ms) >= timeout_of(node, &client->pipeline) / 2)
@@ -254,7 +254,7 @@ static bool is_overdue(const struct node *node, const struct proxy_client *clien
 /* A stand-alone server is loading only to a new connection. ioredis asks INFO there and waits, but
  * passes a later LOADING to the application. So a client that has found its pinned database ready
  * is closed instead, behind the earlier replies. Returns false if the part gets no error. */
-static bool fail_part(struct node *node, struct proxy_client *client, struct part *part)
+static bool fail_part(struct node *node, struct proxy_client *client, struct request_part *part)
 {
     if (!client->knows_ready || part->slot != proxy_client_pinned_slot(node, client)) {
         replies_fail(node, client, part);
@@ -266,7 +266,7 @@ static bool fail_part(struct node *node, struct proxy_client *client, struct par
 
 /* Sends a part, or fails that part alone. A part for a lost member is still tried once, unless the
  * member is silent. Returns false if the round has to end before this part. */
-static bool send_part(struct node *node, struct proxy_client *client, struct part *part,
+static bool send_part(struct node *node, struct proxy_client *client, struct request_part *part,
                       bool is_late)
 {
     struct pipeline *pipeline = &client->pipeline;
@@ -303,7 +303,7 @@ static void send_parts(struct node *node, struct proxy_client *client)
         !pipeline_may_send(pipeline, node->proxy->generation, node->clock.now_ms))
         return;
     if (generation != pipeline->generation) repeat_fanout(node, client);
-    struct part *part;
+    struct request_part *part;
     while ((part = pipeline_next(pipeline)) != NULL && send_part(node, client, part, is_late)) {}
     if (is_late && !pipeline->must_resend) pipeline_note_progress(pipeline);
 }
@@ -372,13 +372,13 @@ void forward_unwatch(struct node *node, struct proxy_client *client)
 
 static void hop_opened(struct node *node, struct proxy_hop *hop)
 {
-    LIST_EACH(&hop->sent, struct part, part, link) write_part(node, hop, part);
+    LIST_EACH(&hop->sent, struct request_part, part, link) write_part(node, hop, part);
     proxy_tracking_begin(node, hop);
     forward_make_due(node, hop->client);
 }
 
 /* All keys must be watched where the transaction will run. */
-static void note_watch(struct node *node, struct proxy_hop *hop, const struct part *part)
+static void note_watch(struct node *node, struct proxy_hop *hop, const struct request_part *part)
 {
     struct proxy_client *client = hop->client;
     session_note_remote_watch(node->engine, client->session);
@@ -400,7 +400,7 @@ static void supply_script(struct node *node, struct proxy_hop *hop, struct bytes
 }
 
 /* XREAD comes back with ids in place of "$", or it would skip what is added meanwhile. */
-static void replace_text(struct part *part, struct bytes text)
+static void replace_text(struct request_part *part, struct bytes text)
 {
     struct proxy_request *request = part->request;
     if (text.size == 0 || request->reach != REACH_SLOTS) return;
@@ -410,11 +410,11 @@ static void replace_text(struct part *part, struct bytes text)
     request->flags &= ~(uint32_t)FORWARD_ONCE;
 }
 
-static bool take_frame(struct node *node, struct proxy_hop *hop, struct part *part,
+static bool take_frame(struct node *node, struct proxy_hop *hop, struct request_part *part,
                        struct bytes reply)
 {
     struct proxy_client *client = hop->client;
-    struct frame frame;
+    struct hop_frame frame;
     if (!frame_read(reply, &frame) || frame.type == FRAME_SYNCED) return false;
     if (frame.type == FRAME_STALE || frame.type == FRAME_ALL_STALE) {
         replies_invalidate(node, client, &frame);
@@ -454,7 +454,7 @@ static bool take_frame(struct node *node, struct proxy_hop *hop, struct part *pa
 
 static bool hop_take(struct node *node, struct proxy_hop *hop, struct bytes reply)
 {
-    struct part *part = LIST_FIRST(&hop->sent, struct part, link);
+    struct request_part *part = LIST_FIRST(&hop->sent, struct request_part, link);
     if (frame_is(reply)) return take_frame(node, hop, part, reply);
     if (part == NULL) return false;
     forward_make_due(node, hop->client);
@@ -489,11 +489,11 @@ static void hop_buffered(struct node *node, struct proxy_hop *hop)
 
 /* The last part that must not be sent again. Reads before it would see what was sent after them.
  * A read that keeps losing its hop is probably the cause, as by an output limit. */
-static const struct part *last_in_doubt(const struct proxy_hop *hop)
+static const struct request_part *last_in_doubt(const struct proxy_hop *hop)
 {
-    const struct part *last = NULL;
+    const struct request_part *last = NULL;
     bool is_final = hop->is_ending || hop->client->loss_count >= LOSSES_MAX;
-    LIST_EACH(&hop->sent, struct part, part, link)
+    LIST_EACH(&hop->sent, struct request_part, part, link)
     {
         if (is_final || part->request->flags & (FORWARD_WRITES | FORWARD_ONCE)) last = part;
     }
@@ -507,7 +507,7 @@ static void hop_ended(struct node *node, struct proxy_hop *hop, enum hop_end end
     struct proxy_client *client = hop->client;
     struct pipeline *pipeline = &client->pipeline;
     struct session *session = client->session;
-    const struct part *in_doubt = end == HOP_IN_DOUBT ? last_in_doubt(hop) : NULL;
+    const struct request_part *in_doubt = end == HOP_IN_DOUBT ? last_in_doubt(hop) : NULL;
     if (TEST_HOOK(node->proxy->plant == PROXY_PLANT_RETRY_IN_DOUBT)) in_doubt = NULL;
     bool is_told = session->flags & SESSION_SYNC && !hop->is_ending;
     count_buffered(node, hop, 0);
@@ -521,8 +521,8 @@ static void hop_ended(struct node *node, struct proxy_hop *hop, enum hop_end end
     if (hop->phase != HOP_OPEN) pipeline_note_stall(pipeline, hop->active_ms);
     if (end == HOP_IN_DOUBT && pipeline_first(pipeline)->flags & FORWARD_BLOCKS)
         pipeline_note_progress(pipeline);
-    struct part *part;
-    while ((part = LIST_FIRST(&hop->sent, struct part, link)) != NULL) {
+    struct request_part *part;
+    while ((part = LIST_FIRST(&hop->sent, struct request_part, link)) != NULL) {
         bool is_in_doubt = in_doubt != NULL;
         if (part == in_doubt) in_doubt = NULL;
         if (is_in_doubt && part->request->flags & FORWARD_WRITES)
@@ -546,7 +546,7 @@ static void drop_overdue_hops(struct node *node, struct proxy_client *client)
     if (node_waited_ms(node, since_ms) < timeout_of(node, pipeline)) return;
     LIST_EACH(&client->hops, struct proxy_hop, hop, in_client)
     {
-        const struct part *part = LIST_FIRST(&hop->sent, struct part, link);
+        const struct request_part *part = LIST_FIRST(&hop->sent, struct request_part, link);
         if (part == NULL || (hop->phase == HOP_OPEN && part->slot != PART_NO_SLOT)) continue;
         proxy_peer_note_question(hop->peer, MAX(hop->active_ms, hop->peer->heard_ms));
         proxy_hop_drop(node, hop, "the primary does not answer on its client port");
@@ -560,7 +560,7 @@ static void spare_later_writes(struct node *node, struct proxy_client *client)
     struct pipeline *pipeline = &client->pipeline;
     if (!pipeline_is_stuck(pipeline) || !pipeline_has_later_write(pipeline)) return;
     while (pipeline_is_broken(pipeline))
-        replies_tell_doubt(node, client, LIST_FIRST(&pipeline->doubted, struct part, link));
+        replies_tell_doubt(node, client, LIST_FIRST(&pipeline->doubted, struct request_part, link));
 }
 
 /* A member answers what it can at once, and blocks for no connection whose input has ended. So an

@@ -131,7 +131,7 @@ static bool introduce(struct node *node, struct proxy_hop *hop, struct bytes cha
 {
     const struct auth *key = relay_find_key(node, &hop->peer->id, &hop->peer->asked_ms);
     if (key == NULL) return false;
-    struct introduction introduction = { .users = BYTES_EMPTY };
+    struct relay_introduction introduction = { .users = BYTES_EMPTY };
     struct endpoint_names *names = &introduction.names;
     if (hop->client != NULL) {
         *names = *names_of(hop->client);
@@ -323,7 +323,7 @@ void proxy_hop_tell(struct node *node, struct proxy_hop *hop, const struct hop_m
 /* Returns false if the hop was destroyed. */
 static bool take_reply(struct node *node, struct proxy_hop *hop, struct bytes reply)
 {
-    struct frame frame;
+    struct hop_frame frame;
     if (frame_is(reply) && frame_read(reply, &frame) && frame.type == FRAME_CLOSING) {
         end_hop(node, hop, HOP_NOT_RUN, "the primary is stopping, or short of connections");
         return false;

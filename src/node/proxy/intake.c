@@ -25,7 +25,7 @@ struct intake {
     struct node *node;
     struct proxy_client *client;
     struct call *call;
-    const struct route *route;
+    const struct command_route *route;
     struct refusal *refusal;
     bool has_found; /* the request is offered again, after its lookup */
 };
@@ -140,7 +140,7 @@ static bool read_found(const struct intake *intake, struct bytes *text)
 /* Forwards the text in the draft as a request with one part. */
 static enum offer add_whole(const struct intake *intake, int32_t slot, uint32_t flags)
 {
-    struct draft *draft = &intake->node->proxy->draft;
+    struct request_draft *draft = &intake->node->proxy->draft;
     if (slot == ANY_SLOT) flags |= FORWARD_ANYWHERE;
     draft_add_part(draft, (struct draft_part){ .size = draft->text.size,
                                                .slot = slot == ANY_SLOT ? 0 : slot,
@@ -153,7 +153,7 @@ static enum offer add_whole(const struct intake *intake, int32_t slot, uint32_t 
 static bool note_script(struct node *node, const struct command_entry *entry,
                         const struct bytes *argv)
 {
-    const struct route *route = route_find(&node->proxy->routes, entry);
+    const struct command_route *route = route_find(&node->proxy->routes, entry);
     struct bytes source;
     if (route->has_source && !coroutine_is_unfinished(engine_coroutine(node->engine)))
         (void)scripts_add_source(node->scripts, argv[1]);
@@ -186,7 +186,7 @@ static enum offer forward_keyless(const struct intake *intake, int32_t slot)
     return forward_call(intake, slot, flags_of_row(intake) | FORWARD_NAMES_SLOT | FORWARD_ALONE);
 }
 
-static bool has_whole_pairs(const struct route *route, uint32_t argc)
+static bool has_whole_pairs(const struct command_route *route, uint32_t argc)
 {
     return route->key_step == 0 || (argc - 1) % route->key_step == 0;
 }
@@ -203,7 +203,7 @@ static enum offer forward_keys(const struct intake *intake)
     if (!has_whole_pairs(intake->route, call->argc))
         return refuse(intake, "ERR wrong number of arguments for '%s' command");
     if (must_wait(intake, flags)) return OFFER_WAITS;
-    struct draft *draft = &intake->node->proxy->draft;
+    struct request_draft *draft = &intake->node->proxy->draft;
     struct split_command command = { intake->route, call->argv, call->argc, 0 };
     split_commands(draft, &command, 1, BYTES_EMPTY, BYTES_EMPTY);
     return add(intake, proxy_request_create(draft), flags, MERGE_PLAN);
@@ -265,7 +265,7 @@ static bool collect_queued(const struct intake *intake, struct split_command *co
     const struct session *session = intake->call->session;
     for (const struct queued_command *queued = session->queue_first; queued != NULL;
          queued = queued->next) {
-        const struct route *route = route_find(&intake->node->proxy->routes, queued->entry);
+        const struct command_route *route = route_find(&intake->node->proxy->routes, queued->entry);
         struct slot_keys keys = refusal_slot_of(intake->node->engine, (uint32_t)session->db,
                                                 queued->entry, queued->argv, queued->argc);
         if (!route->is_cache || keys.slot < 0 || !has_whole_pairs(route, queued->argc))
@@ -287,7 +287,7 @@ static enum offer split_transaction(const struct intake *intake, uint32_t flags)
         memory_free(commands);
         return refuse(intake, error_proxy_cross_slot);
     }
-    struct draft *draft = &intake->node->proxy->draft;
+    struct request_draft *draft = &intake->node->proxy->draft;
     struct buffer before = { 0 }, after = { 0 };
     write_message(&before, HOP_MULTI);
     resp_write_command(&after, call->argc, call->argv);
@@ -389,7 +389,7 @@ static bool has_word(const struct call *call, const char *word)
 static bool is_database_lost(const struct intake *intake)
 {
     const struct node *node = intake->node;
-    struct part part = { .slot = proxy_client_pinned_slot(node, intake->client) };
+    struct request_part part = { .slot = proxy_client_pinned_slot(node, intake->client) };
     return part.slot != PART_NO_SLOT && contact_is_lost(node, proxy_peer_of(node->proxy, &part));
 }
 

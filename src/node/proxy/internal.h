@@ -104,7 +104,7 @@ void proxy_peers_fini(struct proxy *proxy);
 /* Whether the member owns the slot, or any slot if `slot` is -1. */
 bool proxy_peer_owns(const struct proxy *proxy, const struct proxy_peer *peer, int32_t slot);
 /* The member that a part is for, or NULL. */
-struct proxy_peer *proxy_peer_of(const struct proxy *proxy, const struct part *part);
+struct proxy_peer *proxy_peer_of(const struct proxy *proxy, const struct request_part *part);
 /* A slot whose owner is likely to answer. */
 int32_t proxy_any_slot(const struct proxy *proxy);
 
@@ -116,7 +116,7 @@ struct proxy_request *fanout_create(struct node *node, struct proxy_client *clie
 /* Creates a copy of `old` whose parts follow the present slot map. */
 struct proxy_request *fanout_repeat(struct node *node, struct proxy_client *client,
                                     const struct proxy_request *old);
-void fanout_note_write(struct node *node, struct proxy_hop *hop, const struct part *part);
+void fanout_note_write(struct node *node, struct proxy_hop *hop, const struct request_part *part);
 /* Counts the writes from before each planned failover among those of the tenure after it. */
 void fanout_follow_failovers(struct node *node);
 void fanout_note_wait(const struct proxy *proxy, struct proxy_client *client,
@@ -131,14 +131,15 @@ void replies_release(struct node *node, struct proxy_client *client, struct prox
 void replies_count_kept(struct node *node, struct proxy_client *client, int64_t change);
 /* The next three functions answer a part, and may destroy the part's request. An empty reply leaves
  * the part's member out. */
-void replies_answer(struct node *node, struct proxy_client *client, struct part *part,
+void replies_answer(struct node *node, struct proxy_client *client, struct request_part *part,
                     struct bytes reply);
-void replies_fail(struct node *node, struct proxy_client *client, struct part *part);
-void replies_tell_doubt(struct node *node, struct proxy_client *client, struct part *part);
+void replies_fail(struct node *node, struct proxy_client *client, struct request_part *part);
+void replies_tell_doubt(struct node *node, struct proxy_client *client, struct request_part *part);
 /* Closes a client that has waited for a primary in vain, and whose library expects no error. */
 void replies_give_up(struct node *node, struct proxy_client *client);
 /* Passes a FRAME_STALE or FRAME_ALL_STALE on to the client, as an invalidation. */
-void replies_invalidate(struct node *node, struct proxy_client *client, const struct frame *frame);
+void replies_invalidate(struct node *node, struct proxy_client *client,
+                        const struct hop_frame *frame);
 
 /* ---- tracking.c ---- */
 

@@ -156,13 +156,14 @@ static struct bytes choose_key(struct replies replies, uint64_t random)
 /* ---- plans --------------------------------------------------------------------------------- */
 
 /* The reply of one part, while the commands of a plan are merged one after the other. */
-struct reader {
+struct merge_reader {
     struct bytes rest;
     struct bytes piece;    /* the part's reply to the command at hand */
     const uint32_t *taken; /* the command that `piece` answers */
 };
 
-static bool write_by_key(const uint32_t *command, struct reader *readers, struct output *output)
+static bool write_by_key(const uint32_t *command, struct merge_reader *readers,
+                         struct output *output)
 {
     for (uint32_t i = 0; i < command[1]; i++) {
         struct bytes value;
@@ -173,14 +174,14 @@ static bool write_by_key(const uint32_t *command, struct reader *readers, struct
 }
 
 /* `pieces` has room for a reply of each part. */
-static bool merge_command(const uint32_t *command, struct reader *readers, struct bytes *pieces,
-                          struct resp_writer *writer)
+static bool merge_command(const uint32_t *command, struct merge_reader *readers,
+                          struct bytes *pieces, struct resp_writer *writer)
 {
     enum merge merge = command[0];
     struct replies replies = { pieces, 0 };
     struct bytes error = BYTES_EMPTY;
     for (uint32_t i = 0; i < command[1]; i++) {
-        struct reader *reader = &readers[command[2 + i]];
+        struct merge_reader *reader = &readers[command[2 + i]];
         int64_t count;
         if (reader->taken == command) continue;
         reader->taken = command;
@@ -206,7 +207,7 @@ static bool follow_plan(const struct proxy_request *request, struct replies repl
 {
     bool is_transaction = request->merge == MERGE_TRANSACTION;
     bool is_valid = replies.count == request->part_count;
-    struct reader *readers = memory_alloc_zero(replies.count * sizeof(*readers));
+    struct merge_reader *readers = memory_alloc_zero(replies.count * sizeof(*readers));
     for (size_t i = 0; i < replies.count; i++) {
         int64_t count;
         readers[i].rest = replies.items[i];
@@ -247,7 +248,7 @@ static bool merge_values(const struct proxy_request *request, struct replies rep
 }
 
 /* The proxy's own error promises that nothing has run, unless it says otherwise. */
-static void write_error(const struct proxy_request *request, const struct part *failed,
+static void write_error(const struct proxy_request *request, const struct request_part *failed,
                         struct output *output)
 {
     struct bytes error = buffer_bytes(&failed->reply);
@@ -264,9 +265,9 @@ static void write_error(const struct proxy_request *request, const struct part *
 void merge_replies(const struct proxy_request *request, struct resp_writer *writer, uint64_t random)
 {
     struct replies replies = { memory_alloc(request->part_count * sizeof(struct bytes)), 0 };
-    const struct part *failed = NULL;
+    const struct request_part *failed = NULL;
     for (uint32_t i = 0; i < request->part_count; i++) {
-        const struct part *part = &request->parts[i];
+        const struct request_part *part = &request->parts[i];
         struct bytes reply = buffer_bytes(&part->reply);
         if (reply.size == 0) continue;
         if (!is_error(reply))

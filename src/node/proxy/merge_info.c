@@ -7,11 +7,11 @@
 
 enum { DATABASE, KEYS, EXPIRES, TTL, VOLATILE_ITEMS, FIELD_COUNT };
 
-struct line {
+struct info_line {
     uint64_t fields[FIELD_COUNT];
 };
 
-static bool line_read(struct bytes text, struct line *line)
+static bool line_read(struct bytes text, struct info_line *line)
 {
     struct bytes word;
     if (!bytes_next_part(&text, ':', &word) || !bytes_starts_with(word, BYTES("db"))) return false;
@@ -26,14 +26,14 @@ static bool line_read(struct bytes text, struct line *line)
 
 static int compare_lines(const void *left, const void *right)
 {
-    const struct line *a = left, *b = right;
+    const struct info_line *a = left, *b = right;
     uint64_t first = a->fields[DATABASE], second = b->fields[DATABASE];
     return first < second ? -1 : first > second;
 }
 
-static void print_database(const struct line *lines, size_t count, struct buffer *into)
+static void print_database(const struct info_line *lines, size_t count, struct buffer *into)
 {
-    struct line sum = { { 0 } };
+    struct info_line sum = { { 0 } };
     double ttl_sum = 0;
     for (size_t i = 0; i < count; i++) {
         for (int field = KEYS; field < FIELD_COUNT; field++)
@@ -51,7 +51,7 @@ static void print_database(const struct line *lines, size_t count, struct buffer
 static void take_text(struct bytes text, struct buffer *lines)
 {
     for (struct bytes row; bytes_next_part(&text, '\n', &row);) {
-        struct line line;
+        struct info_line line;
         if (line_read(bytes_trim(row), &line)) buffer_append(lines, bytes_of(&line, sizeof(line)));
     }
 }
@@ -60,7 +60,7 @@ void merge_info(const struct bytes *texts, size_t count, struct buffer *into)
 {
     struct buffer all = { 0 };
     for (size_t i = 0; i < count; i++) take_text(texts[i], &all);
-    struct line *lines = (void *)all.data;
+    struct info_line *lines = (void *)all.data;
     size_t line_count = all.size / sizeof(*lines);
     if (line_count > 0) qsort(lines, line_count, sizeof(*lines), compare_lines);
     for (size_t first = 0, end = 0; first < line_count; first = end) {

@@ -127,7 +127,7 @@ void proxy_peers_fini(struct proxy *proxy)
     memory_free(proxy->emptied);
 }
 
-struct proxy_peer *proxy_peer_of(const struct proxy *proxy, const struct part *part)
+struct proxy_peer *proxy_peer_of(const struct proxy *proxy, const struct request_part *part)
 {
     if (part->slot != PART_NO_SLOT)
         return proxy->owners[part->slot] < 0 ? NULL : proxy->peers[proxy->owners[part->slot]];

@@ -78,7 +78,7 @@ static void collect_unsent(struct pipeline *pipeline)
     LIST_EACH(&pipeline->requests, struct proxy_request, request, link)
     {
         for (uint32_t i = 0; i < request->part_count; i++) {
-            struct part *part = &request->parts[i];
+            struct request_part *part = &request->parts[i];
             ensure(part->state != PART_SENT);
             if (part->state == PART_UNSENT) list_append(&pipeline->unsent, &part->link);
         }
@@ -100,13 +100,14 @@ bool pipeline_may_send(struct pipeline *pipeline, uint64_t generation, time_ms n
 
 /* A part waits for the replies of other members. Otherwise `SET data; DEL lock` could release the
  * lock first. */
-bool pipeline_allows(const struct pipeline *pipeline, const struct part *part, const void *member)
+bool pipeline_allows(const struct pipeline *pipeline, const struct request_part *part,
+                     const void *member)
 {
     if (part->request->flags & FORWARD_PARALLEL) return true;
     return !pipeline->must_resend && (pipeline->sent_count == 0 || pipeline->member == member);
 }
 
-static void move_part(struct pipeline *pipeline, struct part *part, enum part_state state)
+static void move_part(struct pipeline *pipeline, struct request_part *part, enum part_state state)
 {
     ensure(part->state != PART_ANSWERED);
     list_remove(&part->link);
@@ -115,7 +116,7 @@ static void move_part(struct pipeline *pipeline, struct part *part, enum part_st
     part->state = (uint8_t)state;
 }
 
-void pipeline_on_sent(struct pipeline *pipeline, struct part *part, const void *member)
+void pipeline_on_sent(struct pipeline *pipeline, struct request_part *part, const void *member)
 {
     ensure(part->state == PART_UNSENT);
     bool is_only = pipeline->sent_count == 0 || pipeline->member == member;
@@ -125,7 +126,7 @@ void pipeline_on_sent(struct pipeline *pipeline, struct part *part, const void *
 
 /* ---- outcomes ------------------------------------------------------------------------------ */
 
-void pipeline_on_not_run(struct pipeline *pipeline, struct part *part, time_ms now_ms)
+void pipeline_on_not_run(struct pipeline *pipeline, struct request_part *part, time_ms now_ms)
 {
     move_part(pipeline, part, PART_UNSENT);
     part->has_come_back = true;
@@ -136,13 +137,13 @@ void pipeline_on_not_run(struct pipeline *pipeline, struct part *part, time_ms n
     pipeline->attempts++;
 }
 
-void pipeline_on_answer(struct pipeline *pipeline, struct part *part)
+void pipeline_on_answer(struct pipeline *pipeline, struct request_part *part)
 {
     move_part(pipeline, part, PART_ANSWERED);
     part->request->open_count--;
 }
 
-void pipeline_on_doubt(struct pipeline *pipeline, struct part *part)
+void pipeline_on_doubt(struct pipeline *pipeline, struct request_part *part)
 {
     move_part(pipeline, part, PART_UNSENT);
     list_append(&pipeline->doubted, &part->link);

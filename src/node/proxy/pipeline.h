@@ -59,20 +59,21 @@ struct proxy_request *pipeline_take_answered(struct pipeline *pipeline);
 bool pipeline_may_send(struct pipeline *pipeline, uint64_t generation, time_ms now_ms);
 /* The next part of the round, or NULL. It is passed to one of the four functions below, unless the
  * round ends because pipeline_allows says no. */
-static inline struct part *pipeline_next(const struct pipeline *pipeline)
+static inline struct request_part *pipeline_next(const struct pipeline *pipeline)
 {
-    return LIST_FIRST(&pipeline->unsent, struct part, link);
+    return LIST_FIRST(&pipeline->unsent, struct request_part, link);
 }
-bool pipeline_allows(const struct pipeline *pipeline, const struct part *part, const void *member);
+bool pipeline_allows(const struct pipeline *pipeline, const struct request_part *part,
+                     const void *member);
 
 /* The pipeline_on_* functions record what became of a part. The part is in no list afterwards,
  * unless it is in doubt. */
-void pipeline_on_sent(struct pipeline *pipeline, struct part *part, const void *member);
+void pipeline_on_sent(struct pipeline *pipeline, struct request_part *part, const void *member);
 /* The part has not run: no member could be found for it, or it has come back. */
-void pipeline_on_not_run(struct pipeline *pipeline, struct part *part, time_ms now_ms);
-void pipeline_on_answer(struct pipeline *pipeline, struct part *part);
+void pipeline_on_not_run(struct pipeline *pipeline, struct request_part *part, time_ms now_ms);
+void pipeline_on_answer(struct pipeline *pipeline, struct request_part *part);
 /* The part may have run, and there will be no answer. */
-void pipeline_on_doubt(struct pipeline *pipeline, struct part *part);
+void pipeline_on_doubt(struct pipeline *pipeline, struct request_part *part);
 
 /* A part waits for a hop to open, or for a member that need not answer. */
 void pipeline_note_stall(struct pipeline *pipeline, time_ms now_ms);

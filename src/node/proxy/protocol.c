@@ -155,7 +155,7 @@ bool hop_message_read(const struct bytes *argv, uint32_t argc, struct hop_messag
 
 /* ---- frames -------------------------------------------------------------------------------- */
 
-void frame_write(const struct frame *frame, struct output *into)
+void frame_write(const struct hop_frame *frame, struct output *into)
 {
     struct resp_writer writer = { .output = into, .protocol = 3 };
     resp_push(&writer, 3);
@@ -164,7 +164,7 @@ void frame_write(const struct frame *frame, struct output *into)
     resp_bulk(&writer, frame->request);
 }
 
-void frame_append(const struct frame *frame, struct buffer *into)
+void frame_append(const struct hop_frame *frame, struct buffer *into)
 {
     size_t start = into->size;
     struct bytes items[] = { bytes_text(frame_names[frame->type]), frame->text, frame->request };
@@ -190,12 +190,12 @@ static size_t read_bulks(struct bytes reply, enum resp_type type, struct bytes *
     return count;
 }
 
-bool frame_read(struct bytes reply, struct frame *frame)
+bool frame_read(struct bytes reply, struct hop_frame *frame)
 {
     struct bytes items[3];
     if (read_bulks(reply, RESP_PUSH, items, COUNT_OF(items)) != COUNT_OF(items)) return false;
     for (enum frame_type type = 0; type < FRAME_TYPE_COUNT; type++) {
-        *frame = (struct frame){ type, items[1], items[2] };
+        *frame = (struct hop_frame){ type, items[1], items[2] };
         if (bytes_is_word(items[0], frame_names[type])) return true;
     }
     return false;

@@ -95,7 +95,7 @@ enum frame_type {
 #define FRAME_WHY_EVICTED                                                                          \
     BYTES("the nodes are short of connections: raise maxclients, or add nodes")
 
-struct frame {
+struct hop_frame {
     enum frame_type type;
     struct bytes text, request; /* borrowed */
 };
@@ -105,10 +105,10 @@ static inline bool frame_is(struct bytes reply)
     return reply.data[0] == '>';
 }
 
-void frame_write(const struct frame *frame, struct output *into);
-void frame_append(const struct frame *frame, struct buffer *into);
+void frame_write(const struct hop_frame *frame, struct output *into);
+void frame_append(const struct hop_frame *frame, struct buffer *into);
 /* `reply` is one whole RESP value. Returns false if the frame is malformed. */
-bool frame_read(struct bytes reply, struct frame *frame);
+bool frame_read(struct bytes reply, struct hop_frame *frame);
 
 /* A message that a feed brings. All of it is borrowed. */
 struct fed_message {

@@ -18,7 +18,7 @@ void replies_count_kept(struct node *node, struct proxy_client *client, int64_t 
 /* ---- invalidations ------------------------------------------------------------------------- */
 
 static void push_invalidation(struct node *node, struct proxy_client *client,
-                              const struct frame *frame)
+                              const struct hop_frame *frame)
 {
     struct session *session = client->session;
     if (!(session->flags & SESSION_TRACKING) || session->close != SESSION_STAYS) return;
@@ -39,7 +39,8 @@ static struct proxy_request *find_last_kept(const struct proxy_client *client)
 
 /* The client may have the old value already, and a kept reply may be about to bring it. So the
  * client gets the invalidation now, and again behind the last such reply. */
-void replies_invalidate(struct node *node, struct proxy_client *client, const struct frame *frame)
+void replies_invalidate(struct node *node, struct proxy_client *client,
+                        const struct hop_frame *frame)
 {
     push_invalidation(node, client, frame);
     struct proxy_request *request = find_last_kept(client);
@@ -51,7 +52,7 @@ void replies_invalidate(struct node *node, struct proxy_client *client, const st
 
 static void repeat_invalidations(struct node *node, struct proxy_client *client, struct bytes rest)
 {
-    struct frame frame;
+    struct hop_frame frame;
     for (size_t size; rest.size > 0; rest = bytes_from(rest, size)) {
         bool is_read = resp_skip(rest, &size) == RESP_READY && frame_read(rest, &frame);
         ensure(is_read);
@@ -116,7 +117,7 @@ static void pass_answered(struct node *node, struct proxy_client *client)
 }
 
 /* The usual reply goes straight to the output. */
-void replies_answer(struct node *node, struct proxy_client *client, struct part *part,
+void replies_answer(struct node *node, struct proxy_client *client, struct request_part *part,
                     struct bytes reply)
 {
     struct proxy_request *request = part->request;
@@ -137,7 +138,7 @@ void replies_answer(struct node *node, struct proxy_client *client, struct part 
 
 /* ---- the proxy's own errors ---------------------------------------------------------------- */
 
-static void answer_error(struct node *node, struct proxy_client *client, struct part *part,
+static void answer_error(struct node *node, struct proxy_client *client, struct request_part *part,
                          const char *const texts[3])
 {
     struct buffer reply = { 0 };
@@ -169,7 +170,7 @@ void replies_give_up(struct node *node, struct proxy_client *client)
     session_close(node->engine, client->session, SESSION_CLOSES_FLUSHED);
 }
 
-void replies_fail(struct node *node, struct proxy_client *client, struct part *part)
+void replies_fail(struct node *node, struct proxy_client *client, struct request_part *part)
 {
     struct proxy_request *request = part->request;
     if (part->slot != PART_NO_SLOT && !(request->flags & FORWARD_FAILED))
@@ -180,7 +181,7 @@ void replies_fail(struct node *node, struct proxy_client *client, struct part *p
     answer_error(node, client, part, (const char *[]){ code, error_no_primary, client->why });
 }
 
-void replies_tell_doubt(struct node *node, struct proxy_client *client, struct part *part)
+void replies_tell_doubt(struct node *node, struct proxy_client *client, struct request_part *part)
 {
     answer_error(node, client, part, (const char *[]){ error_proxy_unconfirmed, "", "" });
 }

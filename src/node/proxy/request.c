@@ -7,25 +7,25 @@
 
 #define DRAFT_KEPT (64 * KIB)
 
-void draft_fini(struct draft *draft)
+void draft_fini(struct request_draft *draft)
 {
     buffer_fini(&draft->text);
     buffer_fini(&draft->parts);
     buffer_fini(&draft->plan);
 }
 
-void draft_add_part(struct draft *draft, struct draft_part part)
+void draft_add_part(struct request_draft *draft, struct draft_part part)
 {
     ensure(part.offset + part.size <= draft->text.size);
     buffer_append(&draft->parts, bytes_of(&part, sizeof(part)));
 }
 
-size_t draft_part_count(const struct draft *draft)
+size_t draft_part_count(const struct request_draft *draft)
 {
     return draft->parts.size / sizeof(struct draft_part);
 }
 
-static void draft_clear(struct draft *draft)
+static void draft_clear(struct request_draft *draft)
 {
     struct buffer *buffers[] = { &draft->text, &draft->parts, &draft->plan };
     for (size_t i = 0; i < COUNT_OF(buffers); i++) {
@@ -34,11 +34,11 @@ static void draft_clear(struct draft *draft)
     }
 }
 
-struct proxy_request *proxy_request_create(struct draft *draft)
+struct proxy_request *proxy_request_create(struct request_draft *draft)
 {
     size_t count = draft_part_count(draft);
     ensure(count > 0);
-    size_t plan_at = sizeof(struct proxy_request) + count * sizeof(struct part);
+    size_t plan_at = sizeof(struct proxy_request) + count * sizeof(struct request_part);
     size_t text_at = plan_at + draft->plan.size;
     size_t size = text_at + draft->text.size;
     struct proxy_request *request = memory_alloc(size);
@@ -54,10 +54,11 @@ struct proxy_request *proxy_request_create(struct draft *draft)
     const struct draft_part *parts = (const void *)draft->parts.data;
     for (size_t i = 0; i < count; i++)
         request->parts[i] =
-            (struct part){ .request = request,
-                           .text = bytes_of(block + text_at + parts[i].offset, parts[i].size),
-                           .detail = parts[i].detail,
-                           .slot = parts[i].slot };
+            (struct request_part){ .request = request,
+                                   .text =
+                                       bytes_of(block + text_at + parts[i].offset, parts[i].size),
+                                   .detail = parts[i].detail,
+                                   .slot = parts[i].slot };
     memory_waits(MEMORY_QUERIES, (int64_t)size);
     draft_clear(draft);
     return request;

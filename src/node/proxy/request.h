@@ -53,7 +53,7 @@ enum part_state { PART_UNSENT, PART_SENT, PART_ANSWERED };
 
 #define PART_NO_SLOT (-1)
 
-struct part {
+struct request_part {
     struct list_link link; /* in the pipeline's `unsent` or `doubted`, or its hop's `sent` */
     struct proxy_request *request;
     struct bytes text;   /* in the request's block, or in its `replacement` */
@@ -81,7 +81,7 @@ struct proxy_request {
     struct bytes text; /* of all parts together */
     struct buffer replacement;
     struct buffer invalidations; /* frames that the client gets again behind the reply */
-    struct part parts[];
+    struct request_part parts[];
 };
 
 /* Whether the request blocks until a key changes, as BLPOP does and WAIT does not. */
@@ -91,7 +91,7 @@ static inline bool proxy_request_awaits_keys(const struct proxy_request *request
 }
 
 /* A request in the making. The draft keeps its memory for the next request. */
-struct draft {
+struct request_draft {
     struct buffer text;
     struct buffer parts; /* of struct draft_part */
     struct buffer plan;  /* of uint32_t */
@@ -103,11 +103,11 @@ struct draft_part {
     int32_t slot;
 };
 
-void draft_fini(struct draft *draft);
-void draft_add_part(struct draft *draft, struct draft_part part);
-size_t draft_part_count(const struct draft *draft);
+void draft_fini(struct request_draft *draft);
+void draft_add_part(struct request_draft *draft, struct draft_part part);
+size_t draft_part_count(const struct request_draft *draft);
 /* Makes a request of the draft, which must have a part, and empties the draft. */
-struct proxy_request *proxy_request_create(struct draft *draft);
+struct proxy_request *proxy_request_create(struct request_draft *draft);
 void proxy_request_destroy(struct proxy_request *request);
 
 #endif

@@ -11,7 +11,7 @@
 /* clang-format off */
 static const struct {
     const char *name;
-    struct route route;
+    struct command_route route;
 } rows[] = {
     { "mget",      { SPLIT(1), .merge = MERGE_BY_KEY } },
     { "mset",      { SPLIT(2) } },
@@ -115,9 +115,9 @@ const char *route_row_name(size_t index)
     return index < COUNT_OF(rows) ? rows[index].name : NULL;
 }
 
-struct route route_decide(const struct command_entry *entry)
+struct command_route route_decide(const struct command_entry *entry)
 {
-    struct route route = { .kind = ROUTE_HERE, .is_queued = true, .is_known = true };
+    struct command_route route = { .kind = ROUTE_HERE, .is_queued = true, .is_known = true };
     for (size_t i = 0; i < COUNT_OF(rows); i++) {
         if (strcmp(rows[i].name, entry->name) != 0) continue;
         route = rows[i].route;

@@ -33,7 +33,7 @@ enum route_kind {
     ROUTE_FLUSH,    /* to all primaries, if each database concerned is pinned or split */
 };
 
-struct route {
+struct command_route {
     uint8_t kind;     /* enum route_kind */
     uint8_t merge;    /* enum merge: of the replies of several members, or of several slots */
     uint8_t key_step; /* the words per key when the command is split; 0: it is never split */
@@ -46,17 +46,17 @@ struct route {
 
 /* A cache of routes, indexed by command number. All zero is a valid empty cache. */
 struct routes {
-    struct route of[COMMANDS_MAX];
+    struct command_route of[COMMANDS_MAX];
 };
 
-struct route route_decide(const struct command_entry *entry);
+struct command_route route_decide(const struct command_entry *entry);
 /* The command that a row of the table names, for its test. NULL: there are no more. */
 const char *route_row_name(size_t index);
 
-static inline const struct route *route_find(struct routes *routes,
-                                             const struct command_entry *entry)
+static inline const struct command_route *route_find(struct routes *routes,
+                                                     const struct command_entry *entry)
 {
-    struct route *route = &routes->of[entry->number];
+    struct command_route *route = &routes->of[entry->number];
     if (!route->is_known) *route = route_decide(entry);
     return route;
 }

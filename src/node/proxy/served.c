@@ -40,7 +40,8 @@ struct served {
     uint64_t digest, tenure;
 };
 
-static void write_frame(struct engine *engine, struct session *session, const struct frame *frame)
+static void write_frame(struct engine *engine, struct session *session,
+                        const struct hop_frame *frame)
 {
     frame_write(frame, &session->output);
     session_has_output(engine, session);
@@ -60,8 +61,9 @@ static void send_back(struct engine *engine, struct session *session, enum frame
     uint32_t argc = session_blocked_request(session, &argv);
     struct buffer request = { 0 };
     if (argc > 0) resp_write_command(&request, argc, argv);
-    write_frame(engine, session,
-                &(struct frame){ argc > 0 ? FRAME_UNBLOCKED : type, text, buffer_bytes(&request) });
+    write_frame(
+        engine, session,
+        &(struct hop_frame){ argc > 0 ? FRAME_UNBLOCKED : type, text, buffer_bytes(&request) });
     buffer_fini(&request);
     if (TEST_HOOK(((struct node *)engine_host(engine))->proxy->plant ==
                   PROXY_PLANT_RUNS_AFTER_NOT_RUN))
@@ -170,9 +172,9 @@ static bool is_trusted(const struct node *node, const struct served *served)
 
 static void invalidate(struct output *into, const struct bytes *keys, size_t count)
 {
-    if (keys == NULL) frame_write(&(struct frame){ .type = FRAME_ALL_STALE }, into);
+    if (keys == NULL) frame_write(&(struct hop_frame){ .type = FRAME_ALL_STALE }, into);
     for (size_t i = 0; keys != NULL && i < count; i++)
-        frame_write(&(struct frame){ .type = FRAME_STALE, .text = keys[i] }, into);
+        frame_write(&(struct hop_frame){ .type = FRAME_STALE, .text = keys[i] }, into);
 }
 
 /* Returns false if broadcast mode would show the names of keys to a stranger. */
@@ -193,7 +195,7 @@ static bool take_tracking(struct node *node, struct served *served,
                  (flags & TRACK_NO_LOOP ? SESSION_NO_LOOP : 0);
     tracking_start(node->engine, session, &mode);
     if (flags & TRACK_LATE)
-        write_frame(node->engine, session, &(struct frame){ .type = FRAME_ALL_STALE });
+        write_frame(node->engine, session, &(struct hop_frame){ .type = FRAME_ALL_STALE });
     return true;
 }
 
@@ -231,8 +233,9 @@ static void answer_sync(struct node *node, struct session *session, uint64_t num
     char text[NUMBER_TEXT_MAX], version[NUMBER_TEXT_MAX];
     size_t version_size = number_print_unsigned(doubts_metadata_version(node), version);
     write_frame(node->engine, session,
-                &(struct frame){ FRAME_SYNCED, bytes_of(text, number_print_unsigned(number, text)),
-                                 bytes_of(version, version_size) });
+                &(struct hop_frame){ FRAME_SYNCED,
+                                     bytes_of(text, number_print_unsigned(number, text)),
+                                     bytes_of(version, version_size) });
 }
 
 static void take_feed_message(struct node *node, struct session *session,
@@ -414,7 +417,8 @@ static enum offer offer(struct call *call, bool is_valid, struct refusal *refusa
         return is_taken ? OFFER_TAKEN : close_misused(call);
     }
     ensure(!is_valid || call->entry != NULL);
-    const struct route *route = is_valid ? route_find(&node->proxy->routes, call->entry) : NULL;
+    const struct command_route *route =
+        is_valid ? route_find(&node->proxy->routes, call->entry) : NULL;
     /* No proxy sends a command on a feed, or a command that would make the session something other
      * than a hop. */
     if (session->intercept.origin == ORIGIN_FEED ||
@@ -448,7 +452,8 @@ static void end_block(struct node *node, struct session *session, struct bytes w
 static void send_away(struct node *node, struct session *session, struct bytes why)
 {
     end_block(node, session, why);
-    write_frame(node->engine, session, &(struct frame){ FRAME_CLOSING, BYTES_EMPTY, BYTES_EMPTY });
+    write_frame(node->engine, session,
+                &(struct hop_frame){ FRAME_CLOSING, BYTES_EMPTY, BYTES_EMPTY });
     session_close(node->engine, session, SESSION_CLOSES_FLUSHED);
 }
 
@@ -466,7 +471,7 @@ static void end_input(struct engine *engine, struct session *session)
 
 static void ping(struct engine *engine, struct session *session)
 {
-    write_frame(engine, session, &(struct frame){ .type = FRAME_PING });
+    write_frame(engine, session, &(struct hop_frame){ .type = FRAME_PING });
 }
 
 static void destroy(struct engine *engine, struct session *session)

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 /* One key of a command, or a command that stays whole. */
-struct item {
+struct split_item {
     size_t planned_at; /* the item's place in the plan, and so in the request */
     uint32_t slot;
     uint32_t command;
@@ -22,8 +22,8 @@ static uint32_t key_count_of(const struct split_command *command)
 }
 
 /* Fills in `items`, and writes the plan, except for the indexes of the parts. */
-static void collect_items(const struct split_command *commands, size_t count, struct item *items,
-                          uint32_t *plan)
+static void collect_items(const struct split_command *commands, size_t count,
+                          struct split_item *items, uint32_t *plan)
 {
     size_t at = 0;
     for (uint32_t index = 0; index < count; index++) {
@@ -31,15 +31,15 @@ static void collect_items(const struct split_command *commands, size_t count, st
         uint32_t step = command->route->key_step;
         plan[at++] = command->route->merge;
         plan[at++] = key_count_of(command);
-        if (step == 0) *items++ = (struct item){ at++, (uint32_t)command->slot, index, 0 };
+        if (step == 0) *items++ = (struct split_item){ at++, (uint32_t)command->slot, index, 0 };
         for (uint32_t i = 1; step > 0 && i < command->argc; i += step)
-            *items++ = (struct item){ at++, key_slot(command->argv[i]), index, i };
+            *items++ = (struct split_item){ at++, key_slot(command->argv[i]), index, i };
     }
 }
 
 static int compare_items(const void *left, const void *right)
 {
-    const struct item *a = left, *b = right;
+    const struct split_item *a = left, *b = right;
     if (a->slot != b->slot) return a->slot < b->slot ? -1 : 1;
     return a->planned_at < b->planned_at ? -1 : a->planned_at > b->planned_at;
 }
@@ -47,7 +47,7 @@ static int compare_items(const void *left, const void *right)
 /* Writes the command of the first item, with the keys that follow it in that slot. Returns their
  * number. */
 static size_t write_piece(struct buffer *text, const struct split_command *command,
-                          const struct item *items, size_t count, struct buffer *words)
+                          const struct split_item *items, size_t count, struct buffer *words)
 {
     if (items[0].argument == 0) {
         resp_write_command(text, command->argc, command->argv);
@@ -64,7 +64,7 @@ static size_t write_piece(struct buffer *text, const struct split_command *comma
     return taken;
 }
 
-void split_commands(struct draft *draft, const struct split_command *commands, size_t count,
+void split_commands(struct request_draft *draft, const struct split_command *commands, size_t count,
                     struct bytes before, struct bytes after)
 {
     ensure(draft->plan.size == 0 && draft_part_count(draft) == 0);
@@ -73,7 +73,7 @@ void split_commands(struct draft *draft, const struct split_command *commands, s
     size_t plan_size = (2 * count + item_count) * sizeof(uint32_t);
     uint32_t *plan = (void *)buffer_reserve(&draft->plan, plan_size);
     draft->plan.size = plan_size;
-    struct item *items = memory_alloc(item_count * sizeof(*items));
+    struct split_item *items = memory_alloc(item_count * sizeof(*items));
     collect_items(commands, count, items, plan);
     qsort(items, item_count, sizeof(*items), compare_items);
 

@@ -10,7 +10,7 @@
 #include "node/proxy/route.h"
 
 struct split_command {
-    const struct route *route;
+    const struct command_route *route;
     const struct bytes *argv;
     uint32_t argc;
     int32_t slot; /* unused if the route has a key_step */
@@ -18,7 +18,7 @@ struct split_command {
 
 /* Each part's text is `before`, the pieces of the commands, and `after`. The draft must be empty,
  * and every key must have all its words. */
-void split_commands(struct draft *draft, const struct split_command *commands, size_t count,
+void split_commands(struct request_draft *draft, const struct split_command *commands, size_t count,
                     struct bytes before, struct bytes after);
 
 #endif

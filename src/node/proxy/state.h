@@ -182,7 +182,7 @@ struct proxy {
     struct list due; /* clients for forward_settle */
     struct heap timers;
     struct routes routes;
-    struct draft draft;
+    struct request_draft draft;
     char own_ip[46]; /* the address that a client has last connected to */
 
     struct proxy_peer **peers; /* owned; in the order of the cluster view */

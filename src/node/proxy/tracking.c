@@ -37,7 +37,7 @@ void proxy_tracking_begin(struct node *node, struct proxy_hop *hop)
     const struct session *session = hop->client->session;
     if (hop->is_tracking || !(session->flags & SESSION_TRACKING)) return;
     if (hop->peer->slot_count == 0) return; /* a member without slots gets no request for keys */
-    const struct part *first = LIST_FIRST(&hop->sent, struct part, link);
+    const struct request_part *first = LIST_FIRST(&hop->sent, struct request_part, link);
     bool is_awaited = first != NULL && first->request->flags & FORWARD_CONFIRMS;
     hop->is_tracking = true;
     hop->guards_cache = session->flags & SESSION_BROADCAST;
@@ -73,5 +73,5 @@ void proxy_tracking_end(struct node *node, struct proxy_client *client)
 void proxy_tracking_void_cache(struct node *node, struct proxy_client *client)
 {
     if (TEST_HOOK(node->proxy->plant == PROXY_PLANT_KEEPS_CACHE)) return;
-    replies_invalidate(node, client, &(struct frame){ .type = FRAME_ALL_STALE });
+    replies_invalidate(node, client, &(struct hop_frame){ .type = FRAME_ALL_STALE });
 }

@@ -52,7 +52,7 @@ const struct auth *relay_find_key(struct node *node, const struct node_id *peer,
     return key;
 }
 
-static bool is_own(const struct node *node, const struct introduction *introduction)
+static bool is_own(const struct node *node, const struct relay_introduction *introduction)
 {
     uint8_t right[SHA256_SIZE];
     if (!node->relay->own_key.is_proved) return false;
@@ -61,7 +61,7 @@ static bool is_own(const struct node *node, const struct introduction *introduct
 }
 
 static bool is_proved(struct node *node, struct relayed *relayed,
-                      const struct introduction *introduction)
+                      const struct relay_introduction *introduction)
 {
     const struct link *link = relayed->client;
     char challenge[RELAY_CHALLENGE_SIZE + 1];
@@ -84,7 +84,7 @@ static bool is_proved(struct node *node, struct relayed *relayed,
 
 /* The relaying node's options may be laxer than this one's. */
 static const char *why_not_admitted(const struct config *config, const struct link *link,
-                                    const struct introduction *introduction)
+                                    const struct relay_introduction *introduction)
 {
     if (!introduction->names.is_tls) return config->port == 0 ? "The primary needs TLS" : NULL;
     if (!link->names.is_tls) return "A client with TLS must be relayed with TLS";
@@ -97,7 +97,7 @@ static void take_introduction(struct node *node, struct relayed *relayed)
 {
     const struct config *config = node->config;
     struct link *link = relayed->client;
-    struct introduction introduction;
+    struct relay_introduction introduction;
     enum relay_read result = introduction_read(buffer_bytes(&relayed->early), &introduction);
     if (result == RELAY_READ_MORE) return;
     if (result == RELAY_READ_MALFORMED) {

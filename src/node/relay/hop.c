@@ -89,7 +89,7 @@ static void introduce(struct node *node, struct relayed *relayed, struct bytes c
         return;
     }
     const struct link *client = relayed->client;
-    struct introduction introduction = {
+    struct relay_introduction introduction = {
         .names = client->names,
         .user_field = relayed->user_field,
         .users = buffer_bytes(&relayed->users),

@@ -36,7 +36,7 @@ static uint16_t read_number(const uint8_t *at)
     return (uint16_t)(at[0] << 8 | at[1]);
 }
 
-void introduction_write(const struct introduction *introduction, const struct auth *key,
+void introduction_write(const struct relay_introduction *introduction, const struct auth *key,
                         struct buffer *into)
 {
     const struct endpoint_names *names = &introduction->names;
@@ -70,7 +70,7 @@ static bool read_ip(const uint8_t *at, char ip[ADDRESS_IP_SIZE])
     return ip[ADDRESS_IP_SIZE - 1] == 0 && ip[strspn(ip, "0123456789abcdef.:")] == 0;
 }
 
-enum relay_read introduction_read(struct bytes input, struct introduction *introduction)
+enum relay_read introduction_read(struct bytes input, struct relay_introduction *introduction)
 {
     if (input.size < AT_USERS) return RELAY_READ_MORE;
     const uint8_t *data = (const uint8_t *)input.data;
@@ -85,7 +85,7 @@ enum relay_read introduction_read(struct bytes input, struct introduction *intro
     if (flags != 0 && flags != IS_TLS && flags != (IS_TLS | HAS_CERTIFICATE))
         return RELAY_READ_MALFORMED;
     if (users_size > 0 && !(flags & HAS_CERTIFICATE)) return RELAY_READ_MALFORMED;
-    *introduction = (struct introduction){
+    *introduction = (struct relay_introduction){
         .kind = (enum auth_kind)data[AT_KIND],
         .names = { .remote_port = read_number(data + AT_REMOTE_PORT),
                    .local_port = read_number(data + AT_LOCAL_PORT),

@@ -42,7 +42,7 @@
 #define RELAY_OPEN     BYTES("+OPEN\r\n")
 #define RELAY_CLOSED   BYTES("+CLOSED\r\n")
 
-struct introduction {
+struct relay_introduction {
     char challenge[RELAY_CHALLENGE_SIZE];
     enum auth_kind kind;             /* of the key that signs it */
     struct endpoint_names names;     /* the client's, at the relay; without `fd` */
@@ -55,10 +55,10 @@ struct introduction {
 
 enum relay_read { RELAY_READ_MORE, RELAY_READ_DONE, RELAY_READ_MALFORMED };
 
-void introduction_write(const struct introduction *introduction, const struct auth *key,
+void introduction_write(const struct relay_introduction *introduction, const struct auth *key,
                         struct buffer *into);
 /* Bytes behind it are malformed: the relay waits for the answer. */
-enum relay_read introduction_read(struct bytes input, struct introduction *introduction);
+enum relay_read introduction_read(struct bytes input, struct relay_introduction *introduction);
 
 /* The number of the primary's connection that a challenge stands for. */
 void relay_challenge_print(connection_number number, char text[RELAY_CHALLENGE_SIZE + 1]);

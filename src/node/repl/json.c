@@ -38,20 +38,20 @@ static bool is_unfit(const struct node *node, const struct follower_view *view)
     return index >= 0 && is_unfit_member(node, (size_t)index);
 }
 
-struct search {
+struct document_search {
     const struct node *node;
     bool has_found;
 };
 
 static void look_for_unfit(void *context, const struct follower_view *view)
 {
-    struct search *search = context;
+    struct document_search *search = context;
     search->has_found |= is_unfit(search->node, view);
 }
 
 bool json_has_unfit_replica(const struct node *node)
 {
-    struct search search = { .node = node };
+    struct document_search search = { .node = node };
     primary_each(node->primary, node->clock.now_ms, look_for_unfit, &search);
     size_t count = node->cluster == NULL ? 0 : cluster_peer_count(node->cluster);
     for (size_t i = 1; i < count && !search.has_found; i++)

@@ -53,7 +53,7 @@ struct dry_run {
     bool has_fit;
 };
 
-struct restore {
+struct node_restore {
     struct dry_run dry_run;
 
     uint64_t closer_id;          /* the session of the last CLOSE */
@@ -68,7 +68,7 @@ struct restore {
     int64_t offset;             /* a stream offset at or after the mark `placed` */
 };
 
-static struct restore *restore_of(const struct node *node)
+static struct node_restore *restore_of(const struct node *node)
 {
     return service_state(node, &restore_service);
 }
@@ -87,7 +87,7 @@ static void hold_growth(struct dry_run *dry_run, size_t before_bytes)
                      dry_run->parts != NULL ? after_bytes - MIN(after_bytes, before_bytes) : 0);
 }
 
-static void end_dry_run(struct restore *restore)
+static void end_dry_run(struct node_restore *restore)
 {
     restore_parts_destroy(restore->dry_run.parts);
     memory_waits_now(MEMORY_QUERIES, &restore->dry_run.held_bytes, 0);
@@ -96,7 +96,7 @@ static void end_dry_run(struct restore *restore)
 
 static void end_session(struct node *node)
 {
-    struct restore *restore = restore_of(node);
+    struct node_restore *restore = restore_of(node);
     engine_permit(node->engine)->restorer_id = 0;
     restore_parts_destroy(restore->parts);
     restore->parts = NULL;
@@ -116,7 +116,7 @@ static bool is_in_dry_run(const struct call *call)
 
 bool restore_uses_session(const struct node *node, uint64_t session_id)
 {
-    const struct restore *restore = restore_of(node);
+    const struct node_restore *restore = restore_of(node);
     return session_id == restore->dry_run.session_id ||
            (session_id == restore->closer_id && restore_mark_is_closed(mark_of(node)));
 }
@@ -186,7 +186,7 @@ static struct footprint_room room_of(const struct call *call, bool may_evict, ui
 }
 
 /* A dry run goes on beyond the limit, to say how much is needed, unless one value is too large. */
-static bool has_room(struct call *call, const struct restore *restore,
+static bool has_room(struct call *call, const struct node_restore *restore,
                      const struct restore_part *part)
 {
     struct footprint_room room = room_of(call, restore->evicts, 0);
@@ -204,7 +204,7 @@ static void ignore_library(void *context, struct bytes name, struct bytes code)
 {
 }
 
-static bool run_check(struct call *call, struct restore *restore)
+static bool run_check(struct call *call, struct node_restore *restore)
 {
     struct library_command command = { call_arg_is(call, 2, "flush") ? LIBRARIES_FLUSH
                                                                      : LIBRARIES_REPLACE,
@@ -220,14 +220,14 @@ static bool run_check(struct call *call, struct restore *restore)
     return true;
 }
 
-static bool run_version(struct call *call, struct restore *restore)
+static bool run_version(struct call *call, struct node_restore *restore)
 {
     reply_integer(call, STEPS_VERSION);
     return true;
 }
 
 /* Answers whether this shard can hold JSON documents. The tool asks before anything is deleted. */
-static bool run_documents(struct call *call, struct restore *restore)
+static bool run_documents(struct call *call, struct node_restore *restore)
 {
     if (json_has_unfit_replica(node_of(call)))
         reply_error(call, error_json_unfit_replica);
@@ -236,7 +236,7 @@ static bool run_documents(struct call *call, struct restore *restore)
     return true;
 }
 
-static bool run_measure(struct call *call, struct restore *restore)
+static bool run_measure(struct call *call, struct node_restore *restore)
 {
     if (is_restorer(call)) {
         reply_error(call, "ERR This connection has a restore in progress");
@@ -251,7 +251,7 @@ static bool run_measure(struct call *call, struct restore *restore)
     return true;
 }
 
-static bool run_fits(struct call *call, struct restore *restore)
+static bool run_fits(struct call *call, struct node_restore *restore)
 {
     struct dry_run *dry_run = &restore->dry_run;
     if (!restore_parts_have_ended(dry_run->parts)) {
@@ -270,7 +270,7 @@ static bool run_fits(struct call *call, struct restore *restore)
     return true;
 }
 
-static bool run_close(struct call *call, struct restore *restore)
+static bool run_close(struct call *call, struct node_restore *restore)
 {
     struct restore_mark mark = { .stage = RESTORE_LOADING };
     const struct restore_mark *present = mark_of(node_of(call));
@@ -301,7 +301,7 @@ static bool run_close(struct call *call, struct restore *restore)
 }
 
 /* Only the restorer may flush, so a run that was displaced deletes no keys of the next run. */
-static bool run_flush(struct call *call, struct restore *restore)
+static bool run_flush(struct call *call, struct node_restore *restore)
 {
     engine_counters(call->engine)->has_flushed_all = true;
     keyspace_flush_all(call->keyspace, call->access);
@@ -313,19 +313,19 @@ static bool run_flush(struct call *call, struct restore *restore)
 }
 
 /* Eviction is opt-in: eir-cli 0.3 would not report evicted keys. */
-static bool run_evict(struct call *call, struct restore *restore)
+static bool run_evict(struct call *call, struct node_restore *restore)
 {
     restore->evicts = true;
     reply_ok(call);
     return true;
 }
 
-static struct restore_parts *parts_of(const struct call *call, const struct restore *restore)
+static struct restore_parts *parts_of(const struct call *call, const struct node_restore *restore)
 {
     return is_restorer(call) ? restore->parts : restore->dry_run.parts;
 }
 
-static const char *why_not_loadable(const struct call *call, const struct restore *restore,
+static const char *why_not_loadable(const struct call *call, const struct node_restore *restore,
                                     const struct slot_set *slots)
 {
     for (size_t i = 0; i < sizeof(slots->bits); i++)
@@ -333,7 +333,7 @@ static const char *why_not_loadable(const struct call *call, const struct restor
     return !restore->has_loaded && count_keys(call->keyspace) > 0 ? "ERR This node has keys" : NULL;
 }
 
-static bool run_part(struct call *call, struct restore *restore)
+static bool run_part(struct call *call, struct node_restore *restore)
 {
     int64_t index;
     struct slot_set slots, open = { { 0 } };
@@ -358,7 +358,7 @@ static bool run_part(struct call *call, struct restore *restore)
     return true;
 }
 
-static struct restore_part *find_part(struct call *call, struct restore *restore)
+static struct restore_part *find_part(struct call *call, struct node_restore *restore)
 {
     int64_t index;
     if (!read_number(call, RESTORE_PARTS_MAX - 1, &index)) return NULL;
@@ -367,7 +367,7 @@ static struct restore_part *find_part(struct call *call, struct restore *restore
     return part;
 }
 
-static bool run_data(struct call *call, struct restore *restore)
+static bool run_data(struct call *call, struct node_restore *restore)
 {
     call_hide(call, 3);
     struct restore_part *part = find_part(call, restore);
@@ -375,13 +375,13 @@ static bool run_data(struct call *call, struct restore *restore)
            restore_part_feed(part, call, call_arg(call, 3));
 }
 
-static bool run_end(struct call *call, struct restore *restore)
+static bool run_end(struct call *call, struct node_restore *restore)
 {
     struct restore_part *part = find_part(call, restore);
     return part != NULL && has_room(call, restore, part) && restore_part_end(part, call);
 }
 
-static bool run_seal(struct call *call, struct restore *restore)
+static bool run_seal(struct call *call, struct node_restore *restore)
 {
     struct restore_mark mark = { .stage = RESTORE_LOADED, .run = mark_of(node_of(call))->run };
     if (!read_number(call, INT64_MAX, &mark.digest) || !has_slots(call, &restore->slots))
@@ -396,7 +396,7 @@ static bool run_seal(struct call *call, struct restore *restore)
     return true;
 }
 
-static bool run_open(struct call *call, struct restore *restore)
+static bool run_open(struct call *call, struct node_restore *restore)
 {
     struct restore_mark mark = *mark_of(node_of(call));
     int64_t run;
@@ -411,7 +411,7 @@ static bool run_open(struct call *call, struct restore *restore)
     return true;
 }
 
-static bool run_cancel(struct call *call, struct restore *restore)
+static bool run_cancel(struct call *call, struct node_restore *restore)
 {
     bool is_empty = count_keys(call->keyspace) == 0;
     if (!is_empty && (restore->has_loaded || restore_mark_is_closed(&restore->before))) {
@@ -428,7 +428,7 @@ enum { FOR_RESTORER = 1, FOR_DRY_RUN = 2, FOR_OTHERS = 4, FOR_ALL = 7 };
 
 static const struct subcommand {
     const char *name;
-    bool (*run)(struct call *call, struct restore *restore);
+    bool (*run)(struct call *call, struct node_restore *restore);
     uint32_t argc_min, argc_max;
     unsigned callers;
 } subcommands[] = {
@@ -511,7 +511,7 @@ static void find_lag(void *context, const struct follower_view *replica)
 
 const char *restore_waits_for(const struct node *node)
 {
-    const struct restore *restore = restore_of(node);
+    const struct node_restore *restore = restore_of(node);
     if (!restore_mark_equal(&restore->placed, mark_of(node))) return "aof";
     if (restore->placed.stage == RESTORE_NONE) return "none";
     struct commit_goal goal = { .offset = restore->offset, .needs_local_sync = true };
@@ -528,7 +528,7 @@ const char *restore_waits_for(const struct node *node)
  * this too: under `appendfsync no` they would never report the mark as synced. */
 static void place_mark(struct node *node)
 {
-    struct restore *restore = restore_of(node);
+    struct node_restore *restore = restore_of(node);
     const struct restore_mark *mark = mark_of(node);
     int64_t offset = backlog_lineage(node->backlog)->offset;
     if (restore_mark_equal(&restore->placed, mark) && restore->offset <= offset) return;
@@ -603,7 +603,7 @@ static void restore_destroy(struct node *node)
 
 const struct service restore_service = {
     .name = "restore",
-    .size = sizeof(struct restore),
+    .size = sizeof(struct node_restore),
     .destroy = restore_destroy,
     .turn[PHASE_CRON] = restore_cron,
     .turn[PHASE_BEFORE_CLIENTS] = evict_excess,

@@ -45,7 +45,7 @@ struct sentinel {
     void (*measure)(struct node_measures *measures); /* may be NULL */
 };
 
-struct subscription;
+struct sentinel_subscription;
 
 struct sentinel_client {
     uint64_t id;
@@ -57,7 +57,7 @@ struct sentinel_client {
     bool has_given_password;
     uint8_t password_digest[SHA256_SIZE]; /* of that password */
     char name[SENTINEL_TEXT_MAX + 1];
-    struct subscription *subscriptions; /* owned */
+    struct sentinel_subscription *subscriptions; /* owned */
     unsigned subscription_count;
     bool has_subscribed_in_doubt;
     struct node_id successor; /* with CLIENT_WANTS_FAILOVER */

@@ -20,7 +20,7 @@
     "the loopback interface. To connect from elsewhere, set sentinel-password, or disable "        \
     "protected mode.\r\n"
 
-struct connection {
+struct sentinel_connection {
     struct sentinel_client client;
     struct link *link;      /* borrowed */
     struct list_link all;   /* in service->connections */
@@ -31,7 +31,7 @@ struct connection {
 
 struct sentinel_port {
     struct sentinel sentinel;
-    struct number_map by_number; /* struct connection */
+    struct number_map by_number; /* struct sentinel_connection */
     struct list connections;
     struct list ready;   /* they have input, or something to send */
     struct list waiting; /* for the end of a doubt */
@@ -68,14 +68,15 @@ static struct sentinel *prepare(struct node *node)
 
 /* ---- connections ------------------------------------------------------------------------- */
 
-static struct connection *connection_of(const struct node *node, const struct link *link)
+static struct sentinel_connection *connection_of(const struct node *node, const struct link *link)
 {
-    struct connection *connection = number_map_find(&service_of(node)->by_number, link->number);
+    struct sentinel_connection *connection =
+        number_map_find(&service_of(node)->by_number, link->number);
     ensure(connection != NULL && connection->link == link);
     return connection;
 }
 
-static void enqueue(struct list *queue, struct connection *connection)
+static void enqueue(struct list *queue, struct sentinel_connection *connection)
 {
     list_remove(&connection->queue);
     list_append(queue, &connection->queue);
@@ -99,8 +100,8 @@ static void sentinel_accepted(struct node *node, struct link *link)
     struct sentinel_reader reader = { .is_ip6 = strchr(link->names.remote_ip, ':') != NULL,
                                       .is_tls = link->names.is_tls };
     bytes_to_text(bytes_text(link->names.local_ip), reader.local_ip, sizeof(reader.local_ip));
-    struct connection *connection = memory_alloc(sizeof(*connection));
-    *connection = (struct connection){ .link = link, .heard_ms = node->clock.now_ms };
+    struct sentinel_connection *connection = memory_alloc(sizeof(*connection));
+    *connection = (struct sentinel_connection){ .link = link, .heard_ms = node->clock.now_ms };
     sentinel_client_init(sentinel, &connection->client, &reader, &link->output);
     number_map_put(&service->by_number, link->number, connection);
     list_append(&service->connections, &connection->all);
@@ -129,7 +130,7 @@ static void drop(struct node *node, struct link *link, const char *why)
 
 static void sentinel_received(struct node *node, struct link *link, struct bytes bytes)
 {
-    struct connection *connection = connection_of(node, link);
+    struct sentinel_connection *connection = connection_of(node, link);
     connection->heard_ms = node->clock.now_ms;
     if (sentinel_client_feed(prepare(node), &connection->client, bytes))
         enqueue(&service_of(node)->ready, connection);
@@ -139,7 +140,7 @@ static void sentinel_received(struct node *node, struct link *link, struct bytes
 
 static void sentinel_ended(struct node *node, struct link *link)
 {
-    struct connection *connection = connection_of(node, link);
+    struct sentinel_connection *connection = connection_of(node, link);
     connection->has_ended = true;
     if (!link->is_closing) enqueue(&service_of(node)->ready, connection);
 }
@@ -152,7 +153,7 @@ static void sentinel_closed(struct node *node, struct link *link, enum close_cau
 static void sentinel_released(struct node *node, struct link *link)
 {
     struct sentinel_port *service = service_of(node);
-    struct connection *connection = connection_of(node, link);
+    struct sentinel_connection *connection = connection_of(node, link);
     number_map_remove(&service->by_number, link->number);
     list_remove(&connection->all);
     list_remove(&connection->queue);
@@ -166,7 +167,7 @@ static void sentinel_released(struct node *node, struct link *link)
 static void publish(struct node *node, const struct sentinel_event *events, size_t count)
 {
     struct sentinel_port *service = service_of(node);
-    LIST_EACH(&service->connections, struct connection, connection, all)
+    LIST_EACH(&service->connections, struct sentinel_connection, connection, all)
     {
         struct link *link = connection->link;
         if (connection->client.subscription_count == 0 || link->is_closing) continue;
@@ -177,7 +178,7 @@ static void publish(struct node *node, const struct sentinel_event *events, size
     }
 }
 
-static void order_failover(struct node *node, struct connection *connection)
+static void order_failover(struct node *node, struct sentinel_connection *connection)
 {
     struct sentinel *sentinel = &service_of(node)->sentinel;
     const struct node_id *successor = &connection->client.successor;
@@ -196,7 +197,7 @@ static void order_failover(struct node *node, struct connection *connection)
                NODE_ID_SIZE, successor->hex);
 }
 
-static void serve(struct node *node, struct connection *connection)
+static void serve(struct node *node, struct sentinel_connection *connection)
 {
     struct sentinel_port *service = service_of(node);
     struct link *link = connection->link;
@@ -222,7 +223,7 @@ static void serve_ready(struct node *node)
     uint64_t failovers = sentinel->counters.failovers;
     if (!sentinel->monitor.is_in_doubt || sentinel->now_ms >= sentinel_wait_ends_ms(sentinel))
         list_prepend_all(&service->ready, &service->waiting);
-    LIST_EACH(&service->ready, struct connection, connection, queue)
+    LIST_EACH(&service->ready, struct sentinel_connection, connection, queue)
     {
         list_remove(&connection->queue);
         serve(node, connection);
@@ -293,7 +294,7 @@ static void sentinel_cron(struct node *node)
     bool is_shut =
         !sentinel->monitor.is_listening && node->clock.now_ms >= sentinel_wait_ends_ms(sentinel);
     time_ms idle_ms = node->config->timeout_s * 1000;
-    LIST_EACH(&service_of(node)->connections, struct connection, connection, all)
+    LIST_EACH(&service_of(node)->connections, struct sentinel_connection, connection, all)
     {
         time_ms silent_ms = node_waited_ms(node, connection->heard_ms);
         bool may_close = connection->client.subscription_count == 0;
@@ -330,7 +331,7 @@ static void sentinel_create(struct node *node)
 static void sentinel_destroy(struct node *node)
 {
     struct sentinel_port *service = service_of(node);
-    LIST_EACH(&service->connections, struct connection, connection, all)
+    LIST_EACH(&service->connections, struct sentinel_connection, connection, all)
     {
         node_link_release(node, connection->link);
     }

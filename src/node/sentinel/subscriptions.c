@@ -6,7 +6,7 @@
 #include "base/memory.h"
 #include "node/sentinel/internal.h"
 
-struct subscription {
+struct sentinel_subscription {
     uint16_t channels; /* a bit for each enum sentinel_channel that it matches */
     bool is_pattern;
     uint8_t size;
@@ -15,15 +15,16 @@ struct subscription {
 
 _Static_assert(CHANNEL_COUNT <= 16 && SENTINEL_TEXT_MAX <= UINT8_MAX, "the fields are wide enough");
 
-static struct bytes text_of(const struct subscription *subscription)
+static struct bytes text_of(const struct sentinel_subscription *subscription)
 {
     return bytes_of(subscription->text, subscription->size);
 }
 
-static struct subscription *find(struct sentinel_client *client, struct bytes text, bool is_pattern)
+static struct sentinel_subscription *find(struct sentinel_client *client, struct bytes text,
+                                          bool is_pattern)
 {
     for (unsigned i = 0; i < client->subscription_count; i++) {
-        struct subscription *subscription = &client->subscriptions[i];
+        struct sentinel_subscription *subscription = &client->subscriptions[i];
         if (subscription->is_pattern == is_pattern && bytes_equal(text_of(subscription), text))
             return subscription;
     }
@@ -34,10 +35,11 @@ static void add(struct sentinel_client *client, struct bytes text, bool is_patte
 {
     ensure(text.size <= SENTINEL_TEXT_MAX);
     ensure(client->subscription_count < SENTINEL_SUBSCRIPTIONS_MAX);
-    client->subscriptions = memory_realloc(client->subscriptions, (client->subscription_count + 1) *
-                                                                      sizeof(struct subscription));
-    struct subscription *added = &client->subscriptions[client->subscription_count++];
-    *added = (struct subscription){ .is_pattern = is_pattern, .size = (uint8_t)text.size };
+    client->subscriptions =
+        memory_realloc(client->subscriptions,
+                       (client->subscription_count + 1) * sizeof(struct sentinel_subscription));
+    struct sentinel_subscription *added = &client->subscriptions[client->subscription_count++];
+    *added = (struct sentinel_subscription){ .is_pattern = is_pattern, .size = (uint8_t)text.size };
     if (text.size > 0) memcpy(added->text, text.data, text.size);
     for (enum sentinel_channel channel = 0; channel < CHANNEL_COUNT; channel++) {
         struct bytes name = bytes_text(records_channel_name(channel));
@@ -47,9 +49,9 @@ static void add(struct sentinel_client *client, struct bytes text, bool is_patte
 }
 
 /* Keeps the order, which is that of the messages. */
-static void drop(struct sentinel_client *client, struct subscription *subscription)
+static void drop(struct sentinel_client *client, struct sentinel_subscription *subscription)
 {
-    struct subscription *end = client->subscriptions + --client->subscription_count;
+    struct sentinel_subscription *end = client->subscriptions + --client->subscription_count;
     ensure(subscription <= end);
     memmove(subscription, subscription + 1, (size_t)(end - subscription) * sizeof(*end));
 }
@@ -93,7 +95,7 @@ static void unsubscribe_all(struct sentinel_call *call, const char *kind, bool i
     struct sentinel_client *client = call->client;
     unsigned count_before = client->subscription_count;
     for (unsigned i = count_before; i-- > 0;) {
-        struct subscription gone = client->subscriptions[i];
+        struct sentinel_subscription gone = client->subscriptions[i];
         if (gone.is_pattern != is_pattern) continue;
         struct bytes text = text_of(&gone);
         drop(client, &client->subscriptions[i]);
@@ -106,7 +108,7 @@ static void unsubscribe(struct sentinel_call *call, const char *kind, bool is_pa
 {
     if (call->argc == 1) unsubscribe_all(call, kind, is_pattern);
     for (uint32_t i = 1; i < call->argc && !client_is_over_output(call->client); i++) {
-        struct subscription *subscription = find(call->client, call->argv[i], is_pattern);
+        struct sentinel_subscription *subscription = find(call->client, call->argv[i], is_pattern);
         if (subscription != NULL) drop(call->client, subscription);
         confirm(call, kind, &call->argv[i]);
     }
@@ -139,7 +141,7 @@ static void publish(const struct sentinel *sentinel, struct sentinel_client *cli
     struct resp_writer *writer = &client->writer;
     struct buffer message = { 0 };
     for (unsigned i = 0; i < client->subscription_count && !client_is_over_output(client); i++) {
-        const struct subscription *subscription = &client->subscriptions[i];
+        const struct sentinel_subscription *subscription = &client->subscriptions[i];
         if (!(subscription->channels & 1u << event->channel)) continue;
         if (message.size == 0) records_print_event(&context, event, &message);
         resp_push(writer, subscription->is_pattern ? 4 : 3);

@@ -267,15 +267,15 @@ static void on_set(struct node *node, const struct share_command *command)
 }
 
 /* The options of one CONFIG SET. */
-struct routes {
+struct option_routes {
     const char *shared, *local; /* the first of each */
     const char *changed;        /* the first shared one that gets another value */
 };
 
-static struct routes routes_of(const struct call *call, const struct config *config)
+static struct option_routes routes_of(const struct call *call, const struct config *config)
 {
     const struct node *node = node_of(call);
-    struct routes routes = { 0 };
+    struct option_routes routes = { 0 };
     for (uint32_t i = call->argc - 2; i >= 2; i -= 2) {
         const char *name = config_row_find(call->argv[i])->name;
         enum share_route route = share_route(node, name);
@@ -309,7 +309,7 @@ bool share_takes_config_set(struct call *call, bool is_local_client)
         try_pairs(node_of(call), call->argv + 2, call->argc / 2 - 1, is_local_client, &error);
     buffer_fini(&error);
     if (config == NULL) return false; /* the local command replies with that error */
-    struct routes routes = routes_of(call, config);
+    struct option_routes routes = routes_of(call, config);
     /* Only the usable value is stored, which no release aborts on, so no other node can tell. */
     if (routes.local == NULL)
         config_warnings_of_change(config, node_of(call)->config, log_line, NULL);

@@ -79,7 +79,7 @@ enum err aof_directory_open(const struct aof_location *location, struct aof_mani
 /* ---- names -------------------------------------------------------------------------------- */
 
 /* Names are collected first, because a directory must not change while it is being listed. */
-struct listing {
+struct aof_listing {
     const char *stem;
     bool (*wants)(const char *stem, const char *name);
     struct aof_manifest found;
@@ -87,7 +87,7 @@ struct listing {
 
 static void collect(void *context, const char *name)
 {
-    struct listing *listing = context;
+    struct aof_listing *listing = context;
     if (listing->wants(listing->stem, name))
         aof_manifest_add(&listing->found, name, 0, AOF_HISTORY);
 }
@@ -117,7 +117,7 @@ static bool is_temporary(const char *stem, const char *name)
 
 size_t aof_directory_clean(const struct aof_location *location)
 {
-    struct listing listing = { .stem = location->stem, .wants = is_temporary };
+    struct aof_listing listing = { .stem = location->stem, .wants = is_temporary };
     enum err err = disk_list(location->disk, location->directory, collect, &listing);
     size_t count = 0;
     for (size_t i = 0; !err && i < listing.found.count; i++)
@@ -154,7 +154,7 @@ static struct aof_path find_without_manifest(const struct aof_location *location
 {
     struct aof_path path = { .text = "" };
     if (exists(location->disk, aof_temporary_path(location, "manifest").text)) return path;
-    struct listing listing = { .stem = location->stem, .wants = is_whole_part };
+    struct aof_listing listing = { .stem = location->stem, .wants = is_whole_part };
     enum err err = disk_list(location->disk, location->directory, collect, &listing);
     if (!err && listing.found.count > 0) path = aof_path(location, listing.found.parts[0].name);
     aof_manifest_fini(&listing.found);
@@ -197,7 +197,7 @@ static enum err list_unlisted(const struct aof_location *location,
                               const struct aof_manifest *manifest, enum aof_part_kind kind,
                               struct aof_manifest *found)
 {
-    struct listing all = { .stem = location->stem, .wants = is_whole_part };
+    struct aof_listing all = { .stem = location->stem, .wants = is_whole_part };
     enum err err = disk_list(location->disk, location->directory, collect, &all);
     int64_t first = kind == AOF_BASE ? manifest->base_sequence : first_increment(manifest);
     *found = (struct aof_manifest){ 0 };
@@ -306,9 +306,9 @@ enum err aof_directory_set_aside(const struct aof_location *location,
                                  struct aof_path *aside)
 {
     aside->text[0] = 0;
-    struct listing listing = { .stem = location->stem,
-                               .wants = is_part,
-                               .found = aof_manifest_copy(manifest) };
+    struct aof_listing listing = { .stem = location->stem,
+                                   .wants = is_part,
+                                   .found = aof_manifest_copy(manifest) };
     enum err err = disk_list(location->disk, location->directory, collect, &listing);
     if (!err && listing.found.count > 0) mark_unfinished(location);
     /* Prefer a sibling directory. Fall back to a subdirectory, because files cannot be renamed out

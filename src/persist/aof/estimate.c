@@ -15,14 +15,14 @@
 #define HEAD_SIZE     256
 #define SOME_ELEMENTS 16
 
-struct counter {
+struct size_counter {
     struct sink sink;
     uint64_t size;
 };
 
 static enum err count(struct sink *sink, struct bytes bytes)
 {
-    CONTAINER_OF(sink, struct counter, sink)->size += bytes.size;
+    CONTAINER_OF(sink, struct size_counter, sink)->size += bytes.size;
     return ERR_NONE;
 }
 
@@ -44,7 +44,7 @@ static uint64_t estimate_large(const struct entry *entry, uint64_t memory, bool 
         first = buffer_bytes(&commands);
     }
     first.size = MIN(first.size, TRIAL_MAX);
-    struct counter counter = { .sink.write = count };
+    struct size_counter counter = { .sink.write = count };
     struct rdb_writer writer;
     rdb_writer_init(&writer, &counter.sink, is_compressed, false);
     rdb_put_string(&writer, first);

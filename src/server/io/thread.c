@@ -20,7 +20,7 @@
 #define WIRE_KEPT_MAX  (2 * KIB)
 #define PLAIN_KEPT_MAX (256 * KIB)
 
-struct served {
+struct served_socket {
     connection_number number; /* 0: the place is free */
     loop_handle handle;
     bool allows_half_close;
@@ -37,25 +37,25 @@ struct io_thread {
     struct io_queue *orders, *reports; /* owned */
 
     /* The rest belongs to the thread, on cache lines of its own. */
-    _Alignas(64) struct served *served; /* owned; by the place of the number */
+    _Alignas(64) struct served_socket *served; /* owned; by the place of the number */
     size_t served_capacity;
     struct number_list returning;
     struct buffer plain;
     bool has_worked; /* the next wait must return at once, to submit sends and report on them */
 };
 
-static struct served *served_find(struct io_thread *thread, connection_number number)
+static struct served_socket *served_find(struct io_thread *thread, connection_number number)
 {
     size_t place = number & CONNECTION_PLACE_MASK;
     if (place >= thread->served_capacity) return NULL;
     return thread->served[place].number == number ? &thread->served[place] : NULL;
 }
 
-static void served_forget(struct served *served)
+static void served_forget(struct served_socket *served)
 {
     tls_destroy(served->link);
     buffer_fini(&served->wire);
-    *served = (struct served){ .number = 0 };
+    *served = (struct served_socket){ .number = 0 };
 }
 
 /* ---- reports ---- */
@@ -69,14 +69,15 @@ static struct io_message *report(struct io_thread *thread, struct io_message hea
     return io_queue_add_waiting(thread->reports, head);
 }
 
-static void report_value(struct io_thread *thread, const struct served *served,
+static void report_value(struct io_thread *thread, const struct served_socket *served,
                          enum io_message_type type, uint32_t value)
 {
     (void)report(thread,
                  (struct io_message){ .connection = served->number, .type = type, .value = value });
 }
 
-static void report_bytes(struct io_thread *thread, const struct served *served, struct bytes bytes)
+static void report_bytes(struct io_thread *thread, const struct served_socket *served,
+                         struct bytes bytes)
 {
     while (bytes.size > 0) {
         size_t size = MIN(bytes.size, IO_MESSAGE_BYTES);
@@ -91,13 +92,14 @@ static void report_bytes(struct io_thread *thread, const struct served *served, 
 
 /* ---- sending ---- */
 
-static void send_done(struct io_thread *thread, struct served *served)
+static void send_done(struct io_thread *thread, struct served_socket *served)
 {
     served->is_sending = false;
     report_value(thread, served, IO_SENT, served->sent);
 }
 
-static size_t send_some(struct io_thread *thread, const struct served *served, struct bytes bytes)
+static size_t send_some(struct io_thread *thread, const struct served_socket *served,
+                        struct bytes bytes)
 {
     struct iovec slice = { (void *)bytes.data, bytes.size };
     thread->has_worked = true;
@@ -105,7 +107,7 @@ static size_t send_some(struct io_thread *thread, const struct served *served, s
 }
 
 /* A record cannot be taken back, so all that was encrypted is sent before IO_SENT. */
-static void send_wire(struct io_thread *thread, struct served *served)
+static void send_wire(struct io_thread *thread, struct served_socket *served)
 {
     struct bytes rest = bytes_from(buffer_bytes(&served->wire), served->wire_sent);
     if (rest.size > 0) served->wire_sent += send_some(thread, served, rest);
@@ -117,7 +119,7 @@ static void send_wire(struct io_thread *thread, struct served *served)
 }
 
 /* The link's own buffer cannot be sent from: a record that is received may make it grow. */
-static void encrypt(struct served *served, struct bytes plain)
+static void encrypt(struct served_socket *served, struct bytes plain)
 {
     struct buffer *wire = tls_wire(served->link);
     ensure(served->wire.size == 0);
@@ -130,7 +132,7 @@ static void encrypt(struct served *served, struct bytes plain)
     buffer_init(wire);
 }
 
-static void order_send(struct io_thread *thread, struct served *served, struct bytes bytes)
+static void order_send(struct io_thread *thread, struct served_socket *served, struct bytes bytes)
 {
     ensure(!served->is_sending);
     served->is_sending = true;
@@ -152,22 +154,22 @@ static void order_adopt(struct io_thread *thread, const struct io_message *order
     size_t place = order->connection & CONNECTION_PLACE_MASK;
     if (place >= thread->served_capacity) {
         size_t capacity = MAX(place + 1, MAX(thread->served_capacity * 2, 64));
-        thread->served = memory_realloc(thread->served, capacity * sizeof(struct served));
+        thread->served = memory_realloc(thread->served, capacity * sizeof(struct served_socket));
         memset(thread->served + thread->served_capacity, 0,
-               (capacity - thread->served_capacity) * sizeof(struct served));
+               (capacity - thread->served_capacity) * sizeof(struct served_socket));
         thread->served_capacity = capacity;
     }
     ensure(thread->served[place].number == 0);
     loop_handle handle = loop_put_socket(thread->loop, socket.fd, order->connection);
     if (socket.allows_half_close) loop_allow_half_close(thread->loop, handle);
     loop_hold(thread->loop, handle, socket.is_held);
-    thread->served[place] = (struct served){ .number = order->connection,
-                                             .handle = handle,
-                                             .allows_half_close = socket.allows_half_close,
-                                             .link = socket.link };
+    thread->served[place] = (struct served_socket){ .number = order->connection,
+                                                    .handle = handle,
+                                                    .allows_half_close = socket.allows_half_close,
+                                                    .link = socket.link };
 }
 
-static void order_close(struct io_thread *thread, struct served *served)
+static void order_close(struct io_thread *thread, struct served_socket *served)
 {
     if (served->link != NULL && !served->is_sending) {
         tls_shutdown(served->link);
@@ -183,7 +185,7 @@ void io_socket_close(const struct io_socket *socket)
     tls_destroy(socket->link);
 }
 
-static void give_back(struct io_thread *thread, struct served *served)
+static void give_back(struct io_thread *thread, struct served_socket *served)
 {
     ensure(!served->is_sending);
     struct io_socket socket = { .fd = loop_take_socket(thread->loop, served->handle),
@@ -208,7 +210,7 @@ static void give_settled_back(struct io_thread *thread)
     struct number_list *returning = &thread->returning;
     size_t kept = 0;
     for (size_t i = 0; i < returning->count; i++) {
-        struct served *served = served_find(thread, returning->items[i]);
+        struct served_socket *served = served_find(thread, returning->items[i]);
         if (served == NULL) continue;
         if (loop_settle(thread->loop, served->handle))
             give_back(thread, served);
@@ -226,7 +228,7 @@ static void carry_out(struct io_thread *thread, const struct io_message *order)
         order_adopt(thread, order);
         return;
     }
-    struct served *served = served_find(thread, order->connection);
+    struct served_socket *served = served_find(thread, order->connection);
     if (served == NULL) return;
     switch ((enum io_message_type)order->type) {
     case IO_SEND: order_send(thread, served, io_message_bytes(order)); break;
@@ -237,7 +239,7 @@ static void carry_out(struct io_thread *thread, const struct io_message *order)
     }
 }
 
-static void on_received(struct io_thread *thread, struct served *served, struct bytes bytes)
+static void on_received(struct io_thread *thread, struct served_socket *served, struct bytes bytes)
 {
     if (served->link == NULL) {
         report_bytes(thread, served, bytes);
@@ -252,7 +254,7 @@ static void on_received(struct io_thread *thread, struct served *served, struct 
         report_value(thread, served, IO_TLS_WROTE, 0);
 }
 
-static void on_sent(struct io_thread *thread, struct served *served, size_t count)
+static void on_sent(struct io_thread *thread, struct served_socket *served, size_t count)
 {
     ensure(served->is_sending);
     if (served->link != NULL) {
@@ -267,7 +269,7 @@ static void on_sent(struct io_thread *thread, struct served *served, size_t coun
 static void on_event(struct io_thread *thread, const struct loop_event *event)
 {
     if (event->type == LOOP_WOKEN) return;
-    struct served *served = served_find(thread, event->tag);
+    struct served_socket *served = served_find(thread, event->tag);
     if (served == NULL) return;
     switch (event->type) {
     case LOOP_RECEIVED: on_received(thread, served, event->bytes); break;

@@ -84,15 +84,15 @@ static void file_fini(struct listed_file *file)
     buffer_fini(&file->text);
 }
 
-void listing_fini(struct listing *listing)
+void listing_fini(struct backup_listing *listing)
 {
     for (size_t i = 0; i < listing->count; i++) file_fini(&listing->files[i]);
     memory_free(listing->files);
     buffer_fini(&listing->unlisted);
-    *listing = (struct listing){ 0 };
+    *listing = (struct backup_listing){ 0 };
 }
 
-struct listed_file *listing_add(struct listing *listing, struct bytes path)
+struct listed_file *listing_add(struct backup_listing *listing, struct bytes path)
 {
     size_t count = listing->count;
     listing->size += path.size;
@@ -107,7 +107,7 @@ struct listed_file *listing_add(struct listing *listing, struct bytes path)
     return file;
 }
 
-static void note_unlisted(struct listing *listing, struct bytes path)
+static void note_unlisted(struct backup_listing *listing, struct bytes path)
 {
     listing->size += path.size;
     listing->is_full |= listing->size > LISTING_SIZE_MAX;
@@ -116,7 +116,7 @@ static void note_unlisted(struct listing *listing, struct bytes path)
     buffer_append_byte(&listing->unlisted, '\0');
 }
 
-static struct listed_file *add_unless_ignored(struct listing *listing, struct bytes path)
+static struct listed_file *add_unless_ignored(struct backup_listing *listing, struct bytes path)
 {
     struct backup_chunk chunk;
     struct bytes name = member_path_name(path);
@@ -141,7 +141,7 @@ static bool begins_like_keys(struct byte_source *content)
     return is_like || (format >= OTHER_FORMAT_TAR && format <= OTHER_FORMAT_ZIP);
 }
 
-void listing_add_member(struct listing *listing, const struct archive_member *member,
+void listing_add_member(struct backup_listing *listing, const struct archive_member *member,
                         size_t ordinal, struct byte_source *content)
 {
     struct listed_file *file = add_unless_ignored(listing, member_path_trim(member->path));
@@ -167,7 +167,7 @@ static int compare_files(const void *a, const void *b)
     return (left->ordinal < right->ordinal) - (left->ordinal > right->ordinal);
 }
 
-void listing_sort(struct listing *listing)
+void listing_sort(struct backup_listing *listing)
 {
     if (listing->count == 0) return;
     qsort(listing->files, listing->count, sizeof(*listing->files), compare_files);
@@ -189,7 +189,7 @@ static int compare_with_plain(const void *plain, const void *file)
     return bytes_compare(*(const struct bytes *)plain, ((const struct listed_file *)file)->plain);
 }
 
-const struct listed_file *listing_find(const struct listing *listing, struct bytes directory,
+const struct listed_file *listing_find(const struct backup_listing *listing, struct bytes directory,
                                        const char *name)
 {
     if (listing->count == 0) return NULL;
@@ -204,21 +204,21 @@ const struct listed_file *listing_find(const struct listing *listing, struct byt
 
 /* ---- directories ---- */
 
-static char *full_path(const struct listing *listing, const char *path)
+static char *full_path(const struct backup_listing *listing, const char *path)
 {
     struct buffer full = { 0 };
     buffer_printf(&full, "%s/%s", listing->directory, path);
     return buffer_take(&full, NULL);
 }
 
-struct walk {
-    struct listing *listing;
+struct directory_walk {
+    struct backup_listing *listing;
     const char *below; /* empty at the top */
 };
 
 static void see_entry(void *context, const char *name)
 {
-    struct walk *walk = context;
+    struct directory_walk *walk = context;
     struct buffer path = { 0 };
     buffer_printf(&path, "%s%s%s", walk->below, walk->below[0] != '\0' ? "/" : "", name);
     add_unless_ignored(walk->listing, buffer_bytes(&path));
@@ -232,10 +232,10 @@ static size_t depth_of(const char *path)
     return depth;
 }
 
-enum err listing_read_directory(struct listing *listing, struct disk *disk, const char *directory,
-                                bool is_flat)
+enum err listing_read_directory(struct backup_listing *listing, struct disk *disk,
+                                const char *directory, bool is_flat)
 {
-    struct walk walk = { .listing = listing, .below = "" };
+    struct directory_walk walk = { .listing = listing, .below = "" };
     enum err err = disk_list(disk, directory, see_entry, &walk);
     if (err) return err;
     listing->directory = directory;
@@ -257,7 +257,7 @@ enum err listing_read_directory(struct listing *listing, struct disk *disk, cons
     return err;
 }
 
-enum err listing_open(const struct listing *listing, const char *path, struct file **file)
+enum err listing_open(const struct backup_listing *listing, const char *path, struct file **file)
 {
     char *full = full_path(listing, path);
     enum err err = os_disk_open_regular(full, file);
@@ -265,7 +265,7 @@ enum err listing_open(const struct listing *listing, const char *path, struct fi
     return err;
 }
 
-bool listing_may_have_keys(const struct listing *listing, const struct listed_file *file)
+bool listing_may_have_keys(const struct backup_listing *listing, const struct listed_file *file)
 {
     if (listing->directory == NULL) return file->may_have_keys;
     struct file *opened;
@@ -298,7 +298,7 @@ enum err listing_read_content(struct byte_source *content, struct buffer *into)
     return err;
 }
 
-enum err listing_read_text(const struct listing *listing, const struct listed_file *file,
+enum err listing_read_text(const struct backup_listing *listing, const struct listed_file *file,
                            struct buffer *into)
 {
     if (listing->directory == NULL) {

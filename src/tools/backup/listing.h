@@ -25,7 +25,7 @@ struct listed_file {
 };
 
 /* All zero is an empty listing. */
-struct listing {
+struct backup_listing {
     const char *directory;     /* borrowed; NULL for an archive */
     struct listed_file *files; /* owned */
     size_t count;
@@ -35,29 +35,29 @@ struct listing {
     bool is_full;
 };
 
-void listing_fini(struct listing *listing);
+void listing_fini(struct backup_listing *listing);
 /* The entries of a directory, and those further down. Beside an index only dated directories are
  * entered, and with `is_flat` none. */
-NODISCARD enum err listing_read_directory(struct listing *listing, struct disk *disk,
+NODISCARD enum err listing_read_directory(struct backup_listing *listing, struct disk *disk,
                                           const char *directory, bool is_flat);
 /* Returns NULL if the listing is full. */
-struct listed_file *listing_add(struct listing *listing, struct bytes path);
+struct listed_file *listing_add(struct backup_listing *listing, struct bytes path);
 /* Adds a member of an archive, unless it is ignored, and reads it if it is an index. */
-void listing_add_member(struct listing *listing, const struct archive_member *member,
+void listing_add_member(struct backup_listing *listing, const struct archive_member *member,
                         size_t ordinal, struct byte_source *content);
 /* Sorts by `plain`. Of files that share it, one stays: the uncompressed one, and the latest. */
-void listing_sort(struct listing *listing);
+void listing_sort(struct backup_listing *listing);
 /* In a sorted listing: the file whose `plain` is the two together. NULL: none. */
-const struct listed_file *listing_find(const struct listing *listing, struct bytes directory,
+const struct listed_file *listing_find(const struct backup_listing *listing, struct bytes directory,
                                        const char *name);
 /* Opens a file of a directory, and never through a link: ERR_INVALID. */
-NODISCARD enum err listing_open(const struct listing *listing, const char *path,
+NODISCARD enum err listing_open(const struct backup_listing *listing, const char *path,
                                 struct file **file);
 /* Does it begin as a snapshot or an archive does, or can that not be seen? */
-bool listing_may_have_keys(const struct listing *listing, const struct listed_file *file);
+bool listing_may_have_keys(const struct backup_listing *listing, const struct listed_file *file);
 /* Appends the decompressed content of an index. */
-NODISCARD enum err listing_read_text(const struct listing *listing, const struct listed_file *file,
-                                     struct buffer *into);
+NODISCARD enum err listing_read_text(const struct backup_listing *listing,
+                                     const struct listed_file *file, struct buffer *into);
 /* The same, of an archive's current member. */
 NODISCARD enum err listing_read_content(struct byte_source *content, struct buffer *into);
 

@@ -76,8 +76,8 @@ static bool append_library(struct backup_manifest *manifest, struct bytes name)
     return true;
 }
 
-void backup_claim_slots(const struct slot_set *wanted, struct slot_set *taken,
-                        struct slot_set *slots)
+void backup_claim_slots(const struct slot_bitmap *wanted, struct slot_bitmap *taken,
+                        struct slot_bitmap *slots)
 {
     for (size_t slot = 0; wanted->count > 0 && slot < SLOT_COUNT; slot++) {
         if (!slot_set_has(wanted, slot) || slot_set_has(taken, slot)) continue;
@@ -182,7 +182,7 @@ bool backup_is_of_same_cluster(const struct backup_manifest *older,
 
 /* ---- writing ---- */
 
-static void write_slots(const char *name, const struct slot_set *slots, struct buffer *into)
+static void write_slots(const char *name, const struct slot_bitmap *slots, struct buffer *into)
 {
     buffer_append(into, bytes_text(name));
     struct slot_range range;
@@ -228,11 +228,11 @@ void backup_manifest_write(const struct backup_manifest *manifest, struct buffer
 
 /* ---- parsing ---- */
 
-struct parser {
+struct manifest_parser {
     struct backup_manifest *manifest;
-    struct backup_part *snapshot;    /* that the following lines describe, or NULL */
-    uint64_t key_count;              /* of that snapshot */
-    struct slot_set named, imported; /* by any part */
+    struct backup_part *snapshot;       /* that the following lines describe, or NULL */
+    uint64_t key_count;                 /* of that snapshot */
+    struct slot_bitmap named, imported; /* by any part */
 };
 
 static struct bytes take_until(struct bytes *rest, char separator)
@@ -272,7 +272,7 @@ static bool read_printable(struct bytes text, char *into, size_t capacity)
     return bytes_to_text(text, into, capacity);
 }
 
-static bool read_created(struct parser *parser, struct bytes rest)
+static bool read_created(struct manifest_parser *parser, struct bytes rest)
 {
     uint64_t value;
     if (!read_number(rest, BACKUP_PART_SIZE_MAX, &value)) return false;
@@ -280,18 +280,18 @@ static bool read_created(struct parser *parser, struct bytes rest)
     return true;
 }
 
-static bool read_tool_version(struct parser *parser, struct bytes rest)
+static bool read_tool_version(struct manifest_parser *parser, struct bytes rest)
 {
     return read_printable(rest, parser->manifest->tool_version, BACKUP_WORD_MAX);
 }
 
-static bool read_cluster_id(struct parser *parser, struct bytes rest)
+static bool read_cluster_id(struct manifest_parser *parser, struct bytes rest)
 {
     return is_made_of(rest, "") &&
            bytes_to_text(rest, parser->manifest->cluster_id, sizeof(parser->manifest->cluster_id));
 }
 
-static bool read_cut(struct parser *parser, struct bytes rest)
+static bool read_cut(struct manifest_parser *parser, struct bytes rest)
 {
     parser->manifest->has_cut = bytes_equal(rest, BYTES("yes"));
     if (parser->manifest->has_cut) return true;
@@ -299,7 +299,7 @@ static bool read_cut(struct parser *parser, struct bytes rest)
            read_printable(rest, parser->manifest->no_cut_reason, BACKUP_REASON_MAX);
 }
 
-static bool read_node(struct parser *parser, struct bytes rest)
+static bool read_node(struct manifest_parser *parser, struct bytes rest)
 {
     char id[MEMBER_ID_SIZE + 1];
     struct buffer *ids = &parser->manifest->node_ids;
@@ -308,12 +308,12 @@ static bool read_node(struct parser *parser, struct bytes rest)
     return true;
 }
 
-static bool read_library(struct parser *parser, struct bytes rest)
+static bool read_library(struct manifest_parser *parser, struct bytes rest)
 {
     return append_library(parser->manifest, rest);
 }
 
-static bool read_part(struct parser *parser, struct bytes rest)
+static bool read_part(struct manifest_parser *parser, struct bytes rest)
 {
     struct backup_manifest *manifest = parser->manifest;
     struct bytes kind_name = take_until(&rest, ' ');
@@ -334,13 +334,13 @@ static bool read_part(struct parser *parser, struct bytes rest)
            read_checksum(rest, &part->checksum);
 }
 
-static bool read_source(struct parser *parser, struct bytes rest)
+static bool read_source(struct manifest_parser *parser, struct bytes rest)
 {
     return read_id(take_until(&rest, ' '), parser->snapshot->node_id) &&
            read_printable(rest, parser->snapshot->server_version, BACKUP_WORD_MAX);
 }
 
-static bool read_ranges(struct bytes rest, struct slot_set *all, struct slot_set *slots)
+static bool read_ranges(struct bytes rest, struct slot_bitmap *all, struct slot_bitmap *slots)
 {
     while (rest.size > 0) {
         struct bytes range = take_until(&rest, ' ');
@@ -356,17 +356,17 @@ static bool read_ranges(struct bytes rest, struct slot_set *all, struct slot_set
     return true;
 }
 
-static bool read_slots(struct parser *parser, struct bytes rest)
+static bool read_slots(struct manifest_parser *parser, struct bytes rest)
 {
     return read_ranges(rest, &parser->named, &parser->snapshot->slots);
 }
 
-static bool read_importing(struct parser *parser, struct bytes rest)
+static bool read_importing(struct manifest_parser *parser, struct bytes rest)
 {
     return read_ranges(rest, &parser->imported, &parser->snapshot->importing);
 }
 
-static bool read_database(struct parser *parser, struct bytes rest)
+static bool read_database(struct manifest_parser *parser, struct bytes rest)
 {
     uint64_t number, key_count;
     if (!read_number(take_until(&rest, ' '), INT32_MAX, &number)) return false;
@@ -375,14 +375,14 @@ static bool read_database(struct parser *parser, struct bytes rest)
     return backup_part_add_database(parser->snapshot, (uint32_t)number, key_count);
 }
 
-static bool read_memory(struct parser *parser, struct bytes rest)
+static bool read_memory(struct manifest_parser *parser, struct bytes rest)
 {
     return read_number(rest, BACKUP_PART_SIZE_MAX, &parser->snapshot->memory_bytes);
 }
 
 static const struct {
     const char *name;
-    bool (*read)(struct parser *parser, struct bytes rest);
+    bool (*read)(struct manifest_parser *parser, struct bytes rest);
     bool is_of_snapshot;
 } line_kinds[] = {
     { "created-ms", read_created, false },
@@ -399,7 +399,7 @@ static const struct {
     { "memory", read_memory, true },
 };
 
-static bool read_line(struct parser *parser, struct bytes line)
+static bool read_line(struct manifest_parser *parser, struct bytes line)
 {
     struct bytes name = take_until(&line, ' ');
     for (size_t i = 0; i < COUNT_OF(line_kinds); i++) {
@@ -412,7 +412,7 @@ static bool read_line(struct parser *parser, struct bytes line)
 
 static bool read_lines(struct bytes lines, struct backup_manifest *manifest)
 {
-    struct parser parser = { .manifest = manifest };
+    struct manifest_parser parser = { .manifest = manifest };
     while (lines.size > 0)
         if (!read_line(&parser, take_until(&lines, '\n'))) return false;
     size_t snapshot_count = 0;

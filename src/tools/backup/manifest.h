@@ -59,8 +59,10 @@ struct backup_part {
     /* Of a snapshot. */
     char node_id[MEMBER_ID_SIZE + 1];
     char server_version[BACKUP_WORD_MAX];
-    struct slot_set slots; /* no two parts share one. The file may hold keys of other slots too */
-    struct slot_set importing; /* open slots, of which it has the keys that had moved; likewise */
+    struct slot_bitmap
+        slots; /* no two parts share one. The file may hold keys of other slots too */
+    struct slot_bitmap
+        importing; /* open slots, of which it has the keys that had moved; likewise */
     /* The counts are the server's. They include keys that had expired and were not yet deleted.
      * Without a cut they are from a moment before the snapshot. */
     struct backup_database *databases; /* owned; those with keys, in ascending order */
@@ -89,8 +91,8 @@ struct backup_part *backup_manifest_add_part(struct backup_manifest *manifest,
 bool backup_part_add_database(struct backup_part *part, uint32_t number, uint64_t key_count);
 /* Adds those of `wanted` that are not in `taken` to it and to `slots`: a slot that two primaries
  * claim goes to the first. */
-void backup_claim_slots(const struct slot_set *wanted, struct slot_set *taken,
-                        struct slot_set *slots);
+void backup_claim_slots(const struct slot_bitmap *wanted, struct slot_bitmap *taken,
+                        struct slot_bitmap *slots);
 /* Does nothing if the library is listed. False if no library can have this name. */
 bool backup_manifest_add_library(struct backup_manifest *manifest, struct bytes name);
 

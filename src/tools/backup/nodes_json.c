@@ -8,7 +8,7 @@
 struct node_entry {
     struct bytes id;
     bool is_replica;
-    struct slot_set slots, importing;
+    struct slot_bitmap slots, importing;
 };
 
 static bool take_slot(struct bytes *rest, uint64_t *slot)
@@ -17,7 +17,7 @@ static bool take_slot(struct bytes *rest, uint64_t *slot)
 }
 
 /* Ranges ascend, which also bounds the work. A single slot may stand alone. */
-static bool take_slots(struct bytes *rest, struct slot_set *slots)
+static bool take_slots(struct bytes *rest, struct slot_bitmap *slots)
 {
     if (slots->count > 0 || !json_take_char(rest, '[')) return false;
     if (json_take_char(rest, ']')) return true;
@@ -36,7 +36,7 @@ static bool take_slots(struct bytes *rest, struct slot_set *slots)
 }
 
 /* An object whose names are slots. */
-static bool take_importing(struct bytes *rest, struct slot_set *slots)
+static bool take_importing(struct bytes *rest, struct slot_bitmap *slots)
 {
     if (!json_take_char(rest, '{')) return false;
     if (json_take_char(rest, '}')) return true;
@@ -63,7 +63,7 @@ static bool take_field(struct bytes *rest, struct node_entry *entry)
 }
 
 static enum err take_node(struct bytes *rest, struct backup_manifest *manifest,
-                          struct slot_set *named, struct slot_set *imported)
+                          struct slot_bitmap *named, struct slot_bitmap *imported)
 {
     struct node_entry entry = { 0 };
     if (!json_take_char(rest, '{')) return ERR_MALFORMED;
@@ -89,7 +89,7 @@ static enum err take_node(struct bytes *rest, struct backup_manifest *manifest,
 
 enum err nodes_json_parse(struct bytes text, struct backup_manifest *manifest)
 {
-    struct slot_set named = { 0 }, imported = { 0 };
+    struct slot_bitmap named = { 0 }, imported = { 0 };
     *manifest = (struct backup_manifest){ 0 };
     if (text.size > NODES_JSON_SIZE_MAX || !json_take_char(&text, '[')) return ERR_MALFORMED;
     enum err err = take_node(&text, manifest, &named, &imported);

@@ -44,12 +44,12 @@ struct backup_reader {
     enum err err;               /* after a failure; ERR_NONE if the consumer has ended it */
     struct buffer culprit, why; /* then: the name of a file, or nothing; and a clause */
 
-    struct disk *disk;      /* borrowed */
-    char *directory;        /* owned */
-    struct listing listing; /* of named files: their paths, in the given order */
-    struct input input;     /* the one file or pipe; closed if there is none */
-    struct buffer root;     /* where in the listing the backup is: empty, or ending in '/' */
-    size_t text_size;       /* that the parts have kept */
+    struct disk *disk;             /* borrowed */
+    char *directory;               /* owned */
+    struct backup_listing listing; /* of named files: their paths, in the given order */
+    struct input input;            /* the one file or pipe; closed if there is none */
+    struct buffer root;            /* where in the listing the backup is: empty, or ending in '/' */
+    size_t text_size;              /* that the parts have kept */
     bool is_chunked;
     bool awaits_manifest; /* `manifest` is a stream's header */
 };

@@ -55,7 +55,7 @@ static bool is_expected(const struct skipping *skipping, struct bytes path)
 
 bool backup_check_skipped(struct backup_reader *reader)
 {
-    const struct listing *listing = &reader->listing;
+    const struct backup_listing *listing = &reader->listing;
     struct skipping skipping = { .reader = reader,
                                  .has_index = reader->index == SOURCE_MANIFEST ||
                                               reader->index == SOURCE_NODES_JSON };

@@ -11,9 +11,9 @@
 #define LIBRARIES_MAX      10000
 #define LIBRARIES_SIZE_MAX (64 * MIB)
 
-struct survey *survey_create(const struct backup_manifest *manifest, time_ms wall_ms)
+struct snapshot_survey *survey_create(const struct backup_manifest *manifest, time_ms wall_ms)
 {
-    struct survey *survey = memory_alloc_zero(sizeof(*survey));
+    struct snapshot_survey *survey = memory_alloc_zero(sizeof(*survey));
     survey->keyspace = keyspace_create(
         &(struct keyspace_options){ .database_count = 1, .values = value_rules_preset });
     survey->wall_ms = wall_ms;
@@ -24,7 +24,7 @@ struct survey *survey_create(const struct backup_manifest *manifest, time_ms wal
     return survey;
 }
 
-void survey_destroy(struct survey *survey)
+void survey_destroy(struct snapshot_survey *survey)
 {
     if (survey == NULL) return;
     for (size_t i = 0; i < survey->part_count; i++) {
@@ -39,7 +39,7 @@ void survey_destroy(struct survey *survey)
     memory_free(survey);
 }
 
-static void fail(struct survey *survey, const char *why)
+static void fail(struct snapshot_survey *survey, const char *why)
 {
     if (survey->why[0] == '\0') snprintf(survey->why, sizeof(survey->why), "%s", why);
 }
@@ -54,7 +54,7 @@ struct bytes survey_library_name(struct bytes code)
     return BYTES_EMPTY;
 }
 
-static void see_library(struct survey *survey, struct bytes code)
+static void see_library(struct snapshot_survey *survey, struct bytes code)
 {
     struct bytes name = survey_library_name(code);
     for (size_t i = 0; i < survey->library_count; i++) {
@@ -77,7 +77,7 @@ static void see_library(struct survey *survey, struct bytes code)
 
 static void see_record(struct part_survey *part, const struct snapshot_record *record)
 {
-    struct survey *survey = part->survey;
+    struct snapshot_survey *survey = part->survey;
     if (record->unsupported_type != NULL) return;
     unsigned slot = record->slot;
     if (!slot_set_has(&part->entry->slots, slot) && !slot_set_has(&part->entry->importing, slot)) {
@@ -102,7 +102,7 @@ static void note_if_large(struct part_survey *part, const struct snapshot_sighti
 static void see(void *context, const struct snapshot_sighting *sighting)
 {
     struct part_survey *part = context;
-    struct survey *survey = part->survey;
+    struct snapshot_survey *survey = part->survey;
     if (survey->observe != NULL)
         survey->observe(survey->observer, (size_t)(part - survey->parts), sighting);
     if (sighting->sight == SNAPSHOT_SEES_RECORD) see_record(part, sighting->record);
@@ -156,14 +156,14 @@ static void begin_part(struct part_survey *part, bool decodes)
     });
 }
 
-void survey_begin_decoding(struct survey *survey, size_t part_index)
+void survey_begin_decoding(struct snapshot_survey *survey, size_t part_index)
 {
     ensure(part_index < survey->part_count && survey->parts[part_index].reader == NULL);
     survey->parts[part_index].large_values_passed = 0;
     begin_part(&survey->parts[part_index], true);
 }
 
-bool survey_feed(struct survey *survey, size_t part_index, struct bytes bytes)
+bool survey_feed(struct snapshot_survey *survey, size_t part_index, struct bytes bytes)
 {
     ensure(part_index < survey->part_count);
     struct part_survey *part = &survey->parts[part_index];
@@ -178,7 +178,7 @@ bool survey_feed(struct survey *survey, size_t part_index, struct bytes bytes)
     return survey->why[0] == '\0';
 }
 
-bool survey_end(struct survey *survey, size_t part_index)
+bool survey_end(struct snapshot_survey *survey, size_t part_index)
 {
     ensure(part_index < survey->part_count);
     struct part_survey *part = &survey->parts[part_index];

@@ -7,11 +7,11 @@
 #include "base/database_set.h"
 #include "tools/backup/manifest.h"
 
-struct survey;
+struct snapshot_survey;
 struct snapshot_sighting;
 
 struct part_survey {
-    struct survey *survey;
+    struct snapshot_survey *survey;
     struct snapshot_reader *reader;  /* owned; NULL before the first byte and after the end */
     const struct backup_part *entry; /* borrowed */
     uint64_t key_count;              /* in its slots, expired or not */
@@ -25,7 +25,7 @@ struct part_survey {
     struct unsupported_keys *unsupported; /* owned; NULL if it has none */
 };
 
-struct survey {
+struct snapshot_survey {
     struct keyspace *keyspace; /* owned; stays empty */
     time_ms wall_ms;
     bool skips_unsupported; /* keys of types that Eir lacks are no error; set it before feeding */
@@ -50,14 +50,14 @@ struct survey {
 };
 
 /* The manifest must outlive the survey. */
-struct survey *survey_create(const struct backup_manifest *manifest, time_ms wall_ms);
-void survey_destroy(struct survey *survey); /* NULL is allowed */
+struct snapshot_survey *survey_create(const struct backup_manifest *manifest, time_ms wall_ms);
+void survey_destroy(struct snapshot_survey *survey); /* NULL is allowed */
 /* The next bytes of a snapshot part, and its end. False: `why` says what is wrong with it. */
-bool survey_feed(struct survey *survey, size_t part_index, struct bytes bytes);
-bool survey_end(struct survey *survey, size_t part_index);
+bool survey_feed(struct snapshot_survey *survey, size_t part_index, struct bytes bytes);
+bool survey_end(struct snapshot_survey *survey, size_t part_index);
 /* After its end: feeding the part again decodes its values as a server would, and counts nothing.
  * Those of more than a megabyte are left out if a checksum vouches for them. */
-void survey_begin_decoding(struct survey *survey, size_t part_index);
+void survey_begin_decoding(struct snapshot_survey *survey, size_t part_index);
 
 /* From the first line of its code; empty if that has none. */
 struct bytes survey_library_name(struct bytes code);

@@ -35,7 +35,7 @@ static const struct {
     [BY_TWEMPROXY] = { "twemproxy", TWEMPROXY, "" },
 };
 
-struct trial {
+struct proxy_trial {
     struct comparison *comparison;
     struct forwarder forwarders[PROCESSES];
     size_t way_count; /* without --compare the last is left out */
@@ -53,13 +53,13 @@ struct trial {
 
 /* ---- measuring ----------------------------------------------------------------------------- */
 
-static bool say_failure(const struct trial *trial, size_t way)
+static bool say_failure(const struct proxy_trial *trial, size_t way)
 {
     fprintf(stderr, "%s: %s\n", ways[way].name, load_failure(trial->loads[way]));
     return false;
 }
 
-static bool connect_all(struct trial *trial)
+static bool connect_all(struct proxy_trial *trial)
 {
     for (size_t way = 0; way < trial->way_count; way++) {
         struct bytes greeting = bytes_text(ways[way].greeting);
@@ -78,7 +78,8 @@ static bool connect_all(struct trial *trial)
     return true;
 }
 
-static bool run_way(struct trial *trial, size_t way, const struct load_work *work, size_t round)
+static bool run_way(struct proxy_trial *trial, size_t way, const struct load_work *work,
+                    size_t round)
 {
     long pid = trial->forwarders[ways[way].process].pid;
     struct load_tally tally = { .started_ns = clock_ticks() };
@@ -90,7 +91,7 @@ static bool run_way(struct trial *trial, size_t way, const struct load_work *wor
     return true;
 }
 
-static bool fill_all(struct trial *trial)
+static bool fill_all(struct proxy_trial *trial)
 {
     struct request_template request;
     contestant_write_set(&request, &trial->fill);
@@ -109,7 +110,7 @@ static bool fill_all(struct trial *trial)
     return is_good;
 }
 
-static bool run_rounds(struct trial *trial)
+static bool run_rounds(struct proxy_trial *trial)
 {
     const struct benchmark_options *options = trial->comparison->options;
     struct bytes argv[] = { BYTES("GET"), BYTES("key:__rand_int__") };
@@ -139,18 +140,18 @@ static bool run_rounds(struct trial *trial)
 
 /* ---- reporting ----------------------------------------------------------------------------- */
 
-static double median_us(const struct trial *trial, size_t way)
+static double median_us(const struct proxy_trial *trial, size_t way)
 {
     return quantile(trial->cpu_us[way], trial->comparison->rounds, 50);
 }
 
-static double ratio(const struct trial *trial, size_t way, size_t against)
+static double ratio(const struct proxy_trial *trial, size_t way, size_t against)
 {
     return ratio_quantile(trial->cpu_us[way], trial->cpu_us[against], trial->comparison->rounds,
                           50);
 }
 
-static void json_row(const struct trial *trial)
+static void json_row(const struct proxy_trial *trial)
 {
     struct json *json = &trial->comparison->json;
     json_open(json, NULL, '{');
@@ -172,7 +173,7 @@ static void json_row(const struct trial *trial)
     json_close(json, '}');
 }
 
-static void print_row(const struct trial *trial)
+static void print_row(const struct proxy_trial *trial)
 {
     bool has_twemproxy = trial->way_count > BY_TWEMPROXY;
     printf("GET, %zu bytes, %zu clients%s, pipeline %zu: %zu rounds\n", trial->fill.value_size,
@@ -194,7 +195,7 @@ static void print_row(const struct trial *trial)
 
 /* ---- the scenario -------------------------------------------------------------------------- */
 
-static bool run_row(struct trial *trial, int64_t pipeline, bool reconnects)
+static bool run_row(struct proxy_trial *trial, int64_t pipeline, bool reconnects)
 {
     trial->pipeline = (size_t)pipeline;
     trial->reconnects = reconnects;
@@ -206,7 +207,7 @@ static bool run_row(struct trial *trial, int64_t pipeline, bool reconnects)
     return true;
 }
 
-static bool run_trial(struct trial *trial)
+static bool run_trial(struct proxy_trial *trial)
 {
     const struct comparison *comparison = trial->comparison;
     struct forwarder *forwarders = trial->forwarders;
@@ -232,7 +233,7 @@ bool benchmark_proxy(struct comparison *comparison)
         return false;
     }
     if (options->rounds == 0) comparison->rounds = ROUNDS_DEFAULT;
-    struct trial *trial = memory_alloc_zero(sizeof(*trial));
+    struct proxy_trial *trial = memory_alloc_zero(sizeof(*trial));
     trial->comparison = comparison;
     trial->way_count = options->others.count > 0 ? WAYS : BY_TWEMPROXY;
     trial->client_count =

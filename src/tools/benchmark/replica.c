@@ -36,14 +36,14 @@ static const struct {
     [PRIMARY_RATE] = { "sets_per_second", "SETs per second" },
 };
 
-struct pair {
+struct server_pair {
     struct contestant *primary;
     struct measured_server replica;
     double samples[REPLICA_METRICS][ROUNDS_MAX];
     uint64_t full_syncs; /* during the rounds; each invalidates one round */
 };
 
-static bool fail(const struct pair *pair, const char *what)
+static bool fail(const struct server_pair *pair, const char *what)
 {
     fprintf(stderr, "%s: %s\n", pair->primary->label, what);
     return false;
@@ -52,7 +52,7 @@ static bool fail(const struct pair *pair, const char *what)
 /* --- Measuring --- */
 
 /* Waits until the replica reaches the primary's current offset. */
-static bool catch_up(struct pair *pair)
+static bool catch_up(struct server_pair *pair)
 {
     time_ms deadline_ms = clock_now_ms() + SYNC_MS;
     uint64_t offset = measured_server_info(&pair->primary->server, "master_repl_offset");
@@ -62,7 +62,7 @@ static bool catch_up(struct pair *pair)
 }
 
 /* Starts the replica after the primary was filled, so that it gets the data in one full sync. */
-static bool start_replica(struct comparison *comparison, struct pair *pair)
+static bool start_replica(struct comparison *comparison, struct server_pair *pair)
 {
     struct measured_server *primary = &pair->primary->server;
     struct server_setup setup = primary->setup;
@@ -88,7 +88,7 @@ static bool start_replica(struct comparison *comparison, struct pair *pair)
     return catch_up(pair);
 }
 
-static bool run_round(struct pair *pair, const struct load_work *work, size_t round)
+static bool run_round(struct server_pair *pair, const struct load_work *work, size_t round)
 {
     struct contestant *primary = pair->primary;
     uint64_t syncs_before = measured_server_info(&primary->server, "sync_full");
@@ -120,7 +120,7 @@ static void json_quartiles(struct json *json, const char *name, const double *of
     json_close(json, ']');
 }
 
-static void json_all(struct comparison *comparison, const struct pair *pairs,
+static void json_all(struct comparison *comparison, const struct server_pair *pairs,
                      const struct load_work *work)
 {
     struct json *json = &comparison->json;
@@ -159,7 +159,7 @@ static void print_quartiles(const char *label, const double *of, const double *a
     printf("    %-40s %12.3f   (%.3f-%.3f)\n", label, at[1], at[0], at[2]);
 }
 
-static void print_all(const struct comparison *comparison, const struct pair *pairs)
+static void print_all(const struct comparison *comparison, const struct server_pair *pairs)
 {
     printf("medians of %zu rounds (quartiles)\n", comparison->rounds);
     for (int f = 0; f < REPLICA_METRICS; f++) {
@@ -177,8 +177,8 @@ static void print_all(const struct comparison *comparison, const struct pair *pa
 
 /* --- The scenario --- */
 
-static bool measure(struct comparison *comparison, struct pair *pairs, const struct fill *fill,
-                    const struct load_work *work)
+static bool measure(struct comparison *comparison, struct server_pair *pairs,
+                    const struct fill *fill, const struct load_work *work)
 {
     const struct number_list *clients = &comparison->options->clients;
     size_t client_count = clients->count > 0 ? (size_t)clients->numbers[0] : CLIENTS;
@@ -199,7 +199,7 @@ bool benchmark_replica(struct comparison *comparison)
     const struct benchmark_options *options = comparison->options;
     if (options->rounds == 0) comparison->rounds = ROUNDS_DEFAULT;
     if (!comparison_start(comparison, false)) return false;
-    struct pair *pairs = memory_alloc_zero(comparison->count * sizeof(*pairs));
+    struct server_pair *pairs = memory_alloc_zero(comparison->count * sizeof(*pairs));
     for (size_t i = 0; i < comparison->count; i++) {
         pairs[i].primary = &comparison->contestants[i];
         pairs[i].replica = (struct measured_server){ .pid = -1, .link.channel.fd = -1 };

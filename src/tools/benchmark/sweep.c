@@ -34,7 +34,7 @@ struct sweep {
 };
 
 /* One row on all servers. Eir is the first. */
-struct trial {
+struct sweep_trial {
     const struct sweep_row *row;
     struct request_template requests[CONTESTANTS_MAX];
     bool takes_part[CONTESTANTS_MAX]; /* a peer may lack a command */
@@ -204,7 +204,7 @@ static bool run_on(struct contestant *contestant, const struct load_work *work, 
     return true;
 }
 
-static bool run_round(struct comparison *comparison, const struct trial *trial, size_t round)
+static bool run_round(struct comparison *comparison, const struct sweep_trial *trial, size_t round)
 {
     for (size_t i = 0; i < comparison->count; i++) {
         size_t turn = round % 2 == 0 ? i : comparison->count - 1 - i;
@@ -219,7 +219,7 @@ static bool run_round(struct comparison *comparison, const struct trial *trial, 
 }
 
 /* Warms up with ever longer rounds, until one says how many requests cost ROUND_CPU_US. */
-static bool calibrate(struct comparison *comparison, struct trial *trial)
+static bool calibrate(struct comparison *comparison, struct sweep_trial *trial)
 {
     for (uint64_t pipelines = PIPELINES_MIN;; pipelines *= 4) {
         trial->request_count = pipelines * trial->pipeline;
@@ -238,7 +238,7 @@ static bool calibrate(struct comparison *comparison, struct trial *trial)
     }
 }
 
-static bool measure(struct comparison *comparison, struct trial *trial)
+static bool measure(struct comparison *comparison, struct sweep_trial *trial)
 {
     trial->request_count = (uint64_t)comparison->options->request_count;
     if (trial->request_count == 0 && !calibrate(comparison, trial)) return false;
@@ -253,7 +253,7 @@ static double cpu_us(const struct comparison *comparison, size_t server)
 }
 
 /* Against the peer with the lowest median; 0: no peer has run the row. */
-static double ratio_to_best(const struct comparison *comparison, const struct trial *trial)
+static double ratio_to_best(const struct comparison *comparison, const struct sweep_trial *trial)
 {
     size_t best = 0;
     for (size_t i = 1; i < comparison->count; i++)
@@ -275,7 +275,7 @@ static void print_heading(const struct comparison *comparison, const struct swee
     printf("%s\n", comparison->count > 1 ? "  ratio" : "");
 }
 
-static void print_row(const struct sweep *sweep, const struct trial *trial, double ratio)
+static void print_row(const struct sweep *sweep, const struct sweep_trial *trial, double ratio)
 {
     const struct comparison *comparison = sweep->comparison;
     printf("%3zu/%-3zu %-22s", sweep->rows_done, sweep->row_count, trial->row->name);
@@ -291,7 +291,7 @@ static void print_row(const struct sweep *sweep, const struct trial *trial, doub
 }
 
 static void json_row(struct sweep *sweep, const struct sweep_group *group,
-                     const struct trial *trial, double ratio)
+                     const struct sweep_trial *trial, double ratio)
 {
     struct comparison *comparison = sweep->comparison;
     struct json *json = &comparison->json;
@@ -354,7 +354,7 @@ static bool run_row(struct sweep *sweep, const struct sweep_group *group,
 {
     struct comparison *comparison = sweep->comparison;
     const struct number_list *pipelines = &comparison->options->pipelines;
-    struct trial trial = { .row = row, .pipeline = row->pipeline };
+    struct sweep_trial trial = { .row = row, .pipeline = row->pipeline };
     if (pipelines->count > 0) trial.pipeline = (size_t)pipelines->numbers[0];
     for (size_t i = 0; i < comparison->count; i++)
         trial.takes_part[i] =

@@ -25,7 +25,7 @@
 /* A request costs the client about as much as the server; the second thread is a margin. */
 #define CLIENT_THREADS_PER_THREAD 2
 
-static const struct part {
+static const struct threads_part {
     const char *name;
     struct number_list io_threads;
     /* Pinned parts compare their two values of io-threads, in alternating rounds. The other
@@ -59,7 +59,7 @@ static const struct part {
 /* The servers of a part that exist at the same time, and their load. */
 struct trial {
     struct comparison *comparison;
-    const struct part *part;
+    const struct threads_part *part;
     size_t server_core_count; /* they start on so many of the comparison's first cores */
     struct threads_clients clients;
     struct comparison_row row;
@@ -262,7 +262,7 @@ static bool run_rates(struct trial *trial, int64_t io_threads, size_t usable)
     return run_trial(trial, &io_threads, 1);
 }
 
-static bool run_part(struct comparison *comparison, const struct part *part, size_t usable)
+static bool run_part(struct comparison *comparison, const struct threads_part *part, size_t usable)
 {
     const struct benchmark_options *options = comparison->options;
     struct trial *trial = memory_alloc_zero(sizeof(*trial));

@@ -24,7 +24,7 @@ struct examination {
     bool is_torn; /* the only damage is a torn tail, which the server truncates itself */
 };
 
-struct subject {
+struct checked_aof {
     const char *path;
     const char *name; /* for display */
     const char *role; /* "BASE ", "INCR " or nothing */
@@ -87,7 +87,7 @@ static enum aof_step read_through(struct examination *exam, struct aof_reader *r
     }
 }
 
-static bool may_cut(const struct subject *subject)
+static bool may_cut(const struct checked_aof *subject)
 {
     if (subject->is_last) return true;
     printf("Failed to truncate AOF %s because it is not the last file\n"
@@ -97,7 +97,8 @@ static bool may_cut(const struct subject *subject)
     return false;
 }
 
-static bool cut_at_time(const struct examination *exam, const struct subject *subject, uint64_t at)
+static bool cut_at_time(const struct examination *exam, const struct checked_aof *subject,
+                        uint64_t at)
 {
     int64_t until_s = exam->options->until_s;
     if (at == 0) {
@@ -112,7 +113,7 @@ static bool cut_at_time(const struct examination *exam, const struct subject *su
     return true;
 }
 
-static void print_analyzed(struct examination *exam, const struct subject *subject,
+static void print_analyzed(struct examination *exam, const struct checked_aof *subject,
                            uint64_t valid_size)
 {
     PRINT(exam,
@@ -122,7 +123,7 @@ static void print_analyzed(struct examination *exam, const struct subject *subje
     json_integer(&exam->json, "sound_bytes", (int64_t)valid_size);
 }
 
-static bool handle_damage(struct examination *exam, const struct subject *subject,
+static bool handle_damage(struct examination *exam, const struct checked_aof *subject,
                           const struct aof_damage *damage)
 {
     char what[AOF_REASON_SIZE];
@@ -156,7 +157,8 @@ static bool handle_damage(struct examination *exam, const struct subject *subjec
     return true;
 }
 
-static bool check_commands(struct examination *exam, const struct subject *subject, uint64_t start)
+static bool check_commands(struct examination *exam, const struct checked_aof *subject,
+                           uint64_t start)
 {
     struct aof_reader *reader =
         aof_reader_create(subject->file, start, subject->size, &exam->summary);
@@ -180,7 +182,8 @@ static bool check_commands(struct examination *exam, const struct subject *subje
 
 /* ---- files -------------------------------------------------------------------------------- */
 
-static bool check_preamble(struct examination *exam, const struct subject *subject, uint64_t *size)
+static bool check_preamble(struct examination *exam, const struct checked_aof *subject,
+                           uint64_t *size)
 {
     struct check_outcome outcome =
         check_rdb_preamble(subject->file, subject->path, exam->options, &exam->support);
@@ -200,7 +203,7 @@ static bool check_preamble(struct examination *exam, const struct subject *subje
     return true;
 }
 
-static bool check_contents(struct examination *exam, struct subject *subject)
+static bool check_contents(struct examination *exam, struct checked_aof *subject)
 {
     bool has_preamble = false;
     enum err err = disk_open(exam->disk, subject->path, DISK_READ, &subject->file);
@@ -220,7 +223,7 @@ static bool check_contents(struct examination *exam, struct subject *subject)
     return true;
 }
 
-static bool check_file(struct examination *exam, struct subject subject)
+static bool check_file(struct examination *exam, struct checked_aof subject)
 {
     json_open(&exam->json, NULL, '{');
     json_text(&exam->json, "file", subject.name);
@@ -267,10 +270,10 @@ static bool check_parts(struct examination *exam, const struct aof_manifest *man
                  part->name);
         if (part->kind != before) PRINT(exam, "Start to check INCR files.\n");
         before = part->kind;
-        struct subject subject = { .path = path,
-                                   .name = part->name,
-                                   .role = part->kind == AOF_BASE ? "BASE " : "INCR ",
-                                   .is_last = aof_manifest_next(manifest, part) == NULL };
+        struct checked_aof subject = { .path = path,
+                                       .name = part->name,
+                                       .role = part->kind == AOF_BASE ? "BASE " : "INCR ",
+                                       .is_last = aof_manifest_next(manifest, part) == NULL };
         if (!check_file(exam, subject)) return false;
     }
     PRINT(exam, "All AOF files and manifest are valid\n");
@@ -341,7 +344,7 @@ static bool check_all(struct examination *exam)
         aof_manifest_fini(&manifest);
         return false;
     }
-    struct subject alone = { .path = file, .name = file, .role = "", .is_last = true };
+    struct checked_aof alone = { .path = file, .name = file, .role = "", .is_last = true };
     json_open(&exam->json, "parts", '[');
     bool is_good = has_manifest ? check_parts(exam, &manifest) : check_file(exam, alone);
     json_close(&exam->json, ']');

@@ -7,7 +7,7 @@
 #include "tools/common/plural.h"
 #include <stdio.h>
 
-struct findings {
+struct metadata_findings {
     struct consensus_store store;
     struct metadata *metadata; /* owned; of the committed value; NULL: there is none */
 };
@@ -18,7 +18,7 @@ bool check_is_metadata(const char *path)
     return suffix != NULL && strcmp(suffix, ".meta") == 0;
 }
 
-static enum err examine(struct bytes file, struct findings *findings)
+static enum err examine(struct bytes file, struct metadata_findings *findings)
 {
     enum err err = consensus_store_read(file, &findings->store);
     if (err || findings->store.committed == NULL) return err;
@@ -26,7 +26,7 @@ static enum err examine(struct bytes file, struct findings *findings)
     return metadata_read(bytes_of(value->data, value->size), &findings->metadata);
 }
 
-static void print_text(const char *name, const struct findings *findings)
+static void print_text(const char *name, const struct metadata_findings *findings)
 {
     const struct consensus_store *store = &findings->store;
     printf("%s is valid: the metadata file of node %.40s, in term %llu\n", name, store->me.node.hex,
@@ -49,7 +49,7 @@ static void json_node_id(struct json *json, const char *name, const struct node_
     json_text(json, name, text);
 }
 
-static void add_findings(struct json *json, const struct findings *findings)
+static void add_findings(struct json *json, const struct metadata_findings *findings)
 {
     const struct consensus_store *store = &findings->store;
     json_node_id(json, "node", &store->me.node);
@@ -65,7 +65,7 @@ static void add_findings(struct json *json, const struct findings *findings)
     json_close(json, ']');
 }
 
-static void print_json(const char *name, enum err err, const struct findings *findings)
+static void print_json(const char *name, enum err err, const struct metadata_findings *findings)
 {
     struct json json = { 0 };
     json_open(&json, NULL, '{');
@@ -83,7 +83,7 @@ static void print_json(const char *name, enum err err, const struct findings *fi
 bool check_metadata(struct disk *disk, const struct check_options *options)
 {
     struct buffer file = { 0 };
-    struct findings findings = { 0 };
+    struct metadata_findings findings = { 0 };
     enum err read_err = disk_read_whole(disk, options->file, CONSENSUS_STORE_SIZE_MAX, &file);
     enum err err = read_err ? read_err : examine(buffer_bytes(&file), &findings);
     if (options->is_json)

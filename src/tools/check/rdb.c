@@ -19,7 +19,7 @@
 /* ---- reading ---- */
 
 /* The input: a file, or standard input, which cannot seek. */
-struct source {
+struct rdb_source {
     struct file *file; /* owned; NULL: standard input */
     struct buffer slice;
     uint64_t offset;
@@ -27,7 +27,7 @@ struct source {
     bool has_progress; /* show progress on the terminal */
 };
 
-static enum err source_read(struct source *source)
+static enum err source_read(struct rdb_source *source)
 {
     buffer_clear(&source->slice);
     if (source->file == NULL) {
@@ -41,13 +41,13 @@ static enum err source_read(struct source *source)
     return err;
 }
 
-static void source_show_progress(const struct source *source)
+static void source_show_progress(const struct rdb_source *source)
 {
     if (!source->has_progress || source->offset % PROGRESS_STEP != 0) return;
     fprintf(stderr, "\r%3d %%\r", (int)(source->offset * 100 / source->size));
 }
 
-static enum err read_all(struct source *source, struct snapshot_reader *reader)
+static enum err read_all(struct rdb_source *source, struct snapshot_reader *reader)
 {
     while (!snapshot_reader_is_complete(reader)) {
         size_t consumed;
@@ -90,7 +90,7 @@ static uint64_t count_duplicates(struct duplicates *duplicates)
 }
 
 /* If `name` is NULL, no result is printed. */
-static struct check_outcome check(struct source *source, const char *name,
+static struct check_outcome check(struct rdb_source *source, const char *name,
                                   struct check_report *report)
 {
     if (source->file != NULL && file_size(source->file, &source->size) == ERR_NONE)
@@ -130,7 +130,7 @@ struct check_outcome check_rdb_preamble(struct file *file, const char *name,
     bool is_quiet = options->is_json;
     struct check_report report = report_new(options, support);
     if (!is_quiet) printf("[offset 0] Checking RDB file %s\n", name);
-    return check(&(struct source){ .file = file }, is_quiet ? NULL : name, &report);
+    return check(&(struct rdb_source){ .file = file }, is_quiet ? NULL : name, &report);
 }
 
 /* The format has no marker for the start of a key, so everything after the damage is dropped. */
@@ -172,7 +172,7 @@ static bool print_stats(struct disk *disk, const struct check_options *options,
 
 bool check_rdb(struct disk *disk, const struct check_options *options)
 {
-    struct source source = { 0 };
+    struct rdb_source source = { 0 };
     struct check_support support = { 0 };
     struct check_report report = report_new(options, &support);
     bool is_input = strcmp(options->file, "-") == 0 || strcmp(options->file, "/dev/stdin") == 0;

@@ -71,15 +71,15 @@ bool repair_cut(struct disk *disk, const char *path, uint64_t size)
 
 /* ---- rewriting a file ------------------------------------------------------------------------ */
 
-struct copy {
+struct file_copy {
     struct aof_window from;
     struct file *to;
     uint64_t valid_size; /* of a snapshot */
     int version;
 };
-typedef enum err (*copy_filter)(struct copy *copy);
+typedef enum err (*copy_filter)(struct file_copy *copy);
 
-static enum err copy_all(struct copy *copy)
+static enum err copy_all(struct file_copy *copy)
 {
     enum err err = ERR_NONE;
     for (uint64_t at = 0; !err && at < copy->from.end; at += aof_window_at(&copy->from, at).size) {
@@ -89,7 +89,7 @@ static enum err copy_all(struct copy *copy)
     return err;
 }
 
-static enum err copy_snapshot(struct copy *copy)
+static enum err copy_snapshot(struct file_copy *copy)
 {
     struct unpacker *unpacker = unpacker_create(PACKED_SNAPSHOT);
     enum err err = ERR_NONE;
@@ -118,7 +118,7 @@ static enum err copy_snapshot(struct copy *copy)
     return err ? err : file_append(copy->to, bytes_of(end, size));
 }
 
-static enum err copy_without_annotations(struct copy *copy)
+static enum err copy_without_annotations(struct file_copy *copy)
 {
     struct aof_record record = { 0 };
     struct buffer kept = { 0 };
@@ -151,8 +151,8 @@ static void discard(struct disk *disk, const char *path)
     (void)ignored;
 }
 
-static enum err write_copy(struct disk *disk, const char *from, const char *to, struct copy copy,
-                           copy_filter filter)
+static enum err write_copy(struct disk *disk, const char *from, const char *to,
+                           struct file_copy copy, copy_filter filter)
 {
     enum err err = disk_open(disk, from, DISK_READ, &copy.from.file);
     if (!err) err = file_size(copy.from.file, &copy.from.end);
@@ -169,7 +169,7 @@ static enum err write_copy(struct disk *disk, const char *from, const char *to, 
     return err;
 }
 
-static bool replace(struct disk *disk, const char *path, struct copy copy, copy_filter filter)
+static bool replace(struct disk *disk, const char *path, struct file_copy copy, copy_filter filter)
 {
     char repaired[AOF_PATH_SIZE];
     char original[AOF_PATH_SIZE];
@@ -191,11 +191,11 @@ static bool replace(struct disk *disk, const char *path, struct copy copy, copy_
 
 bool repair_snapshot(struct disk *disk, const char *path, uint64_t valid_size, int version)
 {
-    return replace(disk, path, (struct copy){ .valid_size = valid_size, .version = version },
+    return replace(disk, path, (struct file_copy){ .valid_size = valid_size, .version = version },
                    copy_snapshot);
 }
 
 bool repair_drop_annotations(struct disk *disk, const char *path)
 {
-    return replace(disk, path, (struct copy){ 0 }, copy_without_annotations);
+    return replace(disk, path, (struct file_copy){ 0 }, copy_without_annotations);
 }

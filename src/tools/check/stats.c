@@ -38,12 +38,12 @@ struct counters {
     struct histogram *per_element; /* owned; bytes */
 };
 
-struct database {
+struct database_stats {
     struct counters columns[COLUMN_COUNT];
 };
 
 struct check_stats {
-    struct database **databases; /* owned; NULL for an empty database */
+    struct database_stats **databases; /* owned; NULL for an empty database */
     size_t count;
     size_t db;
 };
@@ -72,7 +72,7 @@ void check_stats_select(struct check_stats *stats, uint64_t db)
     stats->db = (size_t)MIN(db, (uint64_t)DATABASES_MAX);
     if (stats->db < stats->count || stats->db == DATABASES_MAX) return;
     stats->databases =
-        memory_realloc(stats->databases, (stats->db + 1) * sizeof(struct database *));
+        memory_realloc(stats->databases, (stats->db + 1) * sizeof(struct database_stats *));
     while (stats->count <= stats->db) stats->databases[stats->count++] = NULL;
 }
 
@@ -179,8 +179,8 @@ void check_stats_record(struct check_stats *stats, const struct snapshot_record 
 {
     if (stats->db == DATABASES_MAX) return;
     if (stats->count == 0) check_stats_select(stats, 0); /* old files may lack SELECTDB */
-    struct database **database = &stats->databases[stats->db];
-    if (*database == NULL) *database = memory_alloc_zero(sizeof(struct database));
+    struct database_stats **database = &stats->databases[stats->db];
+    if (*database == NULL) *database = memory_alloc_zero(sizeof(struct database_stats));
     struct counters *counters = &(*database)->columns[column_of(record)];
     if (counters->per_key == NULL) {
         counters->per_key = histogram_create_fine();
@@ -293,8 +293,8 @@ static void append_cell(const char *text, enum check_format format, struct buffe
     buffer_printf(into, format == CHECK_TABLE ? "\t%-5s" : ",%s", text);
 }
 
-static void print_database(const struct database *database, size_t db, enum check_format format,
-                           struct buffer *into)
+static void print_database(const struct database_stats *database, size_t db,
+                           enum check_format format, struct buffer *into)
 {
     char text[CELL_MAX];
     if (format != CHECK_INFO) {
@@ -319,7 +319,7 @@ static void print_database(const struct database *database, size_t db, enum chec
 void check_stats_print(const struct check_stats *stats, enum check_format format,
                        struct buffer *into)
 {
-    static const struct database nothing;
+    static const struct database_stats nothing;
     for (size_t i = 0; i < stats->count; i++)
         print_database(stats->databases[i] == NULL ? &nothing : stats->databases[i], i, format,
                        into);

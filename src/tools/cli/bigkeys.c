@@ -9,7 +9,7 @@
 #include <stdio.h>
 
 /* A value type and its statistics. */
-struct kind {
+struct key_type {
     char *name;      /* owned */
     const char *ask; /* the command that counts elements; NULL for an unknown type */
     const char *unit;
@@ -32,11 +32,11 @@ static const struct {
 /* Module types are added as they appear. Types beyond this limit share the last entry. */
 #define KINDS_MAX 64
 
-struct survey {
+struct key_survey {
     struct cli_walk walk;
-    struct kind kinds[KINDS_MAX];
+    struct key_type kinds[KINDS_MAX];
     size_t kind_count;
-    struct kind **of_page; /* owned: the type of each key of the page; NULL: deleted */
+    struct key_type **of_page; /* owned: the type of each key of the page; NULL: deleted */
     size_t page_capacity;
     uint64_t key_count;
     uint64_t key_bytes;
@@ -46,15 +46,15 @@ struct survey {
     size_t samples_size;
 };
 
-static struct kind *kind_add(struct survey *survey, struct bytes name, const char *ask,
-                             const char *unit)
+static struct key_type *kind_add(struct key_survey *survey, struct bytes name, const char *ask,
+                                 const char *unit)
 {
-    struct kind *kind = &survey->kinds[survey->kind_count++];
-    *kind = (struct kind){ .name = bytes_copy_text(name), .ask = ask, .unit = unit };
+    struct key_type *kind = &survey->kinds[survey->kind_count++];
+    *kind = (struct key_type){ .name = bytes_copy_text(name), .ask = ask, .unit = unit };
     return kind;
 }
 
-static struct kind *kind_of(struct survey *survey, struct bytes name)
+static struct key_type *kind_of(struct key_survey *survey, struct bytes name)
 {
     for (size_t i = 0; i < survey->kind_count; ++i)
         if (bytes_equal(bytes_text(survey->kinds[i].name), name)) return &survey->kinds[i];
@@ -66,7 +66,7 @@ static struct kind *kind_of(struct survey *survey, struct bytes name)
 
 static size_t ask_type(void *context, size_t index, struct bytes *argv)
 {
-    const struct survey *survey = context;
+    const struct key_survey *survey = context;
     argv[0] = BYTES("TYPE");
     argv[1] = survey->walk.keys->items[index].text;
     return 2;
@@ -74,7 +74,7 @@ static size_t ask_type(void *context, size_t index, struct bytes *argv)
 
 static bool take_type(void *context, size_t index, const struct resp_value *value)
 {
-    struct survey *survey = context;
+    struct key_survey *survey = context;
     if (value->type == RESP_ERROR) {
         fprintf(stderr, "TYPE returned an error: %s\n", value->text.data);
         return false;
@@ -88,8 +88,8 @@ static bool take_type(void *context, size_t index, const struct resp_value *valu
 
 static size_t ask_size(void *context, size_t index, struct bytes *argv)
 {
-    const struct survey *survey = context;
-    const struct kind *kind = survey->of_page[index];
+    const struct key_survey *survey = context;
+    const struct key_type *kind = survey->of_page[index];
     struct bytes key = survey->walk.keys->items[index].text;
     if (kind == NULL || (!survey->wants_memory && kind->ask == NULL)) return 0;
     if (!survey->wants_memory) {
@@ -106,12 +106,12 @@ static size_t ask_size(void *context, size_t index, struct bytes *argv)
     return 5;
 }
 
-static const char *unit_of(const struct survey *survey, const struct kind *kind)
+static const char *unit_of(const struct key_survey *survey, const struct key_type *kind)
 {
     return survey->wants_memory ? "bytes" : kind->unit;
 }
 
-static void report_biggest(const struct survey *survey, const struct kind *kind)
+static void report_biggest(const struct key_survey *survey, const struct key_type *kind)
 {
     struct buffer key = { 0 };
     buffer_append_quoted(&key, buffer_bytes(&kind->biggest_key));
@@ -124,8 +124,8 @@ static void report_biggest(const struct survey *survey, const struct kind *kind)
 
 static bool take_size(void *context, size_t index, const struct resp_value *value)
 {
-    struct survey *survey = context;
-    struct kind *kind = survey->of_page[index];
+    struct key_survey *survey = context;
+    struct key_type *kind = survey->of_page[index];
     if (value->type != RESP_INTEGER) {
         /* The key was deleted, expired or changed its type meanwhile, and counts as empty. */
         if (value->type != RESP_ERROR) return true;
@@ -148,7 +148,7 @@ static bool take_size(void *context, size_t index, const struct resp_value *valu
 
 #define KEYS_BETWEEN_LINES 1000000
 
-static void count_keys(struct survey *survey)
+static void count_keys(struct key_survey *survey)
 {
     const struct resp_value *keys = survey->walk.keys;
     for (size_t i = 0; i < keys->count; ++i) {
@@ -163,7 +163,7 @@ static void count_keys(struct survey *survey)
     }
 }
 
-static bool survey_page(struct survey *survey)
+static bool survey_page(struct key_survey *survey)
 {
     size_t count = survey->walk.keys->count;
     if (count > survey->page_capacity) {
@@ -183,7 +183,7 @@ static double share(uint64_t part, uint64_t whole)
     return whole == 0 ? 0 : (double)part / (double)whole;
 }
 
-static void print_summary(const struct survey *survey)
+static void print_summary(const struct key_survey *survey)
 {
     printf("\n-------- Summary --------\n\n");
     if (!survey->walk.is_over) printf("[%05.2f%%] ", cli_walk_percent(&survey->walk));
@@ -191,7 +191,7 @@ static void print_summary(const struct survey *survey)
     printf("Total key length in bytes is %llu (avg len %.2f)\n\n",
            (unsigned long long)survey->key_bytes, share(survey->key_bytes, survey->key_count));
     for (size_t i = 0; i < survey->kind_count; ++i) {
-        const struct kind *kind = &survey->kinds[i];
+        const struct key_type *kind = &survey->kinds[i];
         if (!kind->has_biggest) continue;
         struct buffer key = { 0 };
         buffer_append_quoted(&key, buffer_bytes(&kind->biggest_key));
@@ -201,7 +201,7 @@ static void print_summary(const struct survey *survey)
     }
     printf("\n");
     for (size_t i = 0; i < survey->kind_count; ++i) {
-        const struct kind *kind = &survey->kinds[i];
+        const struct key_type *kind = &survey->kinds[i];
         printf("%llu %ss with %llu %s (%05.2f%% of keys, avg size %.2f)\n",
                (unsigned long long)kind->count, kind->name, (unsigned long long)kind->size,
                unit_of(survey, kind), 100 * share(kind->count, survey->key_count),
@@ -209,7 +209,8 @@ static void print_summary(const struct survey *survey)
     }
 }
 
-static void append_kind(const struct survey *survey, const struct kind *kind, struct buffer *into)
+static void append_kind(const struct key_survey *survey, const struct key_type *kind,
+                        struct buffer *into)
 {
     const struct cli_options *options = survey->walk.link->options;
     cli_format_json_text(options, bytes_text(kind->name), into);
@@ -226,7 +227,7 @@ static void append_kind(const struct survey *survey, const struct kind *kind, st
     buffer_append_byte(into, '}');
 }
 
-static void print_json(const struct survey *survey)
+static void print_json(const struct key_survey *survey)
 {
     struct buffer text = { 0 };
     buffer_printf(&text, "{\"complete\":%s,\"keys\":%llu,\"key_bytes\":%llu,\"types\":{",
@@ -241,17 +242,17 @@ static void print_json(const struct survey *survey)
     buffer_fini(&text);
 }
 
-static void survey_init(struct survey *survey, const struct cli_options *options)
+static void survey_init(struct key_survey *survey, const struct cli_options *options)
 {
-    *survey = (struct survey){ .wants_memory = options->mode == CLI_MODE_MEMKEYS,
-                               .is_quiet = cli_options_wants_json(options) };
+    *survey = (struct key_survey){ .wants_memory = options->mode == CLI_MODE_MEMKEYS,
+                                   .is_quiet = cli_options_wants_json(options) };
     if (options->samples >= 0)
         survey->samples_size = number_print(options->samples, survey->samples);
     for (size_t i = 0; i < COUNT_OF(known_kinds); ++i)
         kind_add(survey, bytes_text(known_kinds[i].name), known_kinds[i].ask, known_kinds[i].unit);
 }
 
-static void survey_fini(struct survey *survey)
+static void survey_fini(struct key_survey *survey)
 {
     for (size_t i = 0; i < survey->kind_count; ++i) {
         memory_free(survey->kinds[i].name);
@@ -263,7 +264,7 @@ static void survey_fini(struct survey *survey)
 
 int cli_bigkeys(struct cli_link *link)
 {
-    struct survey survey;
+    struct key_survey survey;
     survey_init(&survey, link->options);
     bool is_good = cli_walk_start(&survey.walk, link, true);
     if (is_good && !survey.is_quiet)

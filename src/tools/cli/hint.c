@@ -11,7 +11,7 @@
 #include "tools/cli/syntax.h"
 
 /* Typed words that have not been matched yet. */
-struct words {
+struct hint_words {
     const struct bytes *at;
     size_t count;
 };
@@ -34,11 +34,11 @@ static bool is_optional(const struct resp_value *argument)
     return cli_syntax_has_flag(argument, "optional");
 }
 
-static enum fit fit_all(const struct resp_value *arguments, struct words *words,
+static enum fit fit_all(const struct resp_value *arguments, struct hint_words *words,
                         struct buffer *rest);
 
 /* Matches the first of the alternatives that accepts the word. */
-static enum fit fit_one_of(const struct resp_value *choices, struct words *words,
+static enum fit fit_one_of(const struct resp_value *choices, struct hint_words *words,
                            struct buffer *rest);
 
 /* Checks only that numeric arguments are numbers. */
@@ -52,7 +52,7 @@ static bool suits(const char *type, struct bytes word)
 }
 
 /* Matches one occurrence of the argument, ignoring its flags. */
-static enum fit fit_once(const struct resp_value *argument, struct words *words,
+static enum fit fit_once(const struct resp_value *argument, struct hint_words *words,
                          struct buffer *rest)
 {
     const char *token = cli_syntax_text(argument, "token");
@@ -78,11 +78,11 @@ static enum fit fit_once(const struct resp_value *argument, struct words *words,
     return FIT_WHOLE;
 }
 
-static enum fit fit_one_of(const struct resp_value *choices, struct words *words,
+static enum fit fit_one_of(const struct resp_value *choices, struct hint_words *words,
                            struct buffer *rest)
 {
     for (size_t i = 0; i < choices->count; ++i) {
-        struct words left = *words;
+        struct hint_words left = *words;
         enum fit fit = fit_once(&choices->items[i], &left, rest);
         if (fit == FIT_NONE) continue;
         *words = left;
@@ -92,10 +92,10 @@ static enum fit fit_one_of(const struct resp_value *choices, struct words *words
 }
 
 /* Matches the argument with all its repetitions. */
-static enum fit fit_argument(const struct resp_value *argument, struct words *words,
+static enum fit fit_argument(const struct resp_value *argument, struct hint_words *words,
                              struct buffer *rest)
 {
-    struct words left = *words;
+    struct hint_words left = *words;
     enum fit fit = fit_once(argument, &left, rest);
     if (fit == FIT_NONE) return FIT_NONE;
     *words = left;
@@ -114,7 +114,7 @@ static enum fit fit_argument(const struct resp_value *argument, struct words *wo
 /* Finds the argument for the next word: an optional one from `next` on that was not given yet, or
  * the first required one after those. */
 static enum fit fit_next(const struct resp_value *arguments, size_t next, bool *is_given,
-                         struct words *words, struct buffer *rest, size_t *found)
+                         struct hint_words *words, struct buffer *rest, size_t *found)
 {
     for (size_t i = next; i < arguments->count; ++i) {
         const struct resp_value *argument = &arguments->items[i];
@@ -126,7 +126,7 @@ static enum fit fit_next(const struct resp_value *arguments, size_t next, bool *
     return FIT_NONE;
 }
 
-static enum fit fit_all(const struct resp_value *arguments, struct words *words,
+static enum fit fit_all(const struct resp_value *arguments, struct hint_words *words,
                         struct buffer *rest)
 {
     bool *is_given = memory_alloc_zero(arguments->count + 1);
@@ -155,7 +155,8 @@ static enum fit fit_all(const struct resp_value *arguments, struct words *words,
 }
 
 /* Finds the command that the words start with, and consumes its name. NULL if there is none. */
-static const struct resp_value *find_command(const struct resp_value *docs, struct words *words)
+static const struct resp_value *find_command(const struct resp_value *docs,
+                                             struct hint_words *words)
 {
     for (size_t i = 0; i + 1 < docs->count && words->count > 0; i += 2) {
         struct bytes name = docs->items[i].text;
@@ -176,7 +177,7 @@ void cli_hint(const struct resp_value *docs, struct bytes line, struct buffer *i
     struct request typed;
     request_init(&typed);
     bool is_whole = request_split_line(line, &typed);
-    struct words words = { .at = typed.argv, .count = typed.argc };
+    struct hint_words words = { .at = typed.argv, .count = typed.argc };
     if (is_whole && words.count > 0 && line.data[line.size - 1] != ' ') --words.count;
     const struct resp_value *facts = is_whole ? find_command(docs, &words) : NULL;
     const struct resp_value *arguments = facts != NULL ? resp_value_find(facts, "arguments") : NULL;

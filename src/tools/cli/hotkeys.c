@@ -6,15 +6,15 @@
 #include "tools/client/format.h"
 #include <stdio.h>
 
-struct hot_key {
+struct ranked_key {
     char *name; /* owned; may hold any byte */
     size_t size;
     uint64_t counter;
 };
 
-struct search {
+struct hot_key_search {
     struct cli_walk walk;
-    struct hot_key *found; /* owned; the hottest first */
+    struct ranked_key *found; /* owned; the hottest first */
     size_t count;
     size_t capacity; /* how many are wanted */
     bool is_quiet;
@@ -22,20 +22,20 @@ struct search {
 
 static size_t ask_frequency(void *context, size_t index, struct bytes *argv)
 {
-    const struct search *search = context;
+    const struct hot_key_search *search = context;
     argv[0] = BYTES("OBJECT");
     argv[1] = BYTES("FREQ");
     argv[2] = search->walk.keys->items[index].text;
     return 3;
 }
 
-static struct bytes name_of(const struct hot_key *key)
+static struct bytes name_of(const struct ranked_key *key)
 {
     return bytes_of(key->name, key->size);
 }
 
 /* Removes an earlier entry for the key, because SCAN may return a key twice. */
-static void remove_key(struct search *search, struct bytes name)
+static void remove_key(struct hot_key_search *search, struct bytes name)
 {
     size_t at = 0;
     while (at < search->count && !bytes_equal(name_of(&search->found[at]), name)) ++at;
@@ -45,7 +45,7 @@ static void remove_key(struct search *search, struct bytes name)
             (--search->count - at) * sizeof(*search->found));
 }
 
-static void report_key(const struct search *search, const struct hot_key *key)
+static void report_key(const struct hot_key_search *search, const struct ranked_key *key)
 {
     struct buffer name = { 0 };
     buffer_append_quoted(&name, name_of(key));
@@ -58,7 +58,7 @@ static void report_key(const struct search *search, const struct hot_key *key)
 
 static bool take_frequency(void *context, size_t index, const struct resp_value *value)
 {
-    struct search *search = context;
+    struct hot_key_search *search = context;
     if (value->type == RESP_ERROR) {
         fprintf(stderr, "Error: %s\n", value->text.data);
         return false;
@@ -78,12 +78,12 @@ static bool take_frequency(void *context, size_t index, const struct resp_value 
     memmove(search->found + at + 1, search->found + at,
             (search->count - 1 - at) * sizeof(*search->found));
     search->found[at] =
-        (struct hot_key){ .name = bytes_copy_text(name), .size = name.size, .counter = counter };
+        (struct ranked_key){ .name = bytes_copy_text(name), .size = name.size, .counter = counter };
     if (!search->is_quiet) report_key(search, &search->found[at]);
     return true;
 }
 
-static void print_summary(const struct search *search)
+static void print_summary(const struct hot_key_search *search)
 {
     printf("\n-------- Summary --------\n\n");
     if (!search->walk.is_over) printf("[%05.2f%%] ", cli_walk_percent(&search->walk));
@@ -97,7 +97,7 @@ static void print_summary(const struct search *search)
     }
 }
 
-static void print_json(const struct search *search)
+static void print_json(const struct hot_key_search *search)
 {
     struct buffer text = { 0 };
     buffer_printf(&text, "{\"complete\":%s,\"keys\":%llu,\"hottest\":[",
@@ -114,8 +114,8 @@ static void print_json(const struct search *search)
 
 int cli_hotkeys(struct cli_link *link)
 {
-    struct search search = { .capacity = link->options->hotkeys_count,
-                             .is_quiet = cli_options_wants_json(link->options) };
+    struct hot_key_search search = { .capacity = link->options->hotkeys_count,
+                                     .is_quiet = cli_options_wants_json(link->options) };
     search.found = memory_alloc_zero(search.capacity * sizeof(*search.found));
     bool is_good = cli_walk_start(&search.walk, link, true);
     if (is_good && !search.is_quiet)

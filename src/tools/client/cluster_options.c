@@ -12,7 +12,7 @@ enum option_kind {
     OPTION_WEIGHTS, /* all arguments up to the next option */
 };
 
-struct option_row {
+struct cluster_row {
     const char *name;
     enum option_kind kind;
     size_t offset;       /* of the field */
@@ -22,7 +22,7 @@ struct option_row {
 #define FIELD(name) offsetof(struct cluster_options, name)
 
 /* clang-format off */
-static const struct option_row rows[] = {
+static const struct cluster_row rows[] = {
     { "--cluster-shards", OPTION_INTEGER, FIELD(shards), 1, INT32_MAX },
     { "--cluster-replicas", OPTION_INTEGER, FIELD(replicas), 0, 1000 },
     { "--cluster-from", OPTION_TEXT, FIELD(from), 0, 0 },
@@ -95,7 +95,7 @@ size_t cluster_options_take_words(struct cluster_options *options, size_t argc, 
     return options->word_count;
 }
 
-static int take_integer(const struct option_row *row, const char *text, void *field)
+static int take_integer(const struct cluster_row *row, const char *text, void *field)
 {
     int64_t number;
     if (!number_parse(bytes_text(text), &number) || number < row->least || number > row->most)
@@ -104,7 +104,7 @@ static int take_integer(const struct option_row *row, const char *text, void *fi
     return 2;
 }
 
-static int take_number(const struct option_row *row, const char *text, void *field)
+static int take_number(const struct cluster_row *row, const char *text, void *field)
 {
     double number;
     if (!number_parse_double(bytes_text(text), &number) || number < 0 || number > 1e9) return -1;
@@ -123,7 +123,7 @@ static int take_weights(struct cluster_options *options, size_t argc, char **arg
 int cluster_options_take(struct cluster_options *options, size_t argc, char **argv)
 {
     for (size_t i = 0; i < COUNT_OF(rows); ++i) {
-        const struct option_row *row = &rows[i];
+        const struct cluster_row *row = &rows[i];
         if (strcmp(row->name, argv[0]) != 0) continue;
         void *field = (char *)options + row->offset;
         if (row->kind == OPTION_FLAG) {

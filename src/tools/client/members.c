@@ -205,7 +205,7 @@ void members_digest(const struct members *members, uint8_t digest[SHA1_SIZE])
 {
     const struct member **owners = memory_alloc_zero(SLOT_COUNT * sizeof(*owners));
     for (size_t i = 0; i < members->count; ++i) {
-        const struct slot_set *slots = &members->items[i].slots;
+        const struct slot_bitmap *slots = &members->items[i].slots;
         struct slot_range range;
         for (size_t from = 0; slot_set_find_range(slots, from, &range); from = range.last + 1)
             for (size_t slot = range.first; slot <= range.last; ++slot)

@@ -32,7 +32,7 @@ struct member {
     bool is_in_handshake;
     char primary_id[MEMBER_ID_SIZE + 1]; /* of a replica; empty otherwise */
     int64_t epoch;
-    struct slot_set slots;
+    struct slot_bitmap slots;
     struct open_slot *open; /* owned; reported only for the answering node */
     size_t open_count;
 };

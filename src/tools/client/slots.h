@@ -6,15 +6,15 @@
 #include "base/digest.h"
 
 /* All zero is the empty set. */
-struct slot_set {
+struct slot_bitmap {
     uint8_t bits[SLOT_COUNT / 8];
     size_t count;
 };
 
-bool slot_set_has(const struct slot_set *set, size_t slot);
-void slot_set_add(struct slot_set *set, size_t slot);
-void slot_set_add_range(struct slot_set *set, size_t first, size_t last);
-void slot_set_remove(struct slot_set *set, size_t slot);
+bool slot_set_has(const struct slot_bitmap *set, size_t slot);
+void slot_set_add(struct slot_bitmap *set, size_t slot);
+void slot_set_add_range(struct slot_bitmap *set, size_t first, size_t last);
+void slot_set_remove(struct slot_bitmap *set, size_t slot);
 
 struct slot_range {
     size_t first;
@@ -22,13 +22,13 @@ struct slot_range {
 };
 /* Finds the first range that starts at or after `from`; false if there is none. Continue from `last
  * + 1`. */
-bool slot_set_find_range(const struct slot_set *set, size_t from, struct slot_range *range);
+bool slot_set_find_range(const struct slot_bitmap *set, size_t from, struct slot_range *range);
 
 /* "[0-5460],[7000]" */
-void slot_set_print(const struct slot_set *set, struct buffer *into);
+void slot_set_print(const struct slot_bitmap *set, struct buffer *into);
 /* "0-5460 7000-7000" */
-void slot_set_print_plan(const struct slot_set *set, struct buffer *into);
+void slot_set_print_plan(const struct slot_bitmap *set, struct buffer *into);
 /* "1,5,6" */
-void slot_set_print_list(const struct slot_set *set, struct buffer *into);
+void slot_set_print_list(const struct slot_bitmap *set, struct buffer *into);
 
 #endif

@@ -19,7 +19,7 @@
 
 #define PROGRESS_MS 200
 
-struct target {
+struct sync_target {
     struct disk *disk;
     struct file *file;    /* owned; NULL: standard output */
     const char *path;     /* borrowed: as given by the user */
@@ -30,16 +30,16 @@ struct target {
     struct file *foreign;
 };
 
-static enum err print_failure(const char *what, const struct target *target, enum err err)
+static enum err print_failure(const char *what, const struct sync_target *target, enum err err)
 {
     fprintf(stderr, "Error %s '%s': %s\n", what, target->path,
             err == ERR_NOT_FOUND ? "No such file or directory" : err_text(err));
     return err;
 }
 
-static enum err target_open(struct target *target, struct disk *disk, const char *path)
+static enum err target_open(struct sync_target *target, struct disk *disk, const char *path)
 {
-    *target = (struct target){ .disk = disk, .path = path };
+    *target = (struct sync_target){ .disk = disk, .path = path };
     if (strcmp(path, "-") == 0) return ERR_NONE;
     target->name = os_disk_name_to_replace(path);
     if (target->name == NULL) {
@@ -64,7 +64,7 @@ static enum err target_open(struct target *target, struct disk *disk, const char
     return err ? print_failure("opening", target, err) : ERR_NONE;
 }
 
-static enum err target_write(struct target *target, struct bytes piece)
+static enum err target_write(struct sync_target *target, struct bytes piece)
 {
     enum err err = ERR_NONE;
     if (target->file != NULL)
@@ -87,7 +87,7 @@ static enum err overwrite(struct file *to, struct file *from)
 }
 
 /* If this fails, the temporary file is the only complete copy, so it is kept. */
-static enum err target_copy_in_place(struct target *target)
+static enum err target_copy_in_place(struct sync_target *target)
 {
     enum err err = overwrite(target->foreign, target->file);
     if (!err) return ERR_NONE;
@@ -98,7 +98,7 @@ static enum err target_copy_in_place(struct target *target)
 }
 
 /* Syncs the data before the file gets its final name. */
-static enum err target_finish(struct target *target)
+static enum err target_finish(struct sync_target *target)
 {
     enum err err = ERR_NONE;
     if (target->file == NULL && fflush(stdout) != 0) err = err_from_errno(errno);
@@ -116,7 +116,7 @@ static enum err target_finish(struct target *target)
     return err ? print_failure("writing", target, err) : ERR_NONE;
 }
 
-static void target_close(struct target *target)
+static void target_close(struct sync_target *target)
 {
     file_close(target->file);
     file_close(target->foreign);
@@ -130,14 +130,15 @@ static void target_close(struct target *target)
 }
 
 /* The progress callback, and when it was last called. */
-struct watch {
+struct sync_watch {
     sync_file_progress *on_progress; /* or NULL */
     const char *path;
     time_ms reported_ms;
     bool has_line; /* the terminal shows an unfinished progress line */
 };
 
-static void report_progress(struct watch *watch, const struct cli_transfer *transfer, bool is_over)
+static void report_progress(struct sync_watch *watch, const struct cli_transfer *transfer,
+                            bool is_over)
 {
     struct sync_file state = { .size = transfer->size,
                                .received = transfer->passed,
@@ -147,8 +148,8 @@ static void report_progress(struct watch *watch, const struct cli_transfer *tran
     if (watch->on_progress != NULL) watch->on_progress(watch->path, &state);
 }
 
-static enum err copy_piece(struct cli_transfer *transfer, struct target *target,
-                           struct watch *watch)
+static enum err copy_piece(struct cli_transfer *transfer, struct sync_target *target,
+                           struct sync_watch *watch)
 {
     struct bytes piece;
     enum err err = cli_transfer_next(transfer, &piece);
@@ -161,7 +162,8 @@ static enum err copy_piece(struct cli_transfer *transfer, struct target *target,
     return err;
 }
 
-static enum err copy(struct cli_transfer *transfer, struct target *target, struct watch *watch)
+static enum err copy(struct cli_transfer *transfer, struct sync_target *target,
+                     struct sync_watch *watch)
 {
     enum err err = ERR_NONE;
     report_progress(watch, transfer, false);
@@ -178,9 +180,9 @@ static enum err copy(struct cli_transfer *transfer, struct target *target, struc
 enum err sync_file_fetch(struct cli_link *link, struct disk *disk, const char *path,
                          sync_file_configure *configure, sync_file_progress *on_progress)
 {
-    struct target target;
+    struct sync_target target;
     struct cli_transfer transfer = { 0 };
-    struct watch watch = { .on_progress = on_progress, .path = path };
+    struct sync_watch watch = { .on_progress = on_progress, .path = path };
     terminal_catch_interrupt(); /* so that Ctrl-C removes the incomplete file */
     enum err err = target_open(&target, disk, path);
     if (!err) {

@@ -24,12 +24,13 @@ int64_t *adopt_count_keys(struct view *view, size_t slot)
     return keys;
 }
 
-struct server *adopt_choose(struct view *view, const int64_t *keys, size_t slot, bool only_owners)
+struct remote_node *adopt_choose(struct view *view, const int64_t *keys, size_t slot,
+                                 bool only_owners)
 {
-    struct server *best = NULL;
+    struct remote_node *best = NULL;
     int64_t most = 0;
     for (size_t i = 0; i < view->count; ++i) {
-        struct server *server = view->servers[i];
+        struct remote_node *server = view->servers[i];
         if ((only_owners && !slot_set_has(&server->self.slots, slot)) ||
             !server_can_own_slots(server))
             continue;
@@ -45,7 +46,8 @@ struct server *adopt_choose(struct view *view, const int64_t *keys, size_t slot,
 
 /* Runs CLUSTER DELSLOTS or ADDSLOTS. With `may_fail`, an error reply (nothing to delete) is
  * ignored. */
-static bool change_claim(struct server *server, const char *subcommand, size_t slot, bool may_fail)
+static bool change_claim(struct remote_node *server, const char *subcommand, size_t slot,
+                         bool may_fail)
 {
     char number[NUMBER_TEXT_MAX];
     snprintf(number, sizeof(number), "%zu", slot);
@@ -57,7 +59,7 @@ static bool change_claim(struct server *server, const char *subcommand, size_t s
     return is_good;
 }
 
-static bool claim(struct server *owner, size_t slot)
+static bool claim(struct remote_node *owner, size_t slot)
 {
     if (slot_set_has(&owner->self.slots, slot))
         return server_command(owner, "CLUSTER", "BUMPEPOCH", NULL);
@@ -69,8 +71,8 @@ static bool claim(struct server *owner, size_t slot)
     return server_command(owner, "CLUSTER", "BUMPEPOCH", NULL);
 }
 
-static bool migrate_to_owner(struct mover *mover, struct server *from, struct server *owner,
-                             size_t slot)
+static bool migrate_to_owner(struct mover *mover, struct remote_node *from,
+                             struct remote_node *owner, size_t slot)
 {
     console_print(mover->view->console, CONSOLE_PLAIN, "Moving slot %zu from %s to %s", slot,
                   from->address, owner->address);
@@ -84,10 +86,10 @@ static bool migrate_to_owner(struct mover *mover, struct server *from, struct se
 }
 
 /* Checks in advance that every node with keys of the slot can migrate them. */
-static bool can_gather(struct mover *mover, const struct server *owner, size_t slot,
+static bool can_gather(struct mover *mover, const struct remote_node *owner, size_t slot,
                        const int64_t *keys)
 {
-    struct slot_set one = { 0 };
+    struct slot_bitmap one = { 0 };
     slot_set_add(&one, slot);
     for (size_t i = 0; i < mover->view->count; ++i)
         if (mover->view->servers[i] != owner && keys[i] > 0 &&
@@ -96,7 +98,7 @@ static bool can_gather(struct mover *mover, const struct server *owner, size_t s
     return true;
 }
 
-bool adopt_claim(struct mover *mover, struct server *owner, size_t slot, const int64_t *keys)
+bool adopt_claim(struct mover *mover, struct remote_node *owner, size_t slot, const int64_t *keys)
 {
     struct view *view = mover->view;
     if (!can_gather(mover, owner, slot, keys)) return false;
@@ -108,7 +110,7 @@ bool adopt_claim(struct mover *mover, struct server *owner, size_t slot, const i
             is_contested |= slot_set_has(&view->servers[i]->self.slots, slot);
     if (is_contested && !claim(owner, slot)) return false;
     for (size_t i = 0; i < view->count; ++i) {
-        struct server *server = view->servers[i];
+        struct remote_node *server = view->servers[i];
         if (server == owner || !slot_set_has(&server->self.slots, slot)) continue;
         if (!change_claim(server, "DELSLOTS", slot, true)) return false;
         slot_set_remove(&server->self.slots, slot);
@@ -116,11 +118,11 @@ bool adopt_claim(struct mover *mover, struct server *owner, size_t slot, const i
     return true;
 }
 
-bool adopt_gather(struct mover *mover, struct server *owner, size_t slot, const int64_t *keys)
+bool adopt_gather(struct mover *mover, struct remote_node *owner, size_t slot, const int64_t *keys)
 {
     struct view *view = mover->view;
     for (size_t i = 0; i < view->count; ++i) {
-        struct server *server = view->servers[i];
+        struct remote_node *server = view->servers[i];
         if (server == owner || server->self.is_replica) continue;
         if (keys[i] > 0 && !migrate_to_owner(mover, server, owner, slot)) return false;
         if (keys[i] == 0 && !server_has_open_slot(server, slot)) continue;
@@ -131,7 +133,7 @@ bool adopt_gather(struct mover *mover, struct server *owner, size_t slot, const 
     return true;
 }
 
-bool adopt_slot(struct mover *mover, struct server *owner, size_t slot, const int64_t *keys)
+bool adopt_slot(struct mover *mover, struct remote_node *owner, size_t slot, const int64_t *keys)
 {
     return adopt_claim(mover, owner, slot, keys) && adopt_gather(mover, owner, slot, keys);
 }

@@ -10,13 +10,14 @@
 int64_t *adopt_count_keys(struct view *view, size_t slot);
 /* Returns the primary with the most keys; on a tie, the one with the fewest slots. The view must
  * contain a candidate. */
-struct server *adopt_choose(struct view *view, const int64_t *keys, size_t slot, bool only_owners);
+struct remote_node *adopt_choose(struct view *view, const int64_t *keys, size_t slot,
+                                 bool only_owners);
 /* Makes `owner` the only owner. Prints an error and returns false if a step fails, or if a node
  * cannot migrate its keys; in that case nothing was changed. */
-bool adopt_claim(struct mover *mover, struct server *owner, size_t slot, const int64_t *keys);
+bool adopt_claim(struct mover *mover, struct remote_node *owner, size_t slot, const int64_t *keys);
 /* Migrates the keys from all other nodes to the owner, and sets the slot to STABLE. */
-bool adopt_gather(struct mover *mover, struct server *owner, size_t slot, const int64_t *keys);
+bool adopt_gather(struct mover *mover, struct remote_node *owner, size_t slot, const int64_t *keys);
 /* adopt_claim, then adopt_gather. */
-bool adopt_slot(struct mover *mover, struct server *owner, size_t slot, const int64_t *keys);
+bool adopt_slot(struct mover *mover, struct remote_node *owner, size_t slot, const int64_t *keys);
 
 #endif

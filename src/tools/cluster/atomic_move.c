@@ -15,13 +15,13 @@
 #define POLL_MIN_US 2000
 #define POLL_MAX_US 100000
 
-struct ends {
-    struct server *from;
-    struct server *to;
+struct move_ends {
+    struct remote_node *from;
+    struct remote_node *to;
 };
 
 /* NULL: the connection was lost. */
-static struct resp_value *list_jobs(struct server *server)
+static struct resp_value *list_jobs(struct remote_node *server)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("GETSLOTMIGRATIONS") };
     return server_try(server, COUNT_OF(argv), argv);
@@ -32,7 +32,7 @@ static bool job_has(const struct resp_value *job, const char *field, const char 
     return strcmp(field_text(job, field), text) == 0;
 }
 
-static bool job_is_between(const struct resp_value *job, const struct ends *ends)
+static bool job_is_between(const struct resp_value *job, const struct move_ends *ends)
 {
     return job_has(job, "source_node", ends->from->self.id) &&
            job_has(job, "target_node", ends->to->self.id);
@@ -45,7 +45,7 @@ static bool job_is_running(const struct resp_value *job)
 }
 
 /* The ranges are as in "0-5 9-9". */
-static void remove_ranges(struct bytes ranges, struct slot_set *slots)
+static void remove_ranges(struct bytes ranges, struct slot_bitmap *slots)
 {
     for (struct bytes range, part; ranges.size > 0 && bytes_next_part(&ranges, ' ', &range);) {
         uint64_t first, last;
@@ -55,7 +55,7 @@ static void remove_ranges(struct bytes ranges, struct slot_set *slots)
     }
 }
 
-void atomic_remove_moving_slots(struct server *server, struct slot_set *slots)
+void atomic_remove_moving_slots(struct remote_node *server, struct slot_bitmap *slots)
 {
     struct resp_value *jobs = list_jobs(server);
     for (size_t i = 0; jobs != NULL && jobs->type == RESP_ARRAY && i < jobs->count; ++i)
@@ -64,7 +64,7 @@ void atomic_remove_moving_slots(struct server *server, struct slot_set *slots)
     resp_value_destroy(jobs);
 }
 
-static bool has_running_job(const struct resp_value *jobs, const struct ends *ends)
+static bool has_running_job(const struct resp_value *jobs, const struct move_ends *ends)
 {
     for (size_t i = 0; i < jobs->count; ++i) {
         const struct resp_value *job = &jobs->items[i];
@@ -77,7 +77,7 @@ static bool has_running_job(const struct resp_value *jobs, const struct ends *en
  * hold it (cluster-slot-migration-log-max-len). */
 static const struct resp_value *find_new_job(const struct resp_value *jobs,
                                              const struct resp_value *before,
-                                             const struct ends *ends)
+                                             const struct move_ends *ends)
 {
     for (size_t i = 0; i < jobs->count; ++i) {
         const struct resp_value *job = &jobs->items[i];
@@ -90,7 +90,7 @@ static const struct resp_value *find_new_job(const struct resp_value *jobs,
 }
 
 /* Returns the list once no job runs between the two. On failure, prints an error. */
-static struct resp_value *await_jobs(struct server *server, const struct ends *ends,
+static struct resp_value *await_jobs(struct remote_node *server, const struct move_ends *ends,
                                      time_ms deadline)
 {
     for (int64_t pause_us = POLL_MIN_US;; pause_us = MIN(pause_us + pause_us / 4, POLL_MAX_US)) {
@@ -105,7 +105,8 @@ static struct resp_value *await_jobs(struct server *server, const struct ends *e
     return NULL;
 }
 
-static struct resp_value *request_move(const struct ends *ends, const struct slot_set *slots)
+static struct resp_value *request_move(const struct move_ends *ends,
+                                       const struct slot_bitmap *slots)
 {
     char(*numbers)[NUMBER_TEXT_MAX] = memory_alloc(2 * slots->count * sizeof(*numbers));
     struct bytes *argv = memory_alloc((2 * slots->count + 5) * sizeof(*argv));
@@ -127,7 +128,7 @@ static struct resp_value *request_move(const struct ends *ends, const struct slo
     return reply;
 }
 
-static size_t count_owned(const struct server *server, const struct slot_set *slots)
+static size_t count_owned(const struct remote_node *server, const struct slot_bitmap *slots)
 {
     size_t count = 0;
     for (size_t slot = 0; slot < SLOT_COUNT; ++slot)
@@ -136,8 +137,8 @@ static size_t count_owned(const struct server *server, const struct slot_set *sl
 }
 
 /* For a job that has ended at the source. It is NULL if it is not listed any more. */
-static enum atomic_result judge(const struct resp_value *job, const struct ends *ends,
-                                const struct slot_set *slots, time_ms timeout_ms)
+static enum atomic_result judge(const struct resp_value *job, const struct move_ends *ends,
+                                const struct slot_bitmap *slots, time_ms timeout_ms)
 {
     if (job != NULL && job_has(job, "state", "success")) return ATOMIC_MOVED;
     /* The target refuses SETSLOT, and may yet claim the slots, until its side has ended too. */
@@ -169,11 +170,11 @@ static enum atomic_result result_of(struct resp_value *reply)
     return result;
 }
 
-enum atomic_result atomic_move(struct server *from, struct server *to, const struct slot_set *slots,
-                               time_ms timeout_ms)
+enum atomic_result atomic_move(struct remote_node *from, struct remote_node *to,
+                               const struct slot_bitmap *slots, time_ms timeout_ms)
 {
     ensure(slots->count > 0);
-    struct ends ends = { from, to };
+    struct move_ends ends = { from, to };
     /* A job is started only if this user can follow it at both ends. */
     struct resp_value *before = list_jobs(from);
     if (before == NULL || before->type == RESP_ERROR) return result_of(before);

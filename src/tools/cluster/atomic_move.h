@@ -12,9 +12,9 @@ enum atomic_result {
 
 /* Starts the job and waits for its end. The nodes end a job that makes no progress. `timeout_ms`
  * limits only how long the target may take to discard a failed import. */
-enum atomic_result atomic_move(struct server *from, struct server *to, const struct slot_set *slots,
-                               time_ms timeout_ms);
+enum atomic_result atomic_move(struct remote_node *from, struct remote_node *to,
+                               const struct slot_bitmap *slots, time_ms timeout_ms);
 /* Removes from `slots` those that a running job brings to this node, or takes from it. */
-void atomic_remove_moving_slots(struct server *server, struct slot_set *slots);
+void atomic_remove_moving_slots(struct remote_node *server, struct slot_bitmap *slots);
 
 #endif

@@ -26,7 +26,8 @@ struct backup {
     struct view *view;
     struct findings findings;
     bool is_healthy;
-    struct server **primaries; /* owned array of the view's servers; in the order of the parts */
+    struct remote_node *
+        *primaries; /* owned array of the view's servers; in the order of the parts */
     size_t primary_count;
     struct backup_manifest manifest;
     struct backup_writer writer;
@@ -53,7 +54,7 @@ static void write_open(struct json *json, const char *name, const struct member 
 }
 
 /* The field names match valkey-cli's nodes.json. */
-static void write_node(struct json *json, const struct server *server, size_t error_count)
+static void write_node(struct json *json, const struct remote_node *server, size_t error_count)
 {
     const struct member *self = &server->self;
     json_open(json, NULL, '{');
@@ -92,7 +93,7 @@ static bool save_nodes(struct backup *backup)
 }
 
 /* ACL LIST has hashes in place of the passwords. */
-static bool fetch_users(struct server *server, struct buffer *users)
+static bool fetch_users(struct remote_node *server, struct buffer *users)
 {
     struct resp_value *list = server_ask(server, "ACL", "LIST", NULL);
     if (list == NULL) return false;
@@ -106,7 +107,7 @@ static bool fetch_users(struct server *server, struct buffer *users)
 
 /* ---- the manifest ---- */
 
-static void read_cluster_id(struct server *server, struct backup_manifest *manifest)
+static void read_cluster_id(struct remote_node *server, struct backup_manifest *manifest)
 {
     static const char field[] = "\neir_cluster_id:";
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("INFO") };
@@ -122,7 +123,7 @@ static void read_cluster_id(struct server *server, struct backup_manifest *manif
     resp_value_destroy(info);
 }
 
-static void add_snapshot(struct backup_manifest *manifest, const struct server *server)
+static void add_snapshot(struct backup_manifest *manifest, const struct remote_node *server)
 {
     struct backup_part *part = backup_manifest_add_part(manifest, BACKUP_PART_SNAPSHOT);
     snprintf(part->name, sizeof(part->name), "valkey-node-%.180s-%u-%s.rdb", server->link.host,
@@ -147,10 +148,11 @@ static bool list_parts(struct backup *backup)
     backup_manifest_fini(manifest);
     manifest->created_ms = clock_wall_ms();
     bytes_to_text(BYTES(EIR_VERSION), manifest->tool_version, sizeof(manifest->tool_version));
-    backup->primaries = memory_realloc(backup->primaries, view->count * sizeof(struct server *));
+    backup->primaries =
+        memory_realloc(backup->primaries, view->count * sizeof(struct remote_node *));
     backup->primary_count = 0;
     for (size_t i = 0; i < view->count; i++) {
-        struct server *server = view->servers[i];
+        struct remote_node *server = view->servers[i];
         if (view_find(view, server->self.id) != server) continue; /* reached at two addresses */
         buffer_append(&manifest->node_ids, bytes_text(server->self.id));
         if (!server->self.is_replica) backup->primaries[backup->primary_count++] = server;
@@ -178,7 +180,7 @@ static void reload_view(struct backup *backup)
     for (size_t i = 0; i < view->count && !terminal_is_interrupted(); i++) {
         struct view fresh;
         view_init(&fresh, &view->options, view->console);
-        const struct server *known = view->servers[i];
+        const struct remote_node *known = view->servers[i];
         if (view_load(&fresh, known->link.host, known->link.port) &&
             strcmp(fresh.servers[0]->self.id, known->self.id) == 0) {
             view_fini(view);
@@ -307,7 +309,7 @@ static void tell_nodes(struct backup *backup)
     struct view *view = backup->view;
     view->console->is_muted = true;
     for (size_t i = 0; i < view->count; i++) {
-        struct server *server = view->servers[i];
+        struct remote_node *server = view->servers[i];
         if (server_command(server, "CLUSTER", "BACKUP-DONE", NULL) || server->link.channel.fd >= 0)
             continue;
         /* The server may have closed a connection that was idle during the backup. */
@@ -390,7 +392,7 @@ static bool load_view(struct view *view, const char *addresses)
     struct bytes rest = bytes_text(addresses), address, first = BYTES_EMPTY;
     while (!terminal_is_interrupted() && bytes_next_part(&rest, ',', &address)) {
         if (!load_view_at(view, address)) continue;
-        struct slot_set covered;
+        struct slot_bitmap covered;
         view_covered(view, &covered);
         if (covered.count == SLOT_COUNT || (first.size == 0 && rest.size == 0)) return true;
         if (first.size == 0) first = address;

@@ -26,7 +26,7 @@ void backup_note_no_cut(struct backup_manifest *manifest, const char *format, ..
 }
 
 /* A failure shows when the reply is read. */
-static void send_step(struct server *server, const char *subcommand)
+static void send_step(struct remote_node *server, const char *subcommand)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), bytes_text(subcommand) };
     if (server->link.channel.fd >= 0 && cli_link_send(&server->link, COUNT_OF(argv), argv))
@@ -34,7 +34,7 @@ static void send_step(struct server *server, const char *subcommand)
 }
 
 /* NULL: the connection is lost, and closed. */
-static struct resp_value *read_reply(struct server *server)
+static struct resp_value *read_reply(struct remote_node *server)
 {
     struct resp_value *reply;
     if (server->link.channel.fd >= 0 && !cli_link_read_reply(&server->link, &reply)) return reply;
@@ -49,7 +49,7 @@ struct attempt {
     enum cut_result result;
 };
 
-static void spoil(struct attempt *attempt, enum cut_result result, const struct server *server,
+static void spoil(struct attempt *attempt, enum cut_result result, const struct remote_node *server,
                   const char *why)
 {
     if (result <= attempt->result) return;
@@ -57,7 +57,7 @@ static void spoil(struct attempt *attempt, enum cut_result result, const struct 
     backup_note_no_cut(attempt->manifest, "%s: %s", server->address, why);
 }
 
-static void judge_reply(struct attempt *attempt, const struct server *server,
+static void judge_reply(struct attempt *attempt, const struct remote_node *server,
                         const struct resp_value *reply)
 {
     if (reply == NULL)
@@ -76,7 +76,7 @@ static bool is_count(const struct resp_value *value, uint64_t max)
     return value->type == RESP_INTEGER && value->integer >= 0 && (uint64_t)value->integer <= max;
 }
 
-static bool read_slots(const struct resp_value *ranges, struct slot_set *slots)
+static bool read_slots(const struct resp_value *ranges, struct slot_bitmap *slots)
 {
     if (ranges == NULL || ranges->count % 2 != 0) return false;
     for (size_t i = 0; i < ranges->count; i += 2) {
@@ -114,10 +114,10 @@ static bool read_hold(const struct resp_value *reply, struct backup_manifest *ma
 
 static bool names_each_slot_once(const struct backup_manifest *manifest)
 {
-    struct slot_set named = { 0 };
+    struct slot_bitmap named = { 0 };
     size_t count = 0;
     for (size_t i = 0; i < manifest->part_count; i++) {
-        const struct slot_set *slots = &manifest->parts[i].slots;
+        const struct slot_bitmap *slots = &manifest->parts[i].slots;
         struct slot_range range;
         for (size_t from = 0; slot_set_find_range(slots, from, &range); from = range.last + 1)
             slot_set_add_range(&named, range.first, range.last);
@@ -126,7 +126,7 @@ static bool names_each_slot_once(const struct backup_manifest *manifest)
     return count == SLOT_COUNT && named.count == SLOT_COUNT;
 }
 
-enum cut_result backup_cut_take(struct server **primaries, size_t count,
+enum cut_result backup_cut_take(struct remote_node **primaries, size_t count,
                                 struct backup_manifest *manifest, time_us *held_us)
 {
     struct attempt attempt = { .manifest = manifest, .result = CUT_VALID };
@@ -174,7 +174,7 @@ static bool is_piece(const struct resp_value *reply)
            is_count(&reply->items[0], BACKUP_PART_SIZE_MAX) && reply->items[1].type == RESP_BULK;
 }
 
-static void print_read_error(struct server *server, const struct resp_value *reply)
+static void print_read_error(struct remote_node *server, const struct resp_value *reply)
 {
     if (terminal_is_interrupted()) return;
     const char *why = reply == NULL               ? "the connection is lost"
@@ -184,8 +184,8 @@ static void print_read_error(struct server *server, const struct resp_value *rep
                   server->address, why);
 }
 
-static bool read_piece(struct server *server, size_t index, struct shard_read *shard,
-                       struct backup_writer *writer, struct progress *progress)
+static bool read_piece(struct remote_node *server, size_t index, struct shard_read *shard,
+                       struct backup_writer *writer, struct progress_meter *progress)
 {
     struct resp_value *reply = read_reply(server);
     bool is_good = is_piece(reply);
@@ -205,10 +205,10 @@ static bool read_piece(struct server *server, size_t index, struct shard_read *s
     return is_good;
 }
 
-bool backup_cut_read(struct server **primaries, size_t count, struct backup_writer *writer)
+bool backup_cut_read(struct remote_node **primaries, size_t count, struct backup_writer *writer)
 {
     struct shard_read *shards = memory_alloc_zero(count * sizeof(*shards));
-    struct progress progress;
+    struct progress_meter progress;
     progress_begin(&progress, "Saving", backup_manifest_key_count(writer->manifest));
     for (size_t i = 0; i < count; i++) {
         server_extend_timeout(primaries[i], READ_WORK_MS);

@@ -17,10 +17,10 @@ enum cut_result {
 /* Prints nothing. A valid cut fills in those parts and the libraries; otherwise the manifest gets
  * the reason, and the connections must not be used for another attempt. `held_us` is the time from
  * the first request to the last reply. */
-enum cut_result backup_cut_take(struct server **primaries, size_t count,
+enum cut_result backup_cut_take(struct remote_node **primaries, size_t count,
                                 struct backup_manifest *manifest, time_us *held_us);
 /* Copies the snapshots of a valid cut, side by side. On failure, prints an error. */
-bool backup_cut_read(struct server **primaries, size_t count, struct backup_writer *writer);
+bool backup_cut_read(struct remote_node **primaries, size_t count, struct backup_writer *writer);
 
 /* Sets the reason for which the backup has no cut. */
 void backup_note_no_cut(struct backup_manifest *manifest, const char *format, ...)

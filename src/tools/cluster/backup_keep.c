@@ -8,20 +8,20 @@
 #include "tools/backup/listing.h"
 #include <stdlib.h>
 
-struct older {
+struct older_backup {
     time_ms created_ms;
     uint64_t key_count;
     char name[BACKUP_DATE_SIZE + 1];
 };
 
-struct search {
+struct backup_search {
     const struct backup_writer *writer;
-    struct buffer found; /* of struct older */
+    struct buffer found; /* of struct older_backup */
 };
 
 static void consider(void *context, const char *name)
 {
-    struct search *search = context;
+    struct backup_search *search = context;
     const struct backup_manifest *newest = search->writer->manifest;
     /* A backup that was copied or renamed has two dates. It is older only by both. */
     if (!backup_name_is_date(bytes_text(name)) ||
@@ -31,8 +31,8 @@ static void consider(void *context, const char *name)
     struct backup_manifest manifest = { 0 };
     if (directory_is_real(path) && backup_manifest_load(search->writer->disk, path, &manifest) &&
         manifest.created_ms < newest->created_ms) {
-        struct older older = { .created_ms = manifest.created_ms,
-                               .key_count = backup_manifest_key_count(&manifest) };
+        struct older_backup older = { .created_ms = manifest.created_ms,
+                                      .key_count = backup_manifest_key_count(&manifest) };
         memcpy(older.name, name, sizeof(older.name));
         buffer_append(&search->found, bytes_of(&older, sizeof(older)));
     }
@@ -42,15 +42,15 @@ static void consider(void *context, const char *name)
 
 static int newest_first(const void *a, const void *b)
 {
-    time_ms left = ((const struct older *)a)->created_ms;
-    time_ms right = ((const struct older *)b)->created_ms;
+    time_ms left = ((const struct older_backup *)a)->created_ms;
+    time_ms right = ((const struct older_backup *)b)->created_ms;
     return (left < right) - (left > right);
 }
 
 /* Moves those of this cluster to the front, and returns their number. Nodes that are replaced one
  * by one leave the oldest backup none in common with the newest, so each is also compared with the
  * next of this cluster, unless the ids decide. */
-static size_t select_own(const struct backup_writer *writer, struct older *all, size_t count)
+static size_t select_own(const struct backup_writer *writer, struct older_backup *all, size_t count)
 {
     const struct backup_manifest *newest = writer->manifest;
     struct backup_manifest next = { 0 };
@@ -145,8 +145,8 @@ static bool remove_backup(const struct backup_writer *writer, const char *name,
 
 /* Every older backup counts. A comparison with the last one alone would pass on the second run
  * after a loss, and the good backups would then be removed one by one. */
-static bool has_kept_keys(const struct backup_writer *writer, const struct older *all, size_t count,
-                          uint64_t key_count)
+static bool has_kept_keys(const struct backup_writer *writer, const struct older_backup *all,
+                          size_t count, uint64_t key_count)
 {
     for (size_t i = 0; i < count; i++) {
         if (all[i].key_count == 0 || key_count > all[i].key_count / 2) continue;
@@ -163,12 +163,12 @@ static bool has_kept_keys(const struct backup_writer *writer, const struct older
 bool backup_keep(const struct backup_writer *writer, size_t count, uint64_t key_count,
                  size_t *removed_count)
 {
-    struct search search = { .writer = writer };
+    struct backup_search search = { .writer = writer };
     enum err err = disk_list(writer->disk, writer->root, consider, &search);
     if (err)
         console_print(writer->console, CONSOLE_BAD, "[ERR] Cannot list %s: %s\n", writer->root,
                       err_text(err));
-    struct older *all = (void *)search.found.data;
+    struct older_backup *all = (void *)search.found.data;
     size_t older_count = search.found.size / sizeof(*all);
     if (older_count > 0) qsort(all, older_count, sizeof(*all), newest_first);
     older_count = select_own(writer, all, older_count);

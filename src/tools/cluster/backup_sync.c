@@ -52,7 +52,7 @@ static void read_info_field(struct backup_part *part, struct bytes name, struct 
 }
 
 /* False: it is closed for a restore, and may have only some of its keys. */
-static bool describe_data(struct server *server, struct backup_part *part)
+static bool describe_data(struct remote_node *server, struct backup_part *part)
 {
     struct resp_value *info = server_ask(server, "INFO", NULL);
     if (info == NULL) return true;
@@ -65,7 +65,7 @@ static bool describe_data(struct server *server, struct backup_part *part)
     return !is_restoring;
 }
 
-static void describe_libraries(struct server *server, struct backup_manifest *manifest)
+static void describe_libraries(struct remote_node *server, struct backup_manifest *manifest)
 {
     struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LIST") };
     struct resp_value *list = server_try_read(server, COUNT_OF(argv), argv);
@@ -76,19 +76,20 @@ static void describe_libraries(struct server *server, struct backup_manifest *ma
     resp_value_destroy(list);
 }
 
-static struct slot_set importing_slots(const struct server *server)
+static struct slot_bitmap importing_slots(const struct remote_node *server)
 {
-    struct slot_set slots = { 0 };
+    struct slot_bitmap slots = { 0 };
     for (size_t i = 0; i < server->self.open_count; i++)
         if (server->self.open[i].is_importing) slot_set_add(&slots, server->self.open[i].slot);
     return slots;
 }
 
-bool backup_sync_describe(struct server **primaries, size_t count, struct backup_manifest *manifest)
+bool backup_sync_describe(struct remote_node **primaries, size_t count,
+                          struct backup_manifest *manifest)
 {
-    struct slot_set named = { 0 }, imported = { 0 };
+    struct slot_bitmap named = { 0 }, imported = { 0 };
     for (size_t i = 0; i < count; i++) {
-        struct slot_set importing = importing_slots(primaries[i]);
+        struct slot_bitmap importing = importing_slots(primaries[i]);
         backup_claim_slots(&primaries[i]->self.slots, &named, &manifest->parts[i].slots);
         backup_claim_slots(&importing, &imported, &manifest->parts[i].importing);
         primaries[i]->is_quiet = true;
@@ -113,7 +114,7 @@ static bool copy(struct cli_transfer *transfer, size_t index, struct backup_writ
                       (unsigned long long)transfer->size, writer->path, name);
     else if (writer->root != NULL)
         console_error("SYNC sent to primary, writing to '%s/%s'\n", writer->path, name);
-    struct progress progress;
+    struct progress_meter progress;
     progress_begin(&progress, "Saving", transfer->size);
     enum err err = ERR_NONE;
     while (!err && !writer->has_failed && !transfer->is_over) {
@@ -130,7 +131,7 @@ static bool copy(struct cli_transfer *transfer, size_t index, struct backup_writ
     return !err && !writer->has_failed;
 }
 
-static bool read_one(struct server *server, size_t index, struct backup_writer *writer)
+static bool read_one(struct remote_node *server, size_t index, struct backup_writer *writer)
 {
     /* Without "capa eof", the size is known in advance, and the server does not wait some seconds
      * for more replicas. One that rejects this option just sends commands after the snapshot. */
@@ -150,7 +151,7 @@ static bool read_one(struct server *server, size_t index, struct backup_writer *
 }
 
 /* Empty if it does not say. Prints nothing. */
-static void read_run_id(struct server *server, char id[RUN_ID_MAX])
+static void read_run_id(struct remote_node *server, char id[RUN_ID_MAX])
 {
     static const char field[] = "\nrun_id:";
     server->console->is_muted = true;
@@ -165,7 +166,7 @@ static void read_run_id(struct server *server, char id[RUN_ID_MAX])
 
 /* Its connection was idle while the others were read, and may have timed out. A primary that has
  * restarted instead may have lost its keys. */
-static bool reach_again(struct server *server, const struct cli_options *options,
+static bool reach_again(struct remote_node *server, const struct cli_options *options,
                         const char *run_id)
 {
     char present[RUN_ID_MAX];
@@ -180,8 +181,8 @@ static bool reach_again(struct server *server, const struct cli_options *options
     return false;
 }
 
-bool backup_sync_read(struct server **primaries, size_t count, const struct cli_options *options,
-                      struct backup_writer *writer)
+bool backup_sync_read(struct remote_node **primaries, size_t count,
+                      const struct cli_options *options, struct backup_writer *writer)
 {
     char(*run_ids)[RUN_ID_MAX] = memory_alloc(count * sizeof(*run_ids));
     for (size_t i = 0; i < count; i++) read_run_id(primaries[i], run_ids[i]);
@@ -204,11 +205,11 @@ bool backup_sync_read(struct server **primaries, size_t count, const struct cli_
 static bool is_shard_unchanged(const struct backup_part *part, const struct view *view)
 {
     for (size_t i = 0; i < view->count; i++) {
-        const struct server *server = view->servers[i];
+        const struct remote_node *server = view->servers[i];
         if (server->self.is_replica) continue;
         if (memcmp(server->self.slots.bits, part->slots.bits, sizeof(part->slots.bits)) != 0)
             continue;
-        struct slot_set importing = importing_slots(server);
+        struct slot_bitmap importing = importing_slots(server);
         if (memcmp(importing.bits, part->importing.bits, sizeof(importing.bits)) == 0) return true;
     }
     return false;

@@ -11,11 +11,11 @@
 
 /* Fills in those parts and the libraries, as far as the user may ask for them. If a primary
  * must not be saved, prints an error and returns false. */
-bool backup_sync_describe(struct server **primaries, size_t count,
+bool backup_sync_describe(struct remote_node **primaries, size_t count,
                           struct backup_manifest *manifest);
 /* Closes the connections. On failure, prints an error. */
-bool backup_sync_read(struct server **primaries, size_t count, const struct cli_options *options,
-                      struct backup_writer *writer);
+bool backup_sync_read(struct remote_node **primaries, size_t count,
+                      const struct cli_options *options, struct backup_writer *writer);
 
 /* Compares with a view from after the reading. If so, keys may be in none of the snapshots. */
 bool backup_sync_have_slots_moved(const struct backup_manifest *manifest, const struct view *view);

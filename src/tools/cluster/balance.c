@@ -11,7 +11,7 @@ static int64_t part_of(double weight, double total_weight)
     return (int64_t)(SLOT_COUNT / total_weight * weight);
 }
 
-double balance_error(const struct share *share, double total_weight)
+double balance_error(const struct slot_share *share, double total_weight)
 {
     double expected = (double)part_of(share->weight, total_weight);
     if (share->slot_count > 0) return fabs(100.0 - 100.0 * expected / (double)share->slot_count);
@@ -45,7 +45,7 @@ static void settle_rounding(int64_t *balances, size_t count)
 }
 
 /* Drains the primaries of weight 0, even if all others already have their rounded shares. */
-static void settle_draining(const struct share *shares, int64_t *balances, size_t count)
+static void settle_draining(const struct slot_share *shares, int64_t *balances, size_t count)
 {
     int64_t left = 0;
     for (size_t i = 0; i < count; ++i) {
@@ -61,11 +61,12 @@ static void settle_draining(const struct share *shares, int64_t *balances, size_
     }
 }
 
-void balance_plan(const struct share *shares, size_t count, double total_weight,
+void balance_plan(const struct slot_share *shares, size_t count, double total_weight,
                   struct transfers *transfers)
 {
     ensure(total_weight > 0);
-    *transfers = (struct transfers){ .items = memory_alloc(count * 2 * sizeof(struct transfer)) };
+    *transfers =
+        (struct transfers){ .items = memory_alloc(count * 2 * sizeof(struct balance_move)) };
     int64_t *balances = memory_alloc(count * sizeof(*balances));
     for (size_t i = 0; i < count; ++i)
         balances[i] = (int64_t)shares[i].slot_count - part_of(shares[i].weight, total_weight);
@@ -82,7 +83,7 @@ void balance_plan(const struct share *shares, size_t count, double total_weight,
          * primaries. */
         ensure(transfers->count < count * 2);
         transfers->items[transfers->count++] =
-            (struct transfer){ .from = from, .to = to, .slot_count = (size_t)slots };
+            (struct balance_move){ .from = from, .to = to, .slot_count = (size_t)slots };
     }
     memory_free(balances);
 }

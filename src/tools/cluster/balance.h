@@ -4,28 +4,28 @@
 
 #include "tools/client/slots.h"
 
-struct share {
+struct slot_share {
     size_t slot_count; /* slots that the primary has now */
     double weight;     /* 0: move all its slots away */
 };
 
-struct transfer {
+struct balance_move {
     size_t from; /* indexes of shares */
     size_t to;
     size_t slot_count;
 };
 
 struct transfers {
-    struct transfer *items; /* owned */
+    struct balance_move *items; /* owned */
     size_t count;
 };
 
 /* A primary's deviation from its share, in percent of its current slots. INFINITY if it has no
  * slots but should have some. */
-double balance_error(const struct share *share, double total_weight);
+double balance_error(const struct slot_share *share, double total_weight);
 /* Plans the transfers that give every primary its weighted share, largest deficit first.
  * `total_weight` is the sum of the weights and must be positive. */
-void balance_plan(const struct share *shares, size_t count, double total_weight,
+void balance_plan(const struct slot_share *shares, size_t count, double total_weight,
                   struct transfers *transfers);
 void transfers_fini(struct transfers *transfers);
 

@@ -14,7 +14,7 @@ static bool is_asked(const struct cluster_options *options, const struct member 
     return !options->only_replicas || member->is_replica;
 }
 
-static void print_reply(struct view *view, const struct server *server,
+static void print_reply(struct view *view, const struct remote_node *server,
                         const struct resp_value *value, bool is_first)
 {
     struct buffer text = { 0 };
@@ -64,7 +64,7 @@ int subcommand_call(struct cluster_run *run)
     bool has_failed = false;
     bool has_missed = false;
     for (size_t i = 0; i < view->count; ++i) {
-        struct server *server = view->servers[i];
+        struct remote_node *server = view->servers[i];
         if (!is_asked(run->options, &server->self)) continue;
         struct resp_value *value = server_try_long(server, argc, argv, run->options->timeout_ms);
         has_missed |= value == NULL && !bytes_is_word(argv[0], "shutdown");
@@ -88,7 +88,7 @@ int subcommand_call(struct cluster_run *run)
 
 /* Sets the timeout and rewrites the configuration. A node without a configuration file does not set
  * `has_failed`. */
-static bool set_timeout(struct server *server, const char *timeout, bool *has_failed)
+static bool set_timeout(struct remote_node *server, const char *timeout, bool *has_failed)
 {
     struct bytes requests[][4] = {
         { BYTES("CONFIG"), BYTES("SET"), BYTES("cluster-node-timeout"), bytes_text(timeout) },

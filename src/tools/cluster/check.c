@@ -30,10 +30,10 @@ bool check_agreement(struct view *view, struct findings *findings)
 }
 
 /* Reports one node's importing slots, or its migrating slots. */
-static void check_open_at(struct view *view, const struct server *server, bool is_importing,
+static void check_open_at(struct view *view, const struct remote_node *server, bool is_importing,
                           struct findings *findings)
 {
-    struct slot_set slots = { 0 };
+    struct slot_bitmap slots = { 0 };
     for (size_t i = 0; i < server->self.open_count; ++i) {
         const struct open_slot *open = &server->self.open[i];
         if (open->is_importing != is_importing) continue;
@@ -70,7 +70,7 @@ bool check_open_slots(struct view *view, struct findings *findings)
 bool check_coverage(struct view *view, struct findings *findings)
 {
     console_print(view->console, CONSOLE_TITLE, ">>> Check slots coverage...\n");
-    struct slot_set covered;
+    struct slot_bitmap covered;
     view_covered(view, &covered);
     for (size_t slot = 0; slot < SLOT_COUNT; ++slot)
         if (!slot_set_has(&covered, slot) && !slot_set_has(&view->unchecked, slot))
@@ -92,16 +92,16 @@ bool check_coverage(struct view *view, struct findings *findings)
 
 /* Returns, per server of the view, the slots in which it has keys although another node owns them.
  * The caller frees the array. `is_complete` is false if a server could not be searched. */
-static struct slot_set *find_orphans(struct view *view, bool *is_complete)
+static struct slot_bitmap *find_orphans(struct view *view, bool *is_complete)
 {
-    struct slot_set *orphans = memory_alloc_zero(view->count * sizeof(*orphans));
-    struct slot_set covered;
+    struct slot_bitmap *orphans = memory_alloc_zero(view->count * sizeof(*orphans));
+    struct slot_bitmap covered;
     view_covered(view, &covered);
     *is_complete = true;
     for (size_t i = 0; i < view->count; ++i) {
-        struct server *server = view->servers[i];
+        struct remote_node *server = view->servers[i];
         if (server->self.is_replica) continue;
-        struct slot_set foreign = covered;
+        struct slot_bitmap foreign = covered;
         for (size_t slot = 0; slot < SLOT_COUNT; ++slot)
             if (slot_set_has(&server->self.slots, slot)) slot_set_remove(&foreign, slot);
         /* Keys of a slot being imported are not orphaned: clients reach them through ASK. */
@@ -115,7 +115,7 @@ static struct slot_set *find_orphans(struct view *view, bool *is_complete)
     return orphans;
 }
 
-static bool holds(const struct view *view, const struct slot_set *orphans, size_t index,
+static bool holds(const struct view *view, const struct slot_bitmap *orphans, size_t index,
                   size_t slot)
 {
     return slot_set_has(&view->servers[index]->self.slots, slot) ||
@@ -123,7 +123,7 @@ static bool holds(const struct view *view, const struct slot_set *orphans, size_
 }
 
 /* Like valkey-cli, this also counts a node as an owner if it only holds keys of the slot. */
-static void check_slot(struct view *view, const struct slot_set *orphans, size_t slot,
+static void check_slot(struct view *view, const struct slot_bitmap *orphans, size_t slot,
                        struct findings *findings)
 {
     size_t owner_count = 0;
@@ -142,7 +142,7 @@ bool check_owners(struct view *view, struct findings *findings)
 {
     console_print(view->console, CONSOLE_TITLE, ">>> Check for multiple slot owners...\n");
     bool is_complete;
-    struct slot_set *orphans = find_orphans(view, &is_complete);
+    struct slot_bitmap *orphans = find_orphans(view, &is_complete);
     for (size_t slot = 0; slot < SLOT_COUNT; ++slot) check_slot(view, orphans, slot, findings);
     memory_free(orphans);
     if (findings->contested.count > 0 || !is_complete) return false;
@@ -153,7 +153,7 @@ bool check_owners(struct view *view, struct findings *findings)
 bool check_orphaned_keys(struct view *view, struct findings *findings)
 {
     bool is_complete;
-    struct slot_set *orphans = find_orphans(view, &is_complete);
+    struct slot_bitmap *orphans = find_orphans(view, &is_complete);
     for (size_t slot = 0; slot < SLOT_COUNT; ++slot) {
         for (size_t i = 0; i < view->count; ++i) {
             if (!slot_set_has(&orphans[i], slot)) continue;
@@ -177,7 +177,7 @@ bool check_orphaned_keys(struct view *view, struct findings *findings)
     return false;
 }
 
-static bool tells_pinned(struct server *server)
+static bool tells_pinned(struct remote_node *server)
 {
     (void)server_pinned(server);
     return !server->hides_pinned && (server->self.is_replica || server_can_own_slots(server));
@@ -185,12 +185,12 @@ static bool tells_pinned(struct server *server)
 
 bool check_pinned(struct view *view)
 {
-    struct server *first = NULL;
+    struct remote_node *first = NULL;
     bool agree = true, has_any = false;
     for (size_t i = 0; i < view->count; ++i)
         has_any |= !database_set_is_empty(server_pinned(view->servers[i]));
     for (size_t i = 0; has_any && i < view->count; ++i) {
-        struct server *server = view->servers[i];
+        struct remote_node *server = view->servers[i];
         if (!tells_pinned(server)) continue;
         if (first == NULL) first = server;
         agree = agree && database_set_equal(&first->pinned, &server->pinned);
@@ -199,7 +199,7 @@ bool check_pinned(struct view *view)
     console_print(view->console, CONSOLE_BAD,
                   "[ERR] Nodes differ in cluster-pinned-databases. Restart them with one value:\n");
     for (size_t i = 0; i < view->count; ++i) {
-        struct server *server = view->servers[i];
+        struct remote_node *server = view->servers[i];
         if (!tells_pinned(server)) continue;
         struct buffer text = { 0 };
         database_set_print(&server->pinned, &text);
@@ -219,19 +219,19 @@ bool check_pinned(struct view *view)
 
 /* What one node says. */
 struct opinion {
-    struct server *server;
+    struct remote_node *server;
     struct resp_value *health; /* owned; NULL: it has no CLUSTER HEALTH, or this user may not ask */
     bool refuses;
 };
 
-static struct resp_value *ask_cluster(struct server *server, const char *subcommand)
+static struct resp_value *ask_cluster(struct remote_node *server, const char *subcommand)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), bytes_text(subcommand) };
     return server_try(server, COUNT_OF(argv), argv);
 }
 
 /* For Valkey and earlier releases, where only an owner knows whether it refuses its slots. */
-static bool refuses_by_info(struct server *server)
+static bool refuses_by_info(struct remote_node *server)
 {
     if (server->self.is_replica || server->self.slots.count == 0) return false;
     struct resp_value *info = ask_cluster(server, "INFO");
@@ -244,7 +244,7 @@ static bool refuses_by_info(struct server *server)
     return refuses;
 }
 
-static struct opinion ask_opinion(struct server *server)
+static struct opinion ask_opinion(struct remote_node *server)
 {
     struct resp_value *health = ask_cluster(server, "HEALTH");
     const struct resp_value *problems = health != NULL ? resp_value_find(health, "problems") : NULL;
@@ -317,7 +317,7 @@ bool check_is_exclusion(const struct resp_value *problem)
     return strcmp(kind, "removed") == 0 || strcmp(kind, "not-admitted") == 0;
 }
 
-void check_warn_if_excluded(struct console *console, struct server *server)
+void check_warn_if_excluded(struct console *console, struct remote_node *server)
 {
     struct resp_value *health = ask_cluster(server, "HEALTH");
     const struct resp_value *problems = health != NULL ? resp_value_find(health, "problems") : NULL;
@@ -332,7 +332,7 @@ bool check_service(struct view *view, struct json *json)
     /* Only owners are asked below, and they know nothing of a node that they have removed. */
     if (view->servers[0]->self.slots.count == 0)
         check_warn_if_excluded(view->console, view->servers[0]);
-    struct slot_set covered;
+    struct slot_bitmap covered;
     view_covered(view, &covered);
     /* With uncovered slots the check fails anyway. */
     time_ms until_ms = clock_now_ms() + (covered.count == SLOT_COUNT ? REFUSAL_WATCH_MS : 0);

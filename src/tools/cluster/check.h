@@ -9,9 +9,9 @@
 struct findings {
     size_t error_count; /* as in valkey-cli: open slots count once per node and direction */
     bool disagree;
-    struct slot_set open;
-    struct slot_set uncovered;
-    struct slot_set contested; /* with several owners, or with orphaned keys */
+    struct slot_bitmap open;
+    struct slot_bitmap uncovered;
+    struct slot_bitmap contested; /* with several owners, or with orphaned keys */
 };
 
 /* Prints the heading, and optionally the nodes. The checks below run in this order. Each prints its
@@ -29,7 +29,7 @@ bool check_pinned(struct view *view);
 /* Whether this problem of CLUSTER HEALTH says that the other nodes shut the node out. */
 bool check_is_exclusion(const struct resp_value *problem);
 /* Prints that problem with its remedy, if the node has it. */
-void check_warn_if_excluded(struct console *console, struct server *server);
+void check_warn_if_excluded(struct console *console, struct remote_node *server);
 
 /* Prints the problems in the nodes' health verdict. False while slots are refused. */
 bool check_service(struct view *view, struct json *json);

@@ -48,7 +48,7 @@ void contact_leave(struct contact *contact)
     contact->server = NULL;
 }
 
-static bool is_member(const struct contact *contact, const struct server *server)
+static bool is_member(const struct contact *contact, const struct remote_node *server)
 {
     if (server->known_count == 1 && contact->members.count > 1) return false;
     for (size_t i = 0; i < contact->members.count; ++i)
@@ -61,7 +61,7 @@ static void connect_next(struct contact *contact)
     struct cli_options options = contact->view->options;
     if (options.timeout_ms == 0) options.timeout_ms = TRY_MS;
     const struct member *member = &contact->members.items[contact->next++ % contact->members.count];
-    struct reach reach = { &contact->route, &options, &contact->muted };
+    struct reachability reach = { &contact->route, &options, &contact->muted };
     if (member->is_reachable && member->host[0] != '\0')
         contact->server = reach_member(reach, member, NULL, NULL);
 }

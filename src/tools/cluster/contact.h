@@ -5,10 +5,10 @@
 #include "tools/cluster/view.h"
 
 struct contact {
-    const struct view *view; /* borrowed: its options and console */
-    struct console muted;    /* for the connections: losing one is no error */
-    struct server *server;   /* owned; NULL: not connected */
-    struct members members;  /* owned: as the last node that answered lists them */
+    const struct view *view;    /* borrowed: its options and console */
+    struct console muted;       /* for the connections: losing one is no error */
+    struct remote_node *server; /* owned; NULL: not connected */
+    struct members members;     /* owned: as the last node that answered lists them */
     struct route route;
     size_t next; /* the member to try next */
 };

@@ -19,7 +19,7 @@ static int64_t read_number(struct bytes info, struct bytes name)
     return 0;
 }
 
-static struct copies ask_copies(struct server *server)
+static struct copies ask_copies(struct remote_node *server)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("INFO") };
     struct resp_value *info = server_try(server, COUNT_OF(argv), argv);
@@ -30,7 +30,7 @@ static struct copies ask_copies(struct server *server)
     return copies;
 }
 
-static void print_copies(const struct server *server, struct copies copies)
+static void print_copies(const struct remote_node *server, struct copies copies)
 {
     bool is_short = copies.present < copies.required;
     const char *remark = "";
@@ -48,7 +48,7 @@ bool check_copies(struct view *view, struct json *json)
     bool is_good = true;
     json_open(json, "in_sync", '[');
     for (size_t i = 0; i < view->count; ++i) {
-        struct server *server = view->servers[i];
+        struct remote_node *server = view->servers[i];
         if (server->self.is_replica || server->self.slots.count == 0) continue;
         struct copies copies = ask_copies(server);
         print_copies(server, copies);

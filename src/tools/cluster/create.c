@@ -22,9 +22,9 @@ static bool add_nodes(struct cluster_run *run)
     }
     for (size_t i = 0; i < run->options->word_count; ++i) {
         (void)address_read(bytes_text(run->options->words[i]), host, &port);
-        struct server *server = view_add(view, host, port, NULL);
+        struct remote_node *server = view_add(view, host, port, NULL);
         if (server == NULL || !join_is_empty(server)) return false;
-        struct server *same = view_find(view, server->self.id);
+        struct remote_node *same = view_find(view, server->self.id);
         if (same == server) continue;
         console_print(view->console, CONSOLE_BAD, "[ERR] %s and %s are the same node.\n",
                       same->address, server->address);
@@ -89,7 +89,7 @@ static void print_nodes(struct view *view, const struct layout *layout)
 {
     for (size_t i = 0; i < layout->count; ++i) {
         const struct layout_node *node = &layout->nodes[i];
-        const struct server *server = view->servers[i];
+        const struct remote_node *server = view->servers[i];
         bool is_primary = node->primary == LAYOUT_NONE;
         console_print(view->console, CONSOLE_PLAIN, "%c: %s %s\n", is_primary ? 'M' : 'S',
                       server->self.id, server->address);

@@ -27,19 +27,19 @@ struct event_source {
     char id[MEMBER_ID_SIZE + 1];
     struct member member; /* for its addresses; port 0: it has none */
     char address[ADDRESS_TEXT_MAX];
-    bool is_listed;           /* by the last node that was asked for the members */
-    bool is_failed;           /* in that list */
-    bool is_heard;            /* by that node */
-    bool is_reached;          /* by the last attempt */
-    struct server *server;    /* owned; NULL: not connected */
-    struct resp_value *reply; /* owned; of this round */
+    bool is_listed;             /* by the last node that was asked for the members */
+    bool is_failed;             /* in that list */
+    bool is_heard;              /* by that node */
+    bool is_reached;            /* by the last attempt */
+    struct remote_node *server; /* owned; NULL: not connected */
+    struct resp_value *reply;   /* owned; of this round */
     int64_t last_id;
     time_ms retry_ms;
     char problem[160]; /* empty: it has answered */
     bool is_problem_shown;
 };
 
-struct entry {
+struct event_entry {
     const struct event_source *source;
     const struct resp_value *map;
     int64_t time_ms, id;
@@ -122,7 +122,7 @@ static bool connect_source(struct history *history, struct event_source *source)
 {
     struct cli_options options = history->view->options;
     if (options.timeout_ms == 0) options.timeout_ms = TRY_MS;
-    struct reach reach = { &history->route, &options, &history->muted };
+    struct reachability reach = { &history->route, &options, &history->muted };
     enum reach_failure failure = REACH_NO_ANSWER;
     if (source->member.port != 0)
         source->server = reach_member(reach, &source->member, NULL, &failure);
@@ -176,7 +176,7 @@ static void ask(struct history *history, struct event_source *source)
 
 static int compare_entries(const void *left, const void *right)
 {
-    const struct entry *a = left, *b = right;
+    const struct event_entry *a = left, *b = right;
     if (a->time_ms != b->time_ms) return a->time_ms < b->time_ms ? -1 : 1;
     if (a->source != b->source) return strcmp(a->source->id, b->source->id);
     return (a->id > b->id) - (a->id < b->id);
@@ -189,12 +189,12 @@ static bool is_wanted(const struct history *history, const struct resp_value *ma
 }
 
 /* The events of this round's replies that were not shown yet. The caller frees the array. */
-static struct entry *merge(struct history *history, size_t *count)
+static struct event_entry *merge(struct history *history, size_t *count)
 {
     size_t total = 1;
     for (size_t i = 0; i < history->count; ++i)
         if (history->sources[i].reply != NULL) total += history->sources[i].reply->count;
-    struct entry *entries = memory_alloc(total * sizeof(*entries));
+    struct event_entry *entries = memory_alloc(total * sizeof(*entries));
     *count = 0;
     for (size_t i = 0; i < history->count; ++i) {
         struct event_source *source = &history->sources[i];
@@ -204,7 +204,8 @@ static struct entry *merge(struct history *history, size_t *count)
             if (id <= source->last_id) continue;
             source->last_id = id;
             if (!is_wanted(history, map)) continue;
-            entries[(*count)++] = (struct entry){ source, map, field_integer(map, "time"), id };
+            entries[(*count)++] =
+                (struct event_entry){ source, map, field_integer(map, "time"), id };
         }
     }
     qsort(entries, *count, sizeof(*entries), compare_entries);
@@ -242,7 +243,7 @@ static void append_timeline(struct buffer *line, const struct resp_value *map)
     if (first_ms != 0) buffer_append_byte(line, '\n');
 }
 
-static void print_entry(struct console *console, const struct entry *entry)
+static void print_entry(struct console *console, const struct event_entry *entry)
 {
     char time[40];
     clock_print_iso(time_of(entry->map, "time"), time);
@@ -259,7 +260,7 @@ static void print_entry(struct console *console, const struct entry *entry)
     buffer_fini(&line);
 }
 
-static void json_entry(struct json *json, const struct entry *entry)
+static void json_entry(struct json *json, const struct event_entry *entry)
 {
     static const char *const fields[] = { "id",      "time",       "level",      "kind",
                                           "message", "node",       "other",      "slots",
@@ -279,7 +280,8 @@ static void json_entry(struct json *json, const struct entry *entry)
     json_close(json, '}');
 }
 
-static void print_document(const struct history *history, const struct entry *entries, size_t count)
+static void print_document(const struct history *history, const struct event_entry *entries,
+                           size_t count)
 {
     struct json json = { 0 };
     json_open(&json, NULL, '{');
@@ -302,7 +304,7 @@ static void print_document(const struct history *history, const struct entry *en
     json_fini(&json);
 }
 
-static void print_lines(struct console *console, const struct entry *entries, size_t count)
+static void print_lines(struct console *console, const struct event_entry *entries, size_t count)
 {
     for (size_t i = 0; i < count; ++i) {
         struct json json = { 0 };
@@ -321,7 +323,7 @@ static bool show_round(struct history *history, bool is_document)
 {
     for (size_t i = 0; i < history->count; ++i) ask(history, &history->sources[i]);
     size_t count;
-    struct entry *entries = merge(history, &count);
+    struct event_entry *entries = merge(history, &count);
     if (is_document)
         print_document(history, entries, count);
     else
@@ -374,7 +376,7 @@ int subcommand_events(struct cluster_run *run)
     struct history history = { .view = view, .muted = { .is_muted = true } };
     if (!read_filters(run->options, &history)) return 1;
     struct members members;
-    struct server *entry = server_create(&view->options, view->console, run->host, run->port);
+    struct remote_node *entry = server_create(&view->options, view->console, run->host, run->port);
     if (entry == NULL || !server_refresh(entry, &members)) {
         server_destroy(entry);
         return 1;

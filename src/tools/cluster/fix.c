@@ -8,16 +8,16 @@
 /* --- Open slots --- */
 
 /* The migration state of an open slot: its owners, and the nodes that import it. */
-struct migration {
+struct open_migration {
     size_t slot;
-    struct server *owner;
+    struct remote_node *owner;
     size_t owner_count;
-    struct server *target; /* the importing node with the most keys */
+    struct remote_node *target; /* the importing node with the most keys */
     size_t importing_count;
     bool owner_migrates;
 };
 
-static const struct open_slot *open_state(const struct server *server, size_t slot)
+static const struct open_slot *open_state(const struct remote_node *server, size_t slot)
 {
     for (size_t i = 0; i < server->self.open_count; ++i)
         if (server->self.open[i].slot == slot) return &server->self.open[i];
@@ -41,12 +41,12 @@ static void print_states(struct view *view, size_t slot, bool is_importing)
     buffer_fini(&list);
 }
 
-static void read_migration(struct view *view, const int64_t *keys, struct migration *migration)
+static void read_migration(struct view *view, const int64_t *keys, struct open_migration *migration)
 {
     size_t slot = migration->slot;
     int64_t most = -1;
     for (size_t i = 0; i < view->count; ++i) {
-        struct server *server = view->servers[i];
+        struct remote_node *server = view->servers[i];
         const struct open_slot *open = open_state(server, slot);
         if (server->self.is_replica) continue;
         if (slot_set_has(&server->self.slots, slot)) {
@@ -69,8 +69,9 @@ static void read_migration(struct view *view, const int64_t *keys, struct migrat
 
 /* The owner is migrating and another node is importing, so the migration is completed. If the owner
  * lacks MIGRATE and no key has moved, the slot stays with it. */
-static struct server *finish_migration(struct mover *mover, const struct migration *migration,
-                                       const int64_t *keys)
+static struct remote_node *finish_migration(struct mover *mover,
+                                            const struct open_migration *migration,
+                                            const int64_t *keys)
 {
     struct view *view = mover->view;
     size_t slot = migration->slot;
@@ -94,8 +95,8 @@ static struct server *finish_migration(struct mover *mover, const struct migrati
     return migration->target;
 }
 
-static struct server *choose_owner(struct mover *mover, struct migration *migration,
-                                   const int64_t *keys)
+static struct remote_node *choose_owner(struct mover *mover, struct open_migration *migration,
+                                        const int64_t *keys)
 {
     struct view *view = mover->view;
     size_t slot = migration->slot;
@@ -103,7 +104,7 @@ static struct server *choose_owner(struct mover *mover, struct migration *migrat
         console_print(
             view->console, CONSOLE_TITLE,
             ">>> No single clear owner for the slot, selecting an owner by # of keys...\n");
-        struct server *owner = adopt_choose(view, keys, slot, migration->owner_count > 0);
+        struct remote_node *owner = adopt_choose(view, keys, slot, migration->owner_count > 0);
         console_print(view->console, CONSOLE_WARNING, "*** Configuring %s as the slot owner\n",
                       owner->address);
         return owner;
@@ -126,14 +127,14 @@ static bool fix_open_slot(struct mover *mover, size_t slot)
     console_print(view->console, CONSOLE_TITLE, ">>> Fixing open slot %zu\n", slot);
     int64_t *keys = adopt_count_keys(view, slot);
     if (keys == NULL) return false;
-    struct migration migration = { .slot = slot };
+    struct open_migration migration = { .slot = slot };
     print_states(view, slot, false);
     print_states(view, slot, true);
     read_migration(view, keys, &migration);
-    struct server *owner = choose_owner(mover, &migration, keys);
+    struct remote_node *owner = choose_owner(mover, &migration, keys);
     bool is_good = true;
     if (migration.owner_count == 1 && owner != migration.owner) {
-        struct slot_set one = { 0 };
+        struct slot_bitmap one = { 0 };
         slot_set_add(&one, slot);
         console_print(view->console, CONSOLE_PLAIN, "Moving slot %zu from %s to %s", slot,
                       migration.owner->address, owner->address);
@@ -155,9 +156,9 @@ enum holders { HELD_BY_NOBODY, HELD_BY_ONE, HELD_BY_SEVERAL, HOLDERS_COUNT };
 
 /* Assigns all slots before moving any key: while slots are uncovered, the cluster rejects every
  * command on keys, including MIGRATE. */
-static bool cover(struct mover *mover, const struct slot_set *slots)
+static bool cover(struct mover *mover, const struct slot_bitmap *slots)
 {
-    struct server **owners = memory_alloc_zero(SLOT_COUNT * sizeof(struct server *));
+    struct remote_node **owners = memory_alloc_zero(SLOT_COUNT * sizeof(struct remote_node *));
     bool is_good = true;
     for (int is_owned = 0; is_owned <= 1; ++is_owned) {
         for (size_t slot = 0; slot < SLOT_COUNT && is_good; ++slot) {
@@ -180,8 +181,8 @@ static bool cover(struct mover *mover, const struct slot_set *slots)
     return is_good;
 }
 
-static bool sort_by_holders(struct view *view, const struct slot_set *uncovered,
-                            struct slot_set groups[HOLDERS_COUNT])
+static bool sort_by_holders(struct view *view, const struct slot_bitmap *uncovered,
+                            struct slot_bitmap groups[HOLDERS_COUNT])
 {
     for (size_t slot = 0; slot < SLOT_COUNT; ++slot) {
         if (!slot_set_has(uncovered, slot)) continue;
@@ -195,7 +196,7 @@ static bool sort_by_holders(struct view *view, const struct slot_set *uncovered,
     return true;
 }
 
-static bool fix_coverage(struct mover *mover, const struct slot_set *uncovered)
+static bool fix_coverage(struct mover *mover, const struct slot_bitmap *uncovered)
 {
     static const char *const texts[][2] = {
         [HELD_BY_NOBODY] = { "The following uncovered slots have no keys across the cluster:",
@@ -216,7 +217,7 @@ static bool fix_coverage(struct mover *mover, const struct slot_set *uncovered)
         return false;
     }
     console_print(view->console, CONSOLE_TITLE, ">>> Fixing slots coverage...\n");
-    struct slot_set groups[HOLDERS_COUNT] = { 0 };
+    struct slot_bitmap groups[HOLDERS_COUNT] = { 0 };
     if (!sort_by_holders(view, uncovered, groups)) return false;
     bool is_good = true;
     for (size_t i = 0; i < HOLDERS_COUNT; ++i) {
@@ -243,7 +244,7 @@ static bool fix_contested(struct mover *mover, size_t slot)
                   slot);
     int64_t *keys = adopt_count_keys(view, slot);
     if (keys == NULL) return false;
-    struct server *owner = adopt_choose(view, keys, slot, true);
+    struct remote_node *owner = adopt_choose(view, keys, slot, true);
     console_print(view->console, CONSOLE_TITLE, ">>> Setting slot %zu owner: %s\n", slot,
                   owner->address);
     bool is_good = adopt_slot(mover, owner, slot, keys);
@@ -251,7 +252,7 @@ static bool fix_contested(struct mover *mover, size_t slot)
     return is_good;
 }
 
-static bool fix_each(struct mover *mover, const struct slot_set *slots,
+static bool fix_each(struct mover *mover, const struct slot_bitmap *slots,
                      bool (*fix)(struct mover *mover, size_t slot))
 {
     bool is_good = true;

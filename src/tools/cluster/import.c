@@ -14,8 +14,8 @@
 
 struct import {
     struct cluster_run *run;
-    struct server *source;           /* owned */
-    struct server **owners;          /* owned: indexed by slot */
+    struct remote_node *source;      /* owned */
+    struct remote_node **owners;     /* owned: indexed by slot */
     struct cli_options from_options; /* its strings are borrowed */
     char *asked_password;            /* owned */
     bool is_source_here;             /* on the host of this tool */
@@ -62,7 +62,7 @@ static bool is_standalone(struct import *import)
 static void find_owners(struct import *import)
 {
     struct view *view = &import->run->view;
-    import->owners = memory_alloc_zero(SLOT_COUNT * sizeof(struct server *));
+    import->owners = memory_alloc_zero(SLOT_COUNT * sizeof(struct remote_node *));
     for (size_t i = 0; i < view->count; ++i)
         for (size_t slot = 0; slot < SLOT_COUNT; ++slot)
             if (slot_set_has(&view->servers[i]->self.slots, slot))
@@ -92,7 +92,8 @@ static bool is_source_here(const struct import *import)
 
 /* The source is a client of the cluster, and is taken to be on this tool's side of it. But a
  * loopback address means another machine to a source that is not on this one. */
-static struct node_address address_for_source(const struct import *import, struct server *owner)
+static struct node_address address_for_source(const struct import *import,
+                                              struct remote_node *owner)
 {
     const struct view *view = &import->run->view;
     bool is_local = import->is_source_here;
@@ -114,7 +115,7 @@ static bool import_key(struct import *import, struct bytes key)
     const struct cluster_options *options = import->run->options;
     uint32_t db = (uint32_t)import->run->view.database;
     bool is_pinned = database_set_contains(server_pinned(import->run->view.servers[0]), db);
-    struct server *owner = import->owners[is_pinned ? pinned_slot(db) : key_slot(key)];
+    struct remote_node *owner = import->owners[is_pinned ? pinned_slot(db) : key_slot(key)];
     struct console *console = import->run->view.console;
     char port[NUMBER_TEXT_MAX];
     char timeout[NUMBER_TEXT_MAX];

@@ -13,7 +13,7 @@
 #define IP_TEXT_MAX   64
 #define REPLICATE_MS  10000
 
-bool join_is_empty(struct server *server)
+bool join_is_empty(struct remote_node *server)
 {
     int64_t keys = server_database_size(server);
     if (keys < 0) return false;
@@ -27,7 +27,7 @@ bool join_is_empty(struct server *server)
 }
 
 /* CLUSTER MEET takes only numeric addresses, and needs the bus port if that is not the default. */
-bool join_meet(struct server *member, struct server *newcomer)
+bool join_meet(struct remote_node *member, struct remote_node *newcomer)
 {
     char ip[IP_TEXT_MAX];
     char port[NUMBER_TEXT_MAX];
@@ -52,7 +52,7 @@ bool join_meet(struct server *member, struct server *newcomer)
                           newcomer->self.bus_port > 0 ? bus_port : NULL, NULL);
 }
 
-static bool disagrees(const struct view *view, const struct server *server)
+static bool disagrees(const struct view *view, const struct remote_node *server)
 {
     return memcmp(server->digest, view->servers[0]->digest, SHA1_SIZE) != 0;
 }
@@ -74,7 +74,7 @@ static void print_stuck(const struct view *view, size_t count, time_ms timeout_m
                   "every node open?\n",
                   (long long)timeout_ms);
     for (size_t i = 0; i < view->count; ++i) {
-        const struct server *server = view->servers[i];
+        const struct remote_node *server = view->servers[i];
         if (server->known_count < count)
             console_print(view->console, CONSOLE_BAD,
                           "[ERR] %s (bus port %u) knows %zu of %zu nodes.\n", server->address,
@@ -127,7 +127,7 @@ bool join_wait(struct view *view, size_t count, time_ms timeout_ms, bool is_quie
     return false;
 }
 
-bool join_replicate(struct server *replica, const char *primary_id)
+bool join_replicate(struct remote_node *replica, const char *primary_id)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("REPLICATE"), bytes_text(primary_id) };
     time_ms deadline = clock_now_ms() + REPLICATE_MS;

@@ -1,7 +1,7 @@
 /* Writing slot sets as JSON ranges, the format of a backup's nodes.json. */
 #include "tools/cluster/json.h"
 
-void json_slots(struct json *json, const char *name, const struct slot_set *slots)
+void json_slots(struct json *json, const char *name, const struct slot_bitmap *slots)
 {
     json_open(json, name, '[');
     struct slot_range range;

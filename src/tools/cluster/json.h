@@ -6,6 +6,6 @@
 #include "tools/common/json.h"
 
 /* [[first, last], ...] */
-void json_slots(struct json *json, const char *name, const struct slot_set *slots);
+void json_slots(struct json *json, const char *name, const struct slot_bitmap *slots);
 
 #endif

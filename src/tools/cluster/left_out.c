@@ -5,7 +5,7 @@
 
 #define SUMMARY_SIZE 1024
 
-static enum skipping ask_option(struct server *server, const char *name, const char *on)
+static enum skipping ask_option(struct remote_node *server, const char *name, const char *on)
 {
     struct bytes argv[] = { BYTES("CONFIG"), BYTES("GET"), bytes_text(name) };
     struct resp_value *reply = server_try(server, COUNT_OF(argv), argv);
@@ -16,12 +16,12 @@ static enum skipping ask_option(struct server *server, const char *name, const c
     return skipping;
 }
 
-enum skipping left_out_ask(struct server *server)
+enum skipping left_out_ask(struct remote_node *server)
 {
     return ask_option(server, "skip-unsupported-keys", "yes");
 }
 
-bool left_out_accepts_version(struct console *console, struct server *server, int version)
+bool left_out_accepts_version(struct console *console, struct remote_node *server, int version)
 {
     if (ask_option(server, "rdb-version-check", "relaxed") == SKIPPING_ON) return true;
     console_print(console, CONSOLE_BAD,

@@ -12,9 +12,9 @@ enum skipping {
     SKIPPING_ON,
 };
 
-enum skipping left_out_ask(struct server *server);
+enum skipping left_out_ask(struct remote_node *server);
 /* Does the node read this later version of RDB? If not, that is reported. */
-bool left_out_accepts_version(struct console *console, struct server *server, int version);
+bool left_out_accepts_version(struct console *console, struct remote_node *server, int version);
 /* `place` is where the keys are: a server or a file. */
 void left_out_refuse(struct console *console, const char *place,
                      const struct unsupported_keys *keys);

@@ -7,11 +7,11 @@
 
 /* --- add-node --- */
 
-static struct server *primary_with_fewest_replicas(struct view *view)
+static struct remote_node *primary_with_fewest_replicas(struct view *view)
 {
-    struct server *found = NULL;
+    struct remote_node *found = NULL;
     for (size_t i = 0; i < view->count; ++i) {
-        struct server *server = view->servers[i];
+        struct remote_node *server = view->servers[i];
         if (server->self.is_replica || server->self.slots.count == 0) continue;
         if (found == NULL || server->replica_count < found->replica_count) found = server;
     }
@@ -19,11 +19,12 @@ static struct server *primary_with_fewest_replicas(struct view *view)
 }
 
 /* Chooses the primary for the new replica. */
-static struct server *choose_primary(struct cluster_run *run)
+static struct remote_node *choose_primary(struct cluster_run *run)
 {
     struct view *view = &run->view;
     const char *id = run->options->primary_id;
-    struct server *primary = id != NULL ? view_find(view, id) : primary_with_fewest_replicas(view);
+    struct remote_node *primary =
+        id != NULL ? view_find(view, id) : primary_with_fewest_replicas(view);
     if (primary != NULL && primary->self.is_replica) primary = NULL;
     if (id == NULL && primary != NULL)
         console_print(view->console, CONSOLE_PLAIN, "Automatically selected primary %s\n",
@@ -36,7 +37,7 @@ static struct server *choose_primary(struct cluster_run *run)
 
 /* A new primary needs the cluster's functions, or FCALL would fail on its slots. If the cluster
  * does not support functions, there is nothing to copy. */
-static bool copy_functions(struct server *from, struct server *to)
+static bool copy_functions(struct remote_node *from, struct remote_node *to)
 {
     struct bytes ask_dump[] = { BYTES("FUNCTION"), BYTES("DUMP") };
     struct bytes ask_list[] = { BYTES("FUNCTION"), BYTES("LIST") };
@@ -69,10 +70,10 @@ static bool copy_functions(struct server *from, struct server *to)
     return is_good;
 }
 
-static bool add(struct cluster_run *run, struct server *server)
+static bool add(struct cluster_run *run, struct remote_node *server)
 {
     struct view *view = &run->view;
-    struct server *primary = run->options->is_replica ? choose_primary(run) : NULL;
+    struct remote_node *primary = run->options->is_replica ? choose_primary(run) : NULL;
     if (run->options->is_replica && primary == NULL) return false;
     if (!join_is_empty(server)) {
         check_warn_if_excluded(view->console, server);
@@ -106,7 +107,7 @@ int subcommand_add_node(struct cluster_run *run)
     console_print(view->console, CONSOLE_TITLE, ">>> Adding node %s to cluster %s\n",
                   run->options->words[0], run->options->words[1]);
     if (!view_load(view, host, port) || !cluster_is_healthy(view, true, &findings)) return 1;
-    struct server *server = view_add(view, run->host, run->port, NULL);
+    struct remote_node *server = view_add(view, run->host, run->port, NULL);
     if (server == NULL || !add(run, server)) return 1;
     console_print(view->console, CONSOLE_GOOD, "[OK] New node added correctly.\n");
     return 0;
@@ -118,9 +119,9 @@ int subcommand_add_node(struct cluster_run *run)
 static bool move_replicas(struct view *view, const struct member *gone)
 {
     for (size_t i = 0; i < view->count; ++i) {
-        struct server *replica = view->servers[i];
+        struct remote_node *replica = view->servers[i];
         if (!replica->self.is_replica || strcmp(replica->self.primary_id, gone->id) != 0) continue;
-        struct server *primary = primary_with_fewest_replicas(view);
+        struct remote_node *primary = primary_with_fewest_replicas(view);
         if (primary == NULL) return false;
         console_print(view->console, CONSOLE_TITLE, ">>> %s as replica of %s\n", replica->address,
                       primary->address);
@@ -131,7 +132,7 @@ static bool move_replicas(struct view *view, const struct member *gone)
 }
 
 /* A node that never knew the id has nothing to forget: the replacement of that node, say. */
-static bool forget_at(struct server *server, const char *id)
+static bool forget_at(struct remote_node *server, const char *id)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("FORGET"), bytes_text(id) };
     struct resp_value *value = server_try(server, COUNT_OF(argv), argv);
@@ -143,7 +144,7 @@ static bool forget_at(struct server *server, const char *id)
     return is_good;
 }
 
-static bool forget(struct view *view, const struct server *gone, const char *id)
+static bool forget(struct view *view, const struct remote_node *gone, const char *id)
 {
     bool is_good = true;
     console_print(view->console, CONSOLE_TITLE,
@@ -179,7 +180,7 @@ int subcommand_del_node(struct cluster_run *run)
     console_print(view->console, CONSOLE_TITLE, ">>> Removing node %s from cluster %s\n", id,
                   run->options->words[0]);
     if (!view_load(view, run->host, run->port)) return 1;
-    struct server *server = view_find(view, id);
+    struct remote_node *server = view_find(view, id);
     const struct member *gone = server != NULL ? &server->self : find_absent(view, id);
     if (gone == NULL) {
         console_print(view->console, CONSOLE_BAD, "[ERR] No such node ID %s\n", id);

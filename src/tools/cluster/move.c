@@ -29,7 +29,7 @@
  * each job costs a pause of its writers, and at a Valkey source a fork. */
 #define JOB_SLOTS_MAX 1024
 
-size_t migrate_auth(const struct cli_options *options, const struct server *target,
+size_t migrate_auth(const struct cli_options *options, const struct remote_node *target,
                     struct bytes *argv)
 {
     if (options->password == NULL || target->has_no_password) return 0;
@@ -40,7 +40,7 @@ size_t migrate_auth(const struct cli_options *options, const struct server *targ
     return argc;
 }
 
-bool mover_can(struct mover *mover, struct server *from, const struct slot_set *slots)
+bool mover_can(struct mover *mover, struct remote_node *from, const struct slot_bitmap *slots)
 {
     if (server_supports(from, "MIGRATE")) return true;
     size_t full_count = 0;
@@ -62,7 +62,7 @@ bool mover_can(struct mover *mover, struct server *from, const struct slot_set *
 /* --- Keys --- */
 
 /* DUMPs a key on one node. The target serves an importing slot only after ASKING. */
-static struct resp_value *dump(struct server *server, struct bytes key, bool is_target)
+static struct resp_value *dump(struct remote_node *server, struct bytes key, bool is_target)
 {
     struct bytes argv[] = { BYTES("DUMP"), key };
     if (is_target && !server_command(server, "ASKING", NULL)) return NULL;
@@ -70,7 +70,7 @@ static struct resp_value *dump(struct server *server, struct bytes key, bool is_
 }
 
 /* A timeout can leave a key on both nodes. That is no conflict if the values are equal. */
-static bool is_same_key(struct server *from, struct server *to, struct bytes key)
+static bool is_same_key(struct remote_node *from, struct remote_node *to, struct bytes key)
 {
     struct resp_value *here = dump(from, key, false);
     struct resp_value *there = dump(to, key, true);
@@ -82,9 +82,9 @@ static bool is_same_key(struct server *from, struct server *to, struct bytes key
 }
 
 /* The keys of one MIGRATE request. */
-struct batch {
-    struct server *from;
-    struct server *to;
+struct key_batch {
+    struct remote_node *from;
+    struct remote_node *to;
     const char *database;
     const struct resp_value *keys; /* the batch is `count` of these, from `first` on */
     size_t first;
@@ -92,7 +92,7 @@ struct batch {
     bool replaces;
 };
 
-static struct resp_value *migrate_once(struct mover *mover, const struct batch *batch)
+static struct resp_value *migrate_once(struct mover *mover, const struct key_batch *batch)
 {
     char port[NUMBER_TEXT_MAX];
     char timeout[NUMBER_TEXT_MAX];
@@ -124,7 +124,7 @@ static bool has_failed(const struct resp_value *value, const char *reason)
 
 /* Retries on CLUSTERDOWN: a cluster that was just repaired, or a node that just started, is down
  * for some seconds. */
-static struct resp_value *migrate(struct mover *mover, const struct batch *batch)
+static struct resp_value *migrate(struct mover *mover, const struct key_batch *batch)
 {
     time_ms deadline = clock_now_ms() + DOWN_MAX_MS;
     for (;;) {
@@ -136,7 +136,7 @@ static struct resp_value *migrate(struct mover *mover, const struct batch *batch
     }
 }
 
-static void print_conflict(struct mover *mover, const struct batch *batch, struct bytes key)
+static void print_conflict(struct mover *mover, const struct key_batch *batch, struct bytes key)
 {
     struct buffer name = { 0 };
     console_write_key(&name, key);
@@ -150,11 +150,11 @@ static void print_conflict(struct mover *mover, const struct batch *batch, struc
 
 /* Migrates a batch key by key, after BUSYKEY. Keys that already moved no longer exist on the
  * source. */
-static bool migrate_each(struct mover *mover, const struct batch *all)
+static bool migrate_each(struct mover *mover, const struct key_batch *all)
 {
     bool is_good = true;
     for (size_t i = 0; i < all->count && is_good; ++i) {
-        struct batch batch = *all;
+        struct key_batch batch = *all;
         struct bytes key = all->keys->items[all->first + i].text;
         batch.first += i;
         batch.count = 1;
@@ -175,7 +175,7 @@ static bool migrate_each(struct mover *mover, const struct batch *all)
     return is_good;
 }
 
-static bool migrate_all(struct mover *mover, const struct batch *batch)
+static bool migrate_all(struct mover *mover, const struct key_batch *batch)
 {
     struct resp_value *value = migrate(mover, batch);
     if (value == NULL) return false;
@@ -194,7 +194,7 @@ static int64_t batch_size(const struct mover *mover)
                                         : MAX(mover->batch_keys, BATCH_KEYS_MIN);
 }
 
-static bool migrate_timed(struct mover *mover, const struct batch *batch)
+static bool migrate_timed(struct mover *mover, const struct key_batch *batch)
 {
     uint64_t start = clock_ticks();
     bool is_good = migrate_all(mover, batch);
@@ -215,8 +215,8 @@ static void print_dots(struct console *console, size_t count)
                       dots);
 }
 
-static bool move_keys_of(struct mover *mover, struct server *from, struct server *to, size_t slot,
-                         const char *database)
+static bool move_keys_of(struct mover *mover, struct remote_node *from, struct remote_node *to,
+                         size_t slot, const char *database)
 {
     char number[NUMBER_TEXT_MAX];
     char batch_keys[NUMBER_TEXT_MAX];
@@ -226,12 +226,12 @@ static bool move_keys_of(struct mover *mover, struct server *from, struct server
         struct resp_value *keys =
             server_ask(from, "CLUSTER", "GETKEYSINSLOT", number, batch_keys, NULL);
         if (keys == NULL) return false;
-        struct batch batch = { .from = from,
-                               .to = to,
-                               .database = database,
-                               .keys = keys,
-                               .count = keys->count,
-                               .replaces = mover->options->replaces };
+        struct key_batch batch = { .from = from,
+                                   .to = to,
+                                   .database = database,
+                                   .keys = keys,
+                                   .count = keys->count,
+                                   .replaces = mover->options->replaces };
         bool is_done = keys->count == 0;
         bool is_good = is_done || migrate_timed(mover, &batch);
         if (is_good && !mover->is_brief) print_dots(mover->view->console, keys->count);
@@ -240,7 +240,8 @@ static bool move_keys_of(struct mover *mover, struct server *from, struct server
     }
 }
 
-bool mover_move_keys(struct mover *mover, struct server *from, struct server *to, size_t slot)
+bool mover_move_keys(struct mover *mover, struct remote_node *from, struct remote_node *to,
+                     size_t slot)
 {
     /* A slot has keys in every database, but GETKEYSINSLOT lists only the selected one. */
     int64_t databases = server_database_count(from);
@@ -261,7 +262,7 @@ bool mover_move_keys(struct mover *mover, struct server *from, struct server *to
 
 /* --- Slots --- */
 
-static void announce_owner(struct server *server, size_t slot, const struct server *owner)
+static void announce_owner(struct remote_node *server, size_t slot, const struct remote_node *owner)
 {
     char number[NUMBER_TEXT_MAX];
     snprintf(number, sizeof(number), "%zu", slot);
@@ -270,12 +271,12 @@ static void announce_owner(struct server *server, size_t slot, const struct serv
     resp_value_destroy(server_try(server, COUNT_OF(argv), argv));
 }
 
-bool mover_give_slot(struct mover *mover, struct server *to, size_t slot)
+bool mover_give_slot(struct mover *mover, struct remote_node *to, size_t slot)
 {
     if (!server_set_slot(to, slot, "NODE", to->self.id)) return false;
     slot_set_add(&to->self.slots, slot);
     for (size_t i = 0; i < mover->view->count; ++i) {
-        struct server *server = mover->view->servers[i];
+        struct remote_node *server = mover->view->servers[i];
         if (server == to || server->self.is_replica) continue;
         /* Errors are ignored. A node that misses this learns it by gossip, because the target has
          * the newest epoch. A node that lost its last slot may already replicate the target and
@@ -286,12 +287,12 @@ bool mover_give_slot(struct mover *mover, struct server *to, size_t slot)
     return true;
 }
 
-static bool moves_only_atomically(struct server *from, struct server *to)
+static bool moves_only_atomically(struct remote_node *from, struct remote_node *to)
 {
     return server_has_proxy_port(from) || server_has_proxy_port(to);
 }
 
-static bool open_slot(struct server *from, struct server *to, size_t slot)
+static bool open_slot(struct remote_node *from, struct remote_node *to, size_t slot)
 {
     /* Such nodes refuse to open a slot, even one that was open before they got their port. */
     if (server_has_open_slot(from, slot) && server_has_open_slot(to, slot) &&
@@ -304,7 +305,8 @@ static bool open_slot(struct server *from, struct server *to, size_t slot)
 }
 
 /* After a failure, sets the slot back to STABLE if no key has moved yet. */
-static void abandon(struct mover *mover, struct server *from, struct server *to, size_t slot)
+static void abandon(struct mover *mover, struct remote_node *from, struct remote_node *to,
+                    size_t slot)
 {
     struct console *console = mover->view->console;
     bool is_untouched =
@@ -322,7 +324,8 @@ static void abandon(struct mover *mover, struct server *from, struct server *to,
     console_print(console, CONSOLE_BAD, " %zu slots had already been moved.\n", mover->moved_count);
 }
 
-bool mover_move_slot(struct mover *mover, struct server *from, struct server *to, size_t slot)
+bool mover_move_slot(struct mover *mover, struct remote_node *from, struct remote_node *to,
+                     size_t slot)
 {
     if (!open_slot(from, to, slot)) {
         console_print(mover->view->console, CONSOLE_BAD,
@@ -340,8 +343,8 @@ bool mover_move_slot(struct mover *mover, struct server *from, struct server *to
 
 /* --- Sets of slots. Both ways print the same progress, because scripts read it. --- */
 
-static void print_slot_start(struct mover *mover, const struct server *from,
-                             const struct server *to, size_t slot)
+static void print_slot_start(struct mover *mover, const struct remote_node *from,
+                             const struct remote_node *to, size_t slot)
 {
     if (mover->is_brief) return;
     console_print(mover->view->console, CONSOLE_PLAIN, "Moving slot %zu from %s to %s", slot,
@@ -354,12 +357,12 @@ static void print_slot_end(struct mover *mover, bool is_moved)
         console_print(mover->view->console, CONSOLE_PLAIN, mover->is_brief ? "#" : "\n");
 }
 
-static enum atomic_result move_at_once(struct mover *mover, struct server *from, struct server *to,
-                                       const struct slot_set *slots)
+static enum atomic_result move_at_once(struct mover *mover, struct remote_node *from,
+                                       struct remote_node *to, const struct slot_bitmap *slots)
 {
     /* An import would discard keys that the target has in these slots. MIGRATE keeps them, and
      * reports a conflict. */
-    struct slot_set orphaned = { 0 };
+    struct slot_bitmap orphaned = { 0 };
     size_t *key_counts = memory_alloc_zero(SLOT_COUNT * sizeof(*key_counts));
     from->is_quiet = to->is_quiet = true; /* MIGRATE needs no permission to count keys */
     bool is_possible = server_find_keys(to, slots, &orphaned) && orphaned.count == 0 &&
@@ -387,9 +390,10 @@ static enum atomic_result move_at_once(struct mover *mover, struct server *from,
 }
 
 /* The slot of a pinned database cannot move key by key. */
-static bool move_pinned(struct mover *mover, struct server *from, struct server *to, size_t slot)
+static bool move_pinned(struct mover *mover, struct remote_node *from, struct remote_node *to,
+                        size_t slot)
 {
-    struct slot_set one = { 0 };
+    struct slot_bitmap one = { 0 };
     slot_set_add(&one, slot);
     enum atomic_result result = move_at_once(mover, from, to, &one);
     if (result == ATOMIC_REFUSED)
@@ -401,8 +405,8 @@ static bool move_pinned(struct mover *mover, struct server *from, struct server 
     return result == ATOMIC_MOVED;
 }
 
-static bool move_by_keys(struct mover *mover, struct server *from, struct server *to,
-                         const struct slot_set *slots)
+static bool move_by_keys(struct mover *mover, struct remote_node *from, struct remote_node *to,
+                         const struct slot_bitmap *slots)
 {
     if (moves_only_atomically(from, to)) {
         console_print(mover->view->console, CONSOLE_BAD,
@@ -426,12 +430,12 @@ static bool move_by_keys(struct mover *mover, struct server *from, struct server
     return is_moved;
 }
 
-bool mover_move_slots(struct mover *mover, struct server *from, struct server *to,
-                      const struct slot_set *slots)
+bool mover_move_slots(struct mover *mover, struct remote_node *from, struct remote_node *to,
+                      const struct slot_bitmap *slots)
 {
     bool is_atomic = mover->options->pipeline == 0 || moves_only_atomically(from, to);
     for (size_t slot = 0; slot < SLOT_COUNT;) {
-        struct slot_set part = { 0 };
+        struct slot_bitmap part = { 0 };
         for (; slot < SLOT_COUNT && part.count < JOB_SLOTS_MAX; ++slot)
             if (slot_set_has(slots, slot)) slot_set_add(&part, slot);
         if (part.count == 0) break;

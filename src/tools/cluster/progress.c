@@ -10,17 +10,17 @@
 #define LOG_PERIOD_MS      10000
 #define CLEAR_LINE         "\r\x1b[K"
 
-void progress_begin(struct progress *progress, const char *label, uint64_t total)
+void progress_begin(struct progress_meter *progress, const char *label, uint64_t total)
 {
     time_ms now_ms = clock_now_ms();
-    *progress = (struct progress){ .label = label,
-                                   .total = total,
-                                   .started_ms = now_ms,
-                                   .shown_ms = now_ms,
-                                   .is_on_terminal = terminal_is_attached(TERMINAL_ERROR) };
+    *progress = (struct progress_meter){ .label = label,
+                                         .total = total,
+                                         .started_ms = now_ms,
+                                         .shown_ms = now_ms,
+                                         .is_on_terminal = terminal_is_attached(TERMINAL_ERROR) };
 }
 
-void progress_advance(struct progress *progress, uint64_t done)
+void progress_advance(struct progress_meter *progress, uint64_t done)
 {
     time_ms now_ms = clock_now_ms();
     time_ms period_ms = progress->is_on_terminal ? TERMINAL_PERIOD_MS : LOG_PERIOD_MS;
@@ -38,7 +38,7 @@ void progress_advance(struct progress *progress, uint64_t done)
     fprintf(stderr, progress->has_line ? CLEAR_LINE "%s: %s" : "%s: %s\n", progress->label, text);
 }
 
-void progress_end(struct progress *progress)
+void progress_end(struct progress_meter *progress)
 {
     if (progress->has_line) fputs(CLEAR_LINE, stderr);
     progress->has_line = false;

@@ -7,7 +7,7 @@
 #include "os/connect.h"
 #include <stdio.h>
 
-struct route reach_route(const struct server *entry, const struct members *members,
+struct route reach_route(const struct remote_node *entry, const struct members *members,
                          const struct cli_options *options)
 {
     char ip[MEMBER_HOST_MAX];
@@ -18,11 +18,11 @@ struct route reach_route(const struct server *entry, const struct members *membe
     return route_from_entry(&addresses, used, ip, options->password != NULL);
 }
 
-static struct server *try_address(struct reach reach, const struct member *member,
-                                  struct node_address address, struct members *others,
-                                  enum reach_failure *failure)
+static struct remote_node *try_address(struct reachability reach, const struct member *member,
+                                       struct node_address address, struct members *others,
+                                       enum reach_failure *failure)
 {
-    struct server *server =
+    struct remote_node *server =
         server_create_closed(reach.options, reach.console, address.host, address.port);
     memcpy(server->self.id, member->id, sizeof(member->id));
     if (server_connect(server, reach.options) && server_refresh(server, others)) return server;
@@ -33,8 +33,8 @@ static struct server *try_address(struct reach reach, const struct member *membe
     return NULL;
 }
 
-struct server *reach_member(struct reach reach, const struct member *member, struct members *others,
-                            enum reach_failure *failure)
+struct remote_node *reach_member(struct reachability reach, const struct member *member,
+                                 struct members *others, enum reach_failure *failure)
 {
     struct node_addresses addresses = member_addresses(member);
     struct route_step steps[ADDRESS_KIND_COUNT];
@@ -42,12 +42,12 @@ struct server *reach_member(struct reach reach, const struct member *member, str
     struct console muted = { .is_muted = true };
     struct cli_options hasty = *reach.options;
     if (hasty.timeout_ms == 0 || hasty.timeout_ms > ROUTE_TRY_MS) hasty.timeout_ms = ROUTE_TRY_MS;
-    struct reach brief = { .options = &hasty, .console = &muted };
+    struct reachability brief = { .options = &hasty, .console = &muted };
 
     const struct route_step *refusing = NULL;
     enum reach_failure why;
     for (size_t i = 0; count > 1 && i < count; i++) {
-        struct server *server = try_address(brief, member, steps[i].address, others, &why);
+        struct remote_node *server = try_address(brief, member, steps[i].address, others, &why);
         if (server != NULL) {
             reach.route->first = steps[i].kind;
             server->console = reach.console;

@@ -5,7 +5,7 @@
 #include "tools/cluster/server.h"
 
 /* What a tool needs to connect to members. Everything is borrowed. */
-struct reach {
+struct reachability {
     struct route *route; /* learns which kind of address works */
     const struct cli_options *options;
     struct console *console;
@@ -18,12 +18,12 @@ enum reach_failure {
 };
 
 /* `members` is the list of the entry node, which the user has named. */
-struct route reach_route(const struct server *entry, const struct members *members,
+struct route reach_route(const struct remote_node *entry, const struct members *members,
                          const struct cli_options *options);
 /* Connects to the member and refreshes it; `others` is as in server_refresh. Whoever has another id
  * gets no further request. On failure, prints an error and returns NULL. `failure` may be NULL. */
-struct server *reach_member(struct reach reach, const struct member *member, struct members *others,
-                            enum reach_failure *failure);
+struct remote_node *reach_member(struct reachability reach, const struct member *member,
+                                 struct members *others, enum reach_failure *failure);
 
 /* How to name a member that this tool is not connected to. */
 void reach_print_address(const struct route *route, const struct member *member,

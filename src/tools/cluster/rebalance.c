@@ -9,12 +9,12 @@
 #include "base/number.h"
 
 struct balance {
-    struct server **servers; /* owned: the primaries that take part */
-    struct share *shares;    /* owned: one for each */
+    struct remote_node **servers; /* owned: the primaries that take part */
+    struct slot_share *shares;    /* owned: one for each */
     size_t count;
     double total_weight;
     struct transfers transfers; /* owned */
-    struct slot_set *slots;     /* owned: one for each transfer */
+    struct slot_bitmap *slots;  /* owned: one for each transfer */
 };
 
 static void balance_fini(struct balance *balance)
@@ -28,11 +28,11 @@ static void balance_fini(struct balance *balance)
 /* --- Weights --- */
 
 /* Finds the primary whose id has this prefix. Returns NULL unless exactly one matches. */
-static struct server *find_primary(const struct view *view, struct bytes beginning)
+static struct remote_node *find_primary(const struct view *view, struct bytes beginning)
 {
-    struct server *found = NULL;
+    struct remote_node *found = NULL;
     for (size_t i = 0; i < view->count; ++i) {
-        struct server *server = view->servers[i];
+        struct remote_node *server = view->servers[i];
         if (server->self.is_replica || !bytes_starts_with(bytes_text(server->self.id), beginning))
             continue;
         if (found != NULL) return NULL;
@@ -42,8 +42,8 @@ static struct server *find_primary(const struct view *view, struct bytes beginni
 }
 
 /* Parses one node=weight argument. */
-static bool read_weight(const struct cluster_run *run, const char *text, struct server **server,
-                        double *weight)
+static bool read_weight(const struct cluster_run *run, const char *text,
+                        struct remote_node **server, double *weight)
 {
     struct bytes name = bytes_text(text);
     ptrdiff_t equals = bytes_index_of(name, '=');
@@ -64,19 +64,19 @@ static bool read_weight(const struct cluster_run *run, const char *text, struct 
 static bool add_participants(struct cluster_run *run, struct balance *balance)
 {
     const struct view *view = &run->view;
-    balance->servers = memory_alloc(view->count * sizeof(struct server *));
-    balance->shares = memory_alloc(view->count * sizeof(struct share));
+    balance->servers = memory_alloc(view->count * sizeof(struct remote_node *));
+    balance->shares = memory_alloc(view->count * sizeof(struct slot_share));
     for (size_t i = 0; i < view->count; ++i) {
-        struct server *server = view->servers[i];
+        struct remote_node *server = view->servers[i];
         if ((server->self.slots.count == 0 && !run->options->uses_empty_primaries) ||
             !server_can_own_slots(server))
             continue;
         balance->servers[balance->count] = server;
         balance->shares[balance->count++] =
-            (struct share){ .slot_count = server->self.slots.count, .weight = 1 };
+            (struct slot_share){ .slot_count = server->self.slots.count, .weight = 1 };
     }
     for (size_t i = 0; i < run->options->weight_count; ++i) {
-        struct server *server;
+        struct remote_node *server;
         double weight;
         if (!read_weight(run, run->options->weights[i], &server, &weight)) return false;
         for (size_t j = 0; j < balance->count; ++j)
@@ -101,11 +101,11 @@ static bool is_needed(const struct balance *balance, double threshold)
 /* Picks the slots for each transfer, lowest first and none twice. */
 static void choose_slots(struct balance *balance)
 {
-    balance->slots = memory_alloc_zero((balance->transfers.count + 1) * sizeof(struct slot_set));
-    struct slot_set chosen = { 0 };
+    balance->slots = memory_alloc_zero((balance->transfers.count + 1) * sizeof(struct slot_bitmap));
+    struct slot_bitmap chosen = { 0 };
     for (size_t i = 0; i < balance->transfers.count; ++i) {
-        const struct transfer *transfer = &balance->transfers.items[i];
-        const struct slot_set *owned = &balance->servers[transfer->from]->self.slots;
+        const struct balance_move *transfer = &balance->transfers.items[i];
+        const struct slot_bitmap *owned = &balance->servers[transfer->from]->self.slots;
         for (size_t slot = 0; slot < SLOT_COUNT && balance->slots[i].count < transfer->slot_count;
              ++slot) {
             if (!slot_set_has(owned, slot) || slot_set_has(&chosen, slot)) continue;
@@ -117,13 +117,13 @@ static void choose_slots(struct balance *balance)
 
 static bool run_transfer(struct mover *mover, struct balance *balance, size_t index)
 {
-    const struct transfer *transfer = &balance->transfers.items[index];
-    struct server *from = balance->servers[transfer->from];
-    struct server *to = balance->servers[transfer->to];
+    const struct balance_move *transfer = &balance->transfers.items[index];
+    struct remote_node *from = balance->servers[transfer->from];
+    struct remote_node *to = balance->servers[transfer->to];
     struct console *console = mover->view->console;
     console_print(console, CONSOLE_PLAIN, "Moving %zu slots from %s to %s\n", transfer->slot_count,
                   from->address, to->address);
-    const struct slot_set *slots = &balance->slots[index];
+    const struct slot_bitmap *slots = &balance->slots[index];
     bool is_good = mover->options->simulates || mover_move_slots(mover, from, to, slots);
     for (size_t i = 0; mover->options->simulates && i < slots->count; ++i)
         console_print(console, CONSOLE_PLAIN, "#");
@@ -138,7 +138,7 @@ static void write_plan(const struct balance *balance)
     json_number(&json, "total_weight", balance->total_weight);
     json_open(&json, "moves", '[');
     for (size_t i = 0; i < balance->transfers.count; ++i) {
-        const struct transfer *transfer = &balance->transfers.items[i];
+        const struct balance_move *transfer = &balance->transfers.items[i];
         json_open(&json, NULL, '{');
         json_text(&json, "from", balance->servers[transfer->from]->self.id);
         json_text(&json, "to", balance->servers[transfer->to]->self.id);

@@ -142,7 +142,7 @@ static void promote(struct recover *recover, const struct recover_survey *survey
 }
 
 static void add_slots(struct recover *recover, const struct recover_node *node,
-                      const struct slot_set *slots)
+                      const struct slot_bitmap *slots)
 {
     struct slot_range range;
     for (size_t from = 0; slot_set_find_range(slots, from, &range); from = range.last + 1) {
@@ -155,9 +155,9 @@ static void add_slots(struct recover *recover, const struct recover_node *node,
 
 /* False if a primary has keys in them, which only --cluster fix would keep. */
 static bool assign(struct recover *recover, const struct recover_survey *survey,
-                   const struct slot_set *slots)
+                   const struct slot_bitmap *slots)
 {
-    struct slot_set found = { 0 };
+    struct slot_bitmap found = { 0 };
     for (size_t i = 0; i < survey->count; i++) {
         const struct recover_node *node = &survey->nodes[i];
         if (node->answers && !node->member.is_replica &&

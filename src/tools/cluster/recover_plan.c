@@ -5,7 +5,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 
-struct cluster {
+struct node_span {
     const struct recover_node *first, *end;
 };
 
@@ -29,7 +29,7 @@ static bool is_better(const struct data_position *a, const struct data_position 
 }
 
 /* The primary that has this one's first slot in a later config epoch; else itself. */
-static const struct recover_node *find_owner(const struct cluster *cluster,
+static const struct recover_node *find_owner(const struct node_span *cluster,
                                              const struct recover_node *primary)
 {
     struct slot_range range;
@@ -53,7 +53,7 @@ static void block(struct recover_plan *plan, enum recover_obstacle obstacle,
 }
 
 /* Of equal copies the primary's wins, which spares the clients a failover. */
-static void add_shard(struct recover_plan *plan, const struct cluster *cluster,
+static void add_shard(struct recover_plan *plan, const struct node_span *cluster,
                       const struct recover_node *primary)
 {
     struct recover_shard shard = { primary, primary->answers ? primary : NULL, TIME_NEVER };
@@ -72,7 +72,7 @@ static void add_shard(struct recover_plan *plan, const struct cluster *cluster,
     plan->shards[plan->shard_count++] = shard;
 }
 
-static void find_quorum(struct recover_plan *plan, const struct cluster *cluster)
+static void find_quorum(struct recover_plan *plan, const struct node_span *cluster)
 {
     size_t owner_count = 0, running_count = 0;
     NODES_EACH(cluster, node)
@@ -89,7 +89,7 @@ static void find_quorum(struct recover_plan *plan, const struct cluster *cluster
 }
 
 /* Without a quorum the views cannot agree. They do so in classic mode, before any promotion. */
-static void check_views(struct recover_plan *plan, const struct cluster *cluster,
+static void check_views(struct recover_plan *plan, const struct node_span *cluster,
                         const struct recover_node *former)
 {
     if (plan->is_in_consensus && !plan->has_quorum) return;
@@ -102,7 +102,7 @@ static void check_views(struct recover_plan *plan, const struct cluster *cluster
 
 /* In classic mode, who has voted for a replica renews no lease of its primary until that replica
  * has been heard again or forgotten. */
-static bool may_await_candidate(const struct cluster *cluster, const struct recover_node *primary)
+static bool may_await_candidate(const struct node_span *cluster, const struct recover_node *primary)
 {
     NODES_EACH(cluster, node)
     {
@@ -111,14 +111,14 @@ static bool may_await_candidate(const struct cluster *cluster, const struct reco
     return false;
 }
 
-static void find_shards(struct recover_plan *plan, const struct cluster *cluster)
+static void find_shards(struct recover_plan *plan, const struct node_span *cluster)
 {
     slot_set_add_range(&plan->unassigned, 0, SLOT_COUNT - 1);
     bool is_any_ok = false;
     plan->serves = plan->has_quorum;
     NODES_EACH(cluster, node)
     {
-        const struct slot_set *slots = &node->member.slots;
+        const struct slot_bitmap *slots = &node->member.slots;
         is_any_ok |= node->is_ok;
         if (node->answers && !node->member.is_replica && !node->is_witness &&
             (plan->taker == NULL || slots->count < plan->taker->member.slots.count))
@@ -139,14 +139,14 @@ static void find_shards(struct recover_plan *plan, const struct cluster *cluster
     }
     plan->serves &= is_any_ok && plan->shard_count == 0;
     /* With cluster-require-full-coverage no, slots may be unassigned on purpose. */
-    if (is_any_ok) plan->unassigned = (struct slot_set){ 0 };
+    if (is_any_ok) plan->unassigned = (struct slot_bitmap){ 0 };
 }
 
 void recover_plan_init(struct recover_plan *plan, const struct recover_node *nodes, size_t count)
 {
     ensure(count > 0);
     *plan = (struct recover_plan){ 0 };
-    struct cluster cluster = { nodes, nodes + count };
+    struct node_span cluster = { nodes, nodes + count };
     find_quorum(plan, &cluster);
     find_shards(plan, &cluster);
     plan->needs_stopped |= !plan->has_quorum || plan->unassigned.count > 0;

@@ -5,7 +5,7 @@
 #include "base/units.h"
 #include "tools/client/members.h"
 
-struct server;
+struct remote_node;
 
 /* How far a node's data are. Valkey and earlier releases tell only the offset. */
 struct data_position {
@@ -25,7 +25,7 @@ struct recover_node {
     bool was_recovered; /* it was sent CLUSTER RECOVER for its own shard */
 
     /* The rest holds only if it answers. */
-    struct server *server; /* owned */
+    struct remote_node *server; /* owned */
     bool is_eir, is_witness, is_loading;
     bool is_ok; /* it knows of no slots that are refused */
     bool is_in_consensus, has_quorum, has_sync_copies;
@@ -65,7 +65,7 @@ struct recover_plan {
     bool needs_stopped;
     struct recover_shard *shards; /* owned */
     size_t shard_count;
-    struct slot_set unassigned;
+    struct slot_bitmap unassigned;
     const struct recover_node *taker; /* of those, and of shards without a node; or NULL */
 };
 

@@ -11,7 +11,7 @@ static const char *name_of(const struct recover_node *node)
     return node->member.is_reachable ? node->address : node->member.id;
 }
 
-static void print_slots(struct console *console, const struct slot_set *slots, const char *state)
+static void print_slots(struct console *console, const struct slot_bitmap *slots, const char *state)
 {
     struct buffer text = { 0 };
     slot_set_print(slots, &text);

@@ -10,7 +10,7 @@
 #define TIMEOUT_MS 2000 /* enough for one lost SYN */
 
 /* NULL unless it is an answer. The caller destroys it. */
-static struct resp_value *ask(struct server *server, const char *command, const char *word)
+static struct resp_value *ask(struct remote_node *server, const char *command, const char *word)
 {
     struct bytes argv[] = { bytes_text(command), bytes_text(word) };
     struct resp_value *reply = server_try_long(server, 2, argv, 0);
@@ -154,7 +154,7 @@ static void add_listing(struct recover_survey *survey, const struct member *memb
 }
 
 /* Takes the server and the list, which is that of the node with this index. */
-static void add_answer(struct recover_survey *survey, size_t index, struct server *server,
+static void add_answer(struct recover_survey *survey, size_t index, struct remote_node *server,
                        struct members *listed)
 {
     struct recover_node *node = &survey->nodes[index];
@@ -175,10 +175,10 @@ static void ask_node(struct recover_survey *survey, const struct cli_options *op
 {
     struct recover_node *node = &survey->nodes[index];
     if (!node->member.is_reachable) return;
-    struct reach reach = { &survey->route, options, &survey->muted };
+    struct reachability reach = { &survey->route, options, &survey->muted };
     struct members listed;
     enum reach_failure failure;
-    struct server *server = reach_member(reach, &node->member, &listed, &failure);
+    struct remote_node *server = reach_member(reach, &node->member, &listed, &failure);
     if (server != NULL)
         add_answer(survey, index, server, &listed);
     else /* A wrong password must not make a running node look absent. */
@@ -204,7 +204,7 @@ bool recover_survey_init(struct recover_survey *survey, const struct cluster_run
     *survey = (struct recover_survey){ .muted.is_muted = true };
     struct cli_options options = run->view.options;
     if (options.timeout_ms == 0) options.timeout_ms = TIMEOUT_MS;
-    struct server *entry = server_create(&options, run->view.console, run->host, run->port);
+    struct remote_node *entry = server_create(&options, run->view.console, run->host, run->port);
     struct members listed;
     if (entry == NULL || !server_refresh(entry, &listed)) {
         server_destroy(entry);

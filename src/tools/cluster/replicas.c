@@ -31,7 +31,7 @@ struct watched {
 };
 
 /* Appends the value of an INFO field, null-terminated. Empty if the field is missing. */
-static void read_field(struct server *server, const char *section, const char *name,
+static void read_field(struct remote_node *server, const char *section, const char *name,
                        struct buffer *value)
 {
     struct bytes argv[] = { BYTES("INFO"), bytes_text(section) };
@@ -44,7 +44,7 @@ static void read_field(struct server *server, const char *section, const char *n
     resp_value_destroy(info);
 }
 
-static bool has_flag(struct server *server, const char *section, const char *name)
+static bool has_flag(struct remote_node *server, const char *section, const char *name)
 {
     struct buffer value = { 0 };
     read_field(server, section, name, &value);
@@ -53,14 +53,14 @@ static bool has_flag(struct server *server, const char *section, const char *nam
     return is_set;
 }
 
-static enum link_state classify(struct view *view, struct server *replica, struct bytes word,
+static enum link_state classify(struct view *view, struct remote_node *replica, struct bytes word,
                                 struct watched *watched)
 {
     watched->handshake_count = bytes_is_word(word, "handshake") ? watched->handshake_count + 1 : 0;
     if (bytes_is_word(word, "connected"))
         return has_flag(replica, "replication", "eir_replica_diverged:") ? LINK_DIVERGED : LINK_UP;
     if (bytes_is_word(word, "sync")) return LINK_SYNC_RUNS;
-    struct server *primary = view_find(view, replica->self.primary_id);
+    struct remote_node *primary = view_find(view, replica->self.primary_id);
     if (primary == NULL) return LINK_NO_PRIMARY;
     bool waits = watched->handshake_count >= HANDSHAKES_OF_WAITING ||
                  has_flag(replica, "persistence", "loading:") ||
@@ -68,7 +68,7 @@ static enum link_state classify(struct view *view, struct server *replica, struc
     return waits ? LINK_SYNC_WAITS : LINK_DOWN;
 }
 
-static void poll_link(struct view *view, struct server *replica, struct watched *watched)
+static void poll_link(struct view *view, struct remote_node *replica, struct watched *watched)
 {
     struct bytes request = BYTES("ROLE");
     struct resp_value *role = server_try(replica, 1, &request);
@@ -96,7 +96,7 @@ static void watch(struct view *view, struct watched *all)
     }
 }
 
-static void print_refused(struct view *view, struct server *replica)
+static void print_refused(struct view *view, struct remote_node *replica)
 {
     struct buffer why = { 0 };
     read_field(replica, "replication", "eir_sync_error:", &why);

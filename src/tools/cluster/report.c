@@ -6,12 +6,12 @@
 #include "tools/cluster/run.h"
 #include "tools/cluster/shape.h"
 
-struct totals {
+struct report_totals {
     int64_t keys;
     size_t primaries;
 };
 
-static void write_server(const struct server *server, int64_t keys, struct json *json)
+static void write_server(const struct remote_node *server, int64_t keys, struct json *json)
 {
     const struct member *self = &server->self;
     json_open(json, NULL, '{');
@@ -32,10 +32,10 @@ static void write_server(const struct server *server, int64_t keys, struct json 
 /* Prints a line per primary and the totals, and writes the same to the JSON list "nodes". */
 static bool report(struct view *view, struct json *json)
 {
-    struct totals totals = { 0 };
+    struct report_totals totals = { 0 };
     json_open(json, "nodes", '[');
     for (size_t i = 0; i < view->count; ++i) {
-        struct server *server = view->servers[i];
+        struct remote_node *server = view->servers[i];
         int64_t keys = 0;
         if (!server->self.is_replica) {
             keys = server_database_size(server);

@@ -10,21 +10,23 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-struct plan {
-    struct server *target;
-    struct server **sources; /* owned; each is in the view */
-    struct slot_set *slots;  /* owned: the slots taken from each source */
+struct reshard_plan {
+    struct remote_node *target;
+    struct remote_node **sources; /* owned; each is in the view */
+    struct slot_bitmap *slots;    /* owned: the slots taken from each source */
     size_t source_count;
     size_t slot_count;
 };
 
-static void plan_init(struct plan *plan, const struct view *view)
+static void plan_init(struct reshard_plan *plan, const struct view *view)
 {
-    *plan = (struct plan){ .sources = memory_alloc(view->count * sizeof(struct server *)),
-                           .slots = memory_alloc_zero(view->count * sizeof(struct slot_set)) };
+    *plan =
+        (struct reshard_plan){ .sources = memory_alloc(view->count * sizeof(struct remote_node *)),
+                               .slots =
+                                   memory_alloc_zero(view->count * sizeof(struct slot_bitmap)) };
 }
 
-static void plan_fini(struct plan *plan)
+static void plan_fini(struct reshard_plan *plan)
 {
     memory_free(plan->sources);
     memory_free(plan->slots);
@@ -32,7 +34,7 @@ static void plan_fini(struct plan *plan)
 
 /* --- Questions --- */
 
-static struct server *find_primary(struct view *view, struct bytes id)
+static struct remote_node *find_primary(struct view *view, struct bytes id)
 {
     for (size_t i = 0; i < view->count; ++i)
         if (!view->servers[i]->self.is_replica &&
@@ -44,7 +46,7 @@ static struct server *find_primary(struct view *view, struct bytes id)
     return NULL;
 }
 
-static bool choose_count(struct cluster_run *run, struct plan *plan)
+static bool choose_count(struct cluster_run *run, struct reshard_plan *plan)
 {
     struct buffer answer = { 0 };
     int64_t count = run->options->slots;
@@ -59,7 +61,7 @@ static bool choose_count(struct cluster_run *run, struct plan *plan)
     return has_answer;
 }
 
-static bool choose_target(struct cluster_run *run, struct plan *plan)
+static bool choose_target(struct cluster_run *run, struct reshard_plan *plan)
 {
     struct buffer answer = { 0 };
     if (run->options->to != NULL) {
@@ -73,7 +75,7 @@ static bool choose_target(struct cluster_run *run, struct plan *plan)
     return plan->target != NULL;
 }
 
-static void add_source(struct view *view, struct plan *plan, struct server *server)
+static void add_source(struct view *view, struct reshard_plan *plan, struct remote_node *server)
 {
     if (server == plan->target) {
         console_print(view->console, CONSOLE_BAD,
@@ -85,7 +87,7 @@ static void add_source(struct view *view, struct plan *plan, struct server *serv
     plan->sources[plan->source_count++] = server;
 }
 
-static void add_all_sources(struct view *view, struct plan *plan)
+static void add_all_sources(struct view *view, struct reshard_plan *plan)
 {
     plan->source_count = 0;
     for (size_t i = 0; i < view->count; ++i)
@@ -94,7 +96,7 @@ static void add_all_sources(struct view *view, struct plan *plan)
             plan->sources[plan->source_count++] = view->servers[i];
 }
 
-static void ask_sources(struct view *view, struct plan *plan)
+static void ask_sources(struct view *view, struct reshard_plan *plan)
 {
     struct buffer answer = { 0 };
     char question[64];
@@ -110,14 +112,14 @@ static void ask_sources(struct view *view, struct plan *plan)
             add_all_sources(view, plan);
             break;
         }
-        struct server *server = find_primary(view, buffer_bytes(&answer));
+        struct remote_node *server = find_primary(view, buffer_bytes(&answer));
         if (server != NULL) add_source(view, plan, server);
     }
     buffer_fini(&answer);
 }
 
 /* Parses --cluster-from: comma-separated ids, or "all". Returns false for an unknown id. */
-static bool read_sources(struct view *view, struct plan *plan, struct bytes ids)
+static bool read_sources(struct view *view, struct reshard_plan *plan, struct bytes ids)
 {
     while (ids.size > 0) {
         ptrdiff_t comma = bytes_index_of(ids, ',');
@@ -127,14 +129,14 @@ static bool read_sources(struct view *view, struct plan *plan, struct bytes ids)
             add_all_sources(view, plan);
             return true;
         }
-        struct server *server = find_primary(view, id);
+        struct remote_node *server = find_primary(view, id);
         if (server == NULL) return false;
         add_source(view, plan, server);
     }
     return true;
 }
 
-static bool choose_sources(struct cluster_run *run, struct plan *plan)
+static bool choose_sources(struct cluster_run *run, struct reshard_plan *plan)
 {
     const char *from = run->options->from;
     if (from == NULL)
@@ -150,18 +152,18 @@ static bool choose_sources(struct cluster_run *run, struct plan *plan)
 
 static int has_more_slots(const void *a, const void *b)
 {
-    const struct server *left = *(struct server *const *)a;
-    const struct server *right = *(struct server *const *)b;
+    const struct remote_node *left = *(struct remote_node *const *)a;
+    const struct remote_node *right = *(struct remote_node *const *)b;
     if (left->self.slots.count != right->self.slots.count)
         return left->self.slots.count < right->self.slots.count ? 1 : -1;
     return strcmp(left->self.id, right->self.id);
 }
 
-static void choose_slots(struct plan *plan)
+static void choose_slots(struct reshard_plan *plan)
 {
     size_t *counts = memory_alloc_zero(plan->source_count * 2 * sizeof(*counts));
     size_t *taken = counts + plan->source_count;
-    qsort(plan->sources, plan->source_count, sizeof(struct server *), has_more_slots);
+    qsort(plan->sources, plan->source_count, sizeof(struct remote_node *), has_more_slots);
     for (size_t i = 0; i < plan->source_count; ++i) counts[i] = plan->sources[i]->self.slots.count;
     balance_take(counts, plan->source_count, plan->slot_count, taken);
     for (size_t i = 0; i < plan->source_count; ++i)
@@ -171,7 +173,7 @@ static void choose_slots(struct plan *plan)
     memory_free(counts);
 }
 
-static void print_nodes(struct view *view, const struct plan *plan)
+static void print_nodes(struct view *view, const struct reshard_plan *plan)
 {
     console_print(view->console, CONSOLE_PLAIN, "\nReady to move %zu slots.\n  Source nodes:\n",
                   plan->slot_count);
@@ -180,7 +182,7 @@ static void print_nodes(struct view *view, const struct plan *plan)
     view_print_server(view, plan->target, 4);
 }
 
-static void print_slots(struct view *view, const struct plan *plan)
+static void print_slots(struct view *view, const struct reshard_plan *plan)
 {
     console_print(view->console, CONSOLE_PLAIN, "  Resharding plan:\n");
     for (size_t i = 0; i < plan->source_count; ++i) {
@@ -206,7 +208,7 @@ static bool confirm(struct cluster_run *run)
     return is_yes;
 }
 
-static bool move(struct mover *mover, const struct plan *plan)
+static bool move(struct mover *mover, const struct reshard_plan *plan)
 {
     for (size_t i = 0; i < plan->source_count; ++i)
         if (!mover_can(mover, plan->sources[i], &plan->slots[i])) return false;
@@ -224,7 +226,7 @@ int subcommand_reshard(struct cluster_run *run)
         console_fail(run->view.console, "*** Please fix your cluster problems before resharding\n");
         return 1;
     }
-    struct plan plan;
+    struct reshard_plan plan;
     struct mover mover = { .view = view, .options = run->options };
     plan_init(&plan, view);
     bool is_good =

@@ -14,11 +14,11 @@
 #include "tools/common/plural.h"
 #include <inttypes.h>
 
-struct restore {
+struct cluster_restore {
     struct cluster_run *run;
     struct console *console;
-    struct targets targets;
-    struct source source;
+    struct restore_targets targets;
+    struct backup_source source;
     bool flushes;
     bool skips_bad_libraries;
     struct sent_keys keys;
@@ -28,9 +28,9 @@ struct restore {
 /* ---- before anything is written ---- */
 
 /* A node would refuse such keys too, but only after the cluster has been closed and flushed. */
-static bool accepts_types(struct restore *restore)
+static bool accepts_types(struct cluster_restore *restore)
 {
-    const struct survey *survey = restore->source.survey;
+    const struct snapshot_survey *survey = restore->source.survey;
     bool has_asked = false, skips = true;
     for (size_t i = 0; survey->later_version != 0 && i < restore->targets.count; i++)
         if (!left_out_accepts_version(restore->console, restore->targets.items[i].server,
@@ -50,7 +50,8 @@ static bool accepts_types(struct restore *restore)
     return skips;
 }
 
-static bool refuse_older(struct restore *restore, const struct target *target, const char *what)
+static bool refuse_older(struct cluster_restore *restore, const struct restore_target *target,
+                         const char *what)
 {
     console_print(restore->console, CONSOLE_BAD,
                   "[ERR] The backup has %s, which node %s cannot hold. Upgrade it first.\n", what,
@@ -58,9 +59,9 @@ static bool refuse_older(struct restore *restore, const struct target *target, c
     return false;
 }
 
-static bool accepts_new_data(struct restore *restore)
+static bool accepts_new_data(struct cluster_restore *restore)
 {
-    const struct survey *survey = restore->source.survey;
+    const struct snapshot_survey *survey = restore->source.survey;
     TARGETS_EACH(&restore->targets, target)
     {
         if (!target->has_new_steps && !database_set_is_empty(&survey->pinned))
@@ -74,7 +75,7 @@ static bool accepts_new_data(struct restore *restore)
     return true;
 }
 
-static bool may_flush(struct restore *restore)
+static bool may_flush(struct cluster_restore *restore)
 {
     const char *name = restore->run->options->flush;
     const char *error = NULL;
@@ -94,7 +95,7 @@ static bool may_flush(struct restore *restore)
     return error == NULL;
 }
 
-static bool has_database(struct restore *restore, uint64_t database)
+static bool has_database(struct cluster_restore *restore, uint64_t database)
 {
     const struct view *view = &restore->run->view;
     bool has_slots = restore->targets.is_cluster && !restore->targets.hides_cluster;
@@ -102,7 +103,7 @@ static bool has_database(struct restore *restore, uint64_t database)
     char number[NUMBER_TEXT_MAX];
     number[number_print((int64_t)MIN(database, INT32_MAX), number)] = '\0';
     for (size_t i = 0; database > 0 && i < view->count; i++) {
-        struct server *server = view->servers[i];
+        struct remote_node *server = view->servers[i];
         if (restore->targets.is_cluster && !server->self.is_replica &&
             server->self.slots.count == 0)
             continue;
@@ -121,10 +122,10 @@ static bool has_database(struct restore *restore, uint64_t database)
 }
 
 /* Numbers below a pinned database may be unused, so the highest does not vouch for the others. */
-static bool has_databases(struct restore *restore)
+static bool has_databases(struct cluster_restore *restore)
 {
     const struct backup_manifest *manifest = restore->source.manifest;
-    const struct survey *survey = restore->source.survey;
+    const struct snapshot_survey *survey = restore->source.survey;
     struct database_set used = survey->ordinary;
     database_set_add_all(&used, &survey->pinned);
     uint64_t last = survey->last_database;
@@ -144,10 +145,10 @@ static bool has_databases(struct restore *restore)
 
 /* If a database is pinned on one side only, each primary picks its keys out of the whole backup.
  * Among primaries that differ, none might pick a key. A pipe cannot be surveyed beforehand. */
-static bool plan_pinned(struct restore *restore)
+static bool plan_pinned(struct cluster_restore *restore)
 {
-    struct targets *targets = &restore->targets;
-    const struct survey *survey = restore->source.survey;
+    struct restore_targets *targets = &restore->targets;
+    const struct snapshot_survey *survey = restore->source.survey;
     if (!targets->is_cluster || targets->hides_cluster) return true;
     if (!check_pinned(&restore->run->view)) return false;
     const struct database_set *pinned = server_pinned(targets->items[0].server);
@@ -164,14 +165,14 @@ static bool plan_pinned(struct restore *restore)
 
 /* Who has forbidden FLUSHALL wants no keys of clients deleted. A node of release 0.3 needs it to
  * get rid of an unfinished restore too. */
-static bool needs_flushall(const struct target *target)
+static bool needs_flushall(const struct restore_target *target)
 {
     return !target->has_new_steps ||
            (target->state.has_keys && !restore_mark_is_closed(&target->state.mark));
 }
 
 /* Each of these requests is malformed, so a user who may send it gets a harmless error. */
-static bool has_rights(struct restore *restore)
+static bool has_rights(struct cluster_restore *restore)
 {
     bool has_libraries =
         restore->source.survey->library_count > 0 || restore->source.manifest->libraries.size > 0;
@@ -187,9 +188,9 @@ static bool has_rights(struct restore *restore)
 }
 
 /* Libraries of different shards, or those that the cluster has, may define the same function. */
-static bool takes_libraries(struct restore *restore)
+static bool takes_libraries(struct cluster_restore *restore)
 {
-    const struct survey *survey = restore->source.survey;
+    const struct snapshot_survey *survey = restore->source.survey;
     bool says_yes = restore->run->options->says_yes, is_good = true;
     struct bytes *argv = memory_alloc((3 + survey->library_count) * sizeof(*argv));
     argv[0] = BYTES("LOADBACKUP");
@@ -214,7 +215,7 @@ static bool takes_libraries(struct restore *restore)
     return is_good || says_yes;
 }
 
-static bool accepts_gaps(struct restore *restore)
+static bool accepts_gaps(struct cluster_restore *restore)
 {
     const struct cluster_options *options = restore->run->options;
     bool is_complete = backup_warn_of_gaps(&restore->source);
@@ -228,13 +229,13 @@ static bool accepts_gaps(struct restore *restore)
 /* ---- closing and loading ---- */
 
 /* If one refuses, nothing has been deleted yet, and the others are opened again. */
-static bool close_all(struct restore *restore)
+static bool close_all(struct cluster_restore *restore)
 {
-    struct targets *targets = &restore->targets;
+    struct restore_targets *targets = &restore->targets;
     TARGETS_EACH(targets, target)
     {
         if (target_close(targets, target, restore->flushes)) continue;
-        for (struct target *closed = targets->items; closed < target; closed++)
+        for (struct restore_target *closed = targets->items; closed < target; closed++)
             if (!restore_mark_is_closed(&closed->state.mark))
                 target_step(targets, closed, "CANCEL", -1);
         return false;
@@ -242,7 +243,7 @@ static bool close_all(struct restore *restore)
     return true;
 }
 
-static bool flush_all(struct restore *restore)
+static bool flush_all(struct cluster_restore *restore)
 {
     TARGETS_EACH(&restore->targets, target)
     {
@@ -254,9 +255,9 @@ static bool flush_all(struct restore *restore)
 }
 
 /* Every primary gets every library: the slots of any shard may have come to it. */
-static bool load_libraries(struct restore *restore)
+static bool load_libraries(struct cluster_restore *restore)
 {
-    const struct survey *survey = restore->source.survey;
+    const struct snapshot_survey *survey = restore->source.survey;
     TARGETS_EACH(&restore->targets, target)
     {
         for (size_t i = 0; i < survey->library_count; i++) {
@@ -276,9 +277,9 @@ static bool load_libraries(struct restore *restore)
     return true;
 }
 
-static bool load_and_seal(struct restore *restore, struct restore_mark *mark)
+static bool load_and_seal(struct cluster_restore *restore, struct restore_mark *mark)
 {
-    struct targets *targets = &restore->targets;
+    struct restore_targets *targets = &restore->targets;
     if (!flush_all(restore) || !restore_room_prepare(targets)) return false;
     if (!restore_send(targets, &restore->source, false, &restore->keys)) return false;
     if (restore->source.is_pipe && (!accepts_gaps(restore) || !accepts_types(restore)))
@@ -297,9 +298,9 @@ static bool load_and_seal(struct restore *restore, struct restore_mark *mark)
 
 /* ---- opening ---- */
 
-static bool open_all(struct restore *restore, struct restore_mark mark)
+static bool open_all(struct cluster_restore *restore, struct restore_mark mark)
 {
-    struct targets *targets = &restore->targets;
+    struct restore_targets *targets = &restore->targets;
     bool is_open = true;
     mark.stage = RESTORE_OPEN;
     TARGETS_EACH(targets, target)
@@ -315,7 +316,7 @@ static bool open_all(struct restore *restore, struct restore_mark mark)
     return false;
 }
 
-static bool has_opened(const struct targets *targets, int64_t run)
+static bool has_opened(const struct restore_targets *targets, int64_t run)
 {
     TARGETS_EACH(targets, target)
     {
@@ -325,7 +326,7 @@ static bool has_opened(const struct targets *targets, int64_t run)
 }
 
 /* All are flushed before any is opened, so that an interruption leaves no half to be seen. */
-static bool empty_and_open(struct targets *targets)
+static bool empty_and_open(struct restore_targets *targets)
 {
     TARGETS_EACH(targets, target)
     {
@@ -348,7 +349,7 @@ static bool empty_and_open(struct targets *targets)
     return true;
 }
 
-static void explain_half_open(struct restore *restore, enum restore_outlook outlook)
+static void explain_half_open(struct cluster_restore *restore, enum restore_outlook outlook)
 {
     console_print(restore->console, CONSOLE_BAD,
                   "[ERR] An earlier restore has opened some shards, and clients may have written "
@@ -361,7 +362,7 @@ static void explain_half_open(struct restore *restore, enum restore_outlook outl
                   restore->targets.name);
 }
 
-static bool abort_restore(struct restore *restore)
+static bool abort_restore(struct cluster_restore *restore)
 {
     enum restore_outlook outlook = targets_judge(&restore->targets);
     if (outlook > RESTORE_MAY_REPEAT && !restore->run->options->says_yes) {
@@ -374,7 +375,7 @@ static bool abort_restore(struct restore *restore)
 /* ---- after a failure ---- */
 
 /* With new connections and roles, since a failover may have been the cause. */
-static bool reload_targets(struct restore *restore)
+static bool reload_targets(struct cluster_restore *restore)
 {
     struct cluster_run *run = restore->run;
     struct cli_options options = run->view.options;
@@ -385,7 +386,7 @@ static bool reload_targets(struct restore *restore)
 }
 
 /* A replica that took over before it had this run's mark shows that of an earlier one. */
-static bool is_displaced(const struct targets *before, const struct targets *now)
+static bool is_displaced(const struct restore_targets *before, const struct restore_targets *now)
 {
     TARGETS_EACH(now, target)
     {
@@ -399,9 +400,9 @@ static bool is_displaced(const struct targets *before, const struct targets *now
 }
 
 /* Aborts a run from a pipe. Returns the end of the sentence that says what state is left. */
-static const char *clean_up(struct restore *restore)
+static const char *clean_up(struct cluster_restore *restore)
 {
-    struct targets before = restore->targets;
+    struct restore_targets before = restore->targets;
     restore->targets.items = NULL;
     restore->console->is_muted = true;
     bool is_seen = reload_targets(restore);
@@ -418,7 +419,7 @@ static const char *clean_up(struct restore *restore)
 
 /* ---- the whole ---- */
 
-static bool finish_earlier(struct restore *restore)
+static bool finish_earlier(struct cluster_restore *restore)
 {
     /* The connections may time out while a pipe is read. */
     if (!restore->source.is_checked &&
@@ -441,9 +442,9 @@ static bool finish_earlier(struct restore *restore)
     return open_all(restore, mark);
 }
 
-static bool run_restore(struct restore *restore)
+static bool run_restore(struct cluster_restore *restore)
 {
-    struct source *source = &restore->source;
+    struct backup_source *source = &restore->source;
     const struct cluster_options *options = restore->run->options;
     if (!source_open_all(source, restore->console, options->words + 1, options->word_count - 1))
         return false;
@@ -474,9 +475,9 @@ static bool run_restore(struct restore *restore)
     return false;
 }
 
-static void print_result(const struct restore *restore)
+static void print_result(const struct cluster_restore *restore)
 {
-    const struct survey *survey = restore->source.survey;
+    const struct snapshot_survey *survey = restore->source.survey;
     size_t missed = targets_count_missed_replicas(&restore->targets);
     if (missed > 0)
         console_print(restore->console, CONSOLE_WARNING,
@@ -500,7 +501,7 @@ static void print_result(const struct restore *restore)
 
 int subcommand_restore(struct cluster_run *run)
 {
-    struct restore restore = { .run = run, .console = run->view.console };
+    struct cluster_restore restore = { .run = run, .console = run->view.console };
     const struct cluster_options *options = run->options;
     if (options->aborts ? options->flush != NULL : options->word_count < 2) {
         console_fail(restore.console,

@@ -14,8 +14,8 @@
 
 #define POLL_US 10000
 
-static bool refuse(struct targets *targets, const struct target *target, uint64_t bytes,
-                   const char *remedy)
+static bool refuse(struct restore_targets *targets, const struct restore_target *target,
+                   uint64_t bytes, const char *remedy)
 {
     char needed[NUMBER_TEXT_MAX], limit[NUMBER_TEXT_MAX];
     number_print_human(bytes, needed);
@@ -31,7 +31,7 @@ static bool refuse(struct targets *targets, const struct target *target, uint64_
 
 /* The larger of the encoded size, which is too low for most collections, and of what the manifest
  * says that the keys took on their nodes. Of a pipe, only the latter is known. */
-static uint64_t estimate_bytes(const struct source *source, const struct slot_set *slots)
+static uint64_t estimate_bytes(const struct backup_source *source, const struct slot_bitmap *slots)
 {
     uint64_t encoded = 0, former = 0;
     for (size_t slot = 0; slot < SLOT_COUNT; slot++) {
@@ -45,8 +45,8 @@ static uint64_t estimate_bytes(const struct source *source, const struct slot_se
     return MAX(encoded, former);
 }
 
-static bool seems_to_fit(struct targets *targets, const struct target *target,
-                         const struct source *source)
+static bool seems_to_fit(struct restore_targets *targets, const struct restore_target *target,
+                         const struct backup_source *source)
 {
     uint64_t bytes = target->state.memory_at_start + estimate_bytes(source, &target->slots);
     if (bytes > target->state.memory_max && !targets->run->options->says_yes)
@@ -63,8 +63,8 @@ static bool seems_to_fit(struct targets *targets, const struct target *target,
 /* The load fills the backlog, which counts against maxmemory. The node leaves it out of its
  * verdict, since it may have been emptier when the backup was taken. So this only warns, unless no
  * key would be left. `all` and `least` are those of FITS. */
-static bool fits_beside_backlog(struct targets *targets, const struct target *target, uint64_t all,
-                                uint64_t least)
+static bool fits_beside_backlog(struct restore_targets *targets,
+                                const struct restore_target *target, uint64_t all, uint64_t least)
 {
     const struct target_state *state = &target->state;
     uint64_t keys = all - MIN(all, state->memory_at_start), limit = state->memory_max;
@@ -95,7 +95,7 @@ static bool fits_beside_backlog(struct targets *targets, const struct target *ta
     return true;
 }
 
-static bool fits(struct targets *targets, struct target *target)
+static bool fits(struct restore_targets *targets, struct restore_target *target)
 {
     struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("FITS") };
     struct resp_value *reply = target_ask(targets, target, COUNT_OF(argv), argv);
@@ -112,7 +112,7 @@ static bool fits(struct targets *targets, struct target *target)
 }
 
 /* Nodes without a limit begin and end one too, which keeps their connections from timing out. */
-static bool measure(struct targets *targets, struct source *source)
+static bool measure(struct restore_targets *targets, struct backup_source *source)
 {
     struct sent_keys keys;
     console_print(targets->console, CONSOLE_TITLE,
@@ -130,7 +130,7 @@ static bool measure(struct targets *targets, struct source *source)
 }
 
 /* A pipe cannot be read twice. It replaces no keys, and its nodes measure it while they load. */
-bool restore_room_check(struct targets *targets, struct source *source)
+bool restore_room_check(struct restore_targets *targets, struct backup_source *source)
 {
     bool needs_dry_run = false;
     TARGETS_EACH(targets, target)
@@ -153,7 +153,7 @@ bool restore_room_check(struct targets *targets, struct source *source)
 
 /* Flushed keys are freed in the background. Until then a node only estimates their size, and would
  * evict by that estimate. */
-bool restore_room_prepare(struct targets *targets)
+bool restore_room_prepare(struct restore_targets *targets)
 {
     time_ms deadline_ms = clock_now_ms() + targets->run->options->timeout_ms;
     TARGETS_EACH(targets, target)
@@ -169,7 +169,7 @@ bool restore_room_prepare(struct targets *targets)
     return true;
 }
 
-bool restore_room_report(struct targets *targets, uint64_t *evicted_count)
+bool restore_room_report(struct restore_targets *targets, uint64_t *evicted_count)
 {
     TARGETS_EACH(targets, target)
     {

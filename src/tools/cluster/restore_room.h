@@ -6,11 +6,11 @@
 #include "tools/cluster/targets.h"
 
 /* Before anything is closed: does the backup fit into every target? */
-bool restore_room_check(struct targets *targets, struct source *source);
+bool restore_room_check(struct restore_targets *targets, struct backup_source *source);
 /* Between the flush and the first part. */
-bool restore_room_prepare(struct targets *targets);
+bool restore_room_prepare(struct restore_targets *targets);
 /* After the last part: warns of nodes that have evicted keys or are too full, and counts those
  * keys. */
-bool restore_room_report(struct targets *targets, uint64_t *evicted_count);
+bool restore_room_report(struct restore_targets *targets, uint64_t *evicted_count);
 
 #endif

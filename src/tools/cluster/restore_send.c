@@ -7,19 +7,21 @@
 #define UNCONFIRMED_MAX (16 * MIB)
 
 struct sending {
-    struct targets *targets; /* borrowed */
-    struct source *source;   /* borrowed */
+    struct restore_targets *targets; /* borrowed */
+    struct backup_source *source;    /* borrowed */
     bool is_dry_run;
 };
 
 /* Of the slots that keys had in the backup, those whose keys may belong to the target: a byte of
  * the bitmap. */
-static uint8_t wanted_by(const struct sending *sending, const struct target *target, size_t at)
+static uint8_t wanted_by(const struct sending *sending, const struct restore_target *target,
+                         size_t at)
 {
     return sending->targets->changes_slots ? UINT8_MAX : target->slots.bits[at];
 }
 
-static bool has_share(const struct sending *sending, size_t part_index, const struct target *target)
+static bool has_share(const struct sending *sending, size_t part_index,
+                      const struct restore_target *target)
 {
     const struct backup_part *part = &sending->source->manifest->parts[part_index];
     if (sending->is_dry_run && !target_needs_dry_run(target)) return false;
@@ -30,7 +32,7 @@ static bool has_share(const struct sending *sending, size_t part_index, const st
 }
 
 /* `moving` has the slots that any part was importing. */
-static bool begin_part(struct sending *sending, size_t part_index, struct target *target,
+static bool begin_part(struct sending *sending, size_t part_index, struct restore_target *target,
                        const uint8_t moving[SLOT_COUNT / 8])
 {
     const struct backup_part *part = &sending->source->manifest->parts[part_index];
@@ -68,7 +70,7 @@ static bool begin_parts(struct sending *sending)
     return true;
 }
 
-static bool pace(struct sending *sending, struct target *target, size_t size)
+static bool pace(struct sending *sending, struct restore_target *target, size_t size)
 {
     if (sending->is_dry_run) return true;
     target->unconfirmed += size;
@@ -120,7 +122,7 @@ static bool end_parts(struct sending *sending, struct sent_keys *keys)
     return true;
 }
 
-bool restore_send(struct targets *targets, struct source *source, bool is_dry_run,
+bool restore_send(struct restore_targets *targets, struct backup_source *source, bool is_dry_run,
                   struct sent_keys *keys)
 {
     struct sending sending = { .targets = targets, .source = source, .is_dry_run = is_dry_run };

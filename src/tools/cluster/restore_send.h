@@ -11,7 +11,7 @@ struct sent_keys {
 
 /* Reads the source once. A dry run goes only to the targets that need one. On failure, prints an
  * error. */
-bool restore_send(struct targets *targets, struct source *source, bool is_dry_run,
+bool restore_send(struct restore_targets *targets, struct backup_source *source, bool is_dry_run,
                   struct sent_keys *keys);
 
 #endif

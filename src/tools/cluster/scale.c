@@ -14,7 +14,7 @@
 /* A node that is cut off shows an old plan. So while there is no progress, others are asked. */
 #define STAY_MS 2000
 
-struct watch {
+struct scale_watch {
     struct cluster_run *run;
     struct contact contact;
     int64_t shards, replicas;      /* scale; replicas is -1 if they stay */
@@ -25,7 +25,7 @@ struct watch {
 
 enum progress { PROGRESS_NONE, PROGRESS_MADE, PROGRESS_DONE };
 
-static void show(struct watch *watch, struct bytes line)
+static void show(struct scale_watch *watch, struct bytes line)
 {
     if (bytes_equal(line, buffer_bytes(&watch->status))) return;
     buffer_clear(&watch->status);
@@ -44,7 +44,7 @@ static bool is_transient(const struct resp_value *error)
 }
 
 /* Both orders are idempotent, so one whose outcome is unknown is sent again. */
-static bool give_order(struct watch *watch, size_t argc, const struct bytes *argv)
+static bool give_order(struct scale_watch *watch, size_t argc, const struct bytes *argv)
 {
     time_ms deadline = clock_now_ms() + watch->run->options->timeout_ms;
     for (;;) {
@@ -73,7 +73,7 @@ static bool give_order(struct watch *watch, size_t argc, const struct bytes *arg
 
 /* --- Watching --- */
 
-static enum progress judge_scale(const struct watch *watch, struct buffer *line)
+static enum progress judge_scale(const struct scale_watch *watch, struct buffer *line)
 {
     const struct resp_value *plan = watch->plan;
     int64_t shards = field_integer(plan, "wanted-shards");
@@ -88,7 +88,7 @@ static enum progress judge_scale(const struct watch *watch, struct buffer *line)
     return shape_is(plan, "changing") ? PROGRESS_MADE : PROGRESS_NONE;
 }
 
-static enum progress judge_drain(const struct watch *watch, struct buffer *line)
+static enum progress judge_drain(const struct scale_watch *watch, struct buffer *line)
 {
     const struct resp_value *draining = resp_value_find(watch->plan, "draining");
     for (size_t i = 0; draining != NULL && i < draining->count; ++i) {
@@ -101,7 +101,7 @@ static enum progress judge_drain(const struct watch *watch, struct buffer *line)
     return PROGRESS_NONE;
 }
 
-static enum progress look(struct watch *watch)
+static enum progress look(struct scale_watch *watch)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("PLAN") };
     struct resp_value *reply = contact_try(&watch->contact, COUNT_OF(argv), argv);
@@ -121,7 +121,7 @@ static enum progress look(struct watch *watch)
 }
 
 /* A move may take any time, so the timeout runs only while nothing changes. */
-static bool await_goal(struct watch *watch)
+static bool await_goal(struct scale_watch *watch)
 {
     time_ms progress_ms = clock_now_ms(), switch_ms = progress_ms;
     for (;; terminal_pause(POLL_US)) {
@@ -137,7 +137,7 @@ static bool await_goal(struct watch *watch)
 }
 
 /* Frees the watch, and returns the exit status. */
-static int finish(struct watch *watch, bool is_good)
+static int finish(struct scale_watch *watch, bool is_good)
 {
     if (watch->run->view.console->is_json) {
         struct json json = { 0 };
@@ -161,7 +161,7 @@ static int finish(struct watch *watch, bool is_good)
     return is_good ? 0 : 1;
 }
 
-static void print_failure(struct watch *watch, const char *what)
+static void print_failure(struct scale_watch *watch, const char *what)
 {
     console_print(watch->run->view.console, CONSOLE_BAD,
                   "[ERR] %s (%.*s). The command stays in force; CLUSTER PLAN shows its state.\n",
@@ -179,7 +179,7 @@ static bool read_count(const struct cluster_options *options, size_t index, int6
 
 /* The subcommand that follows would refuse to work while some node has an older view. A node that
  * is down does not matter here. */
-static void await_agreement(struct watch *watch)
+static void await_agreement(struct scale_watch *watch)
 {
     const struct cli_link *link = &watch->contact.server->link;
     struct view view;
@@ -201,7 +201,9 @@ int subcommand_scale(struct cluster_run *run)
 {
     const struct cluster_options *options = run->options;
     struct console *console = run->view.console;
-    struct watch watch = { .run = run, .shards = options->shards, .replicas = options->replicas };
+    struct scale_watch watch = { .run = run,
+                                 .shards = options->shards,
+                                 .replicas = options->replicas };
     if (!read_count(options, 1, &watch.shards) || !read_count(options, 2, &watch.replicas) ||
         watch.shards < 1) {
         console_fail(console,
@@ -240,7 +242,7 @@ static const struct member *find_member(const struct members *members, const cha
 int subcommand_drain(struct cluster_run *run)
 {
     struct console *console = run->view.console;
-    struct watch watch = { .run = run };
+    struct scale_watch watch = { .run = run };
     if (!contact_init(&watch.contact, &run->view, run->host, run->port)) return 1;
     /* The order always names the node, because it may be repeated at another one. */
     const char *id =

@@ -32,7 +32,7 @@ bool address_read(struct bytes text, char host[MEMBER_HOST_MAX], uint16_t *port)
 }
 
 /* Sends the request and reads one reply, within the link's current timeout. */
-static struct resp_value *exchange(struct server *server, struct bytes request)
+static struct resp_value *exchange(struct remote_node *server, struct bytes request)
 {
     struct resp_value *value;
     struct channel *channel = &server->link.channel;
@@ -49,14 +49,14 @@ static struct resp_value *exchange(struct server *server, struct bytes request)
     return NULL;
 }
 
-static void count_refused_login(struct server *server, const struct resp_value *error)
+static void count_refused_login(struct remote_node *server, const struct resp_value *error)
 {
     if (bytes_starts_with(error->text, BYTES("WRONGPASS")) ||
         bytes_starts_with(error->text, BYTES("NOAUTH")))
         server->console->refused_login_count++;
 }
 
-static bool log_in(struct server *server, const struct cli_options *options)
+static bool log_in(struct remote_node *server, const struct cli_options *options)
 {
     if (options->password == NULL) return true;
     struct buffer request = { 0 };
@@ -76,24 +76,24 @@ static bool log_in(struct server *server, const struct cli_options *options)
 
 /* A node that is silent for this long counts as hung, so that it does not delay work on the
  * others. */
-static time_ms timeout_of(const struct server *server)
+static time_ms timeout_of(const struct remote_node *server)
 {
     return server->options.timeout_ms > 0 ? server->options.timeout_ms : TIMEOUT_DEFAULT_MS;
 }
 
-void server_extend_timeout(struct server *server, time_ms work_ms)
+void server_extend_timeout(struct remote_node *server, time_ms work_ms)
 {
     server->link.channel.patience_ms = timeout_of(server) + work_ms;
 }
 
-void server_set_timeout(struct server *server, time_ms timeout_ms)
+void server_set_timeout(struct remote_node *server, time_ms timeout_ms)
 {
     server->options.timeout_ms = timeout_ms;
     server->link.timeout_ms = server->link.patience_ms = timeout_of(server);
     server_extend_timeout(server, 0);
 }
 
-bool server_connect(struct server *server, const struct cli_options *options)
+bool server_connect(struct remote_node *server, const struct cli_options *options)
 {
     server->is_identified = false;
     server->link.is_quiet = server->console->is_muted;
@@ -111,10 +111,10 @@ bool server_connect(struct server *server, const struct cli_options *options)
     return true;
 }
 
-struct server *server_create_closed(const struct cli_options *options, struct console *console,
-                                    const char *host, uint16_t port)
+struct remote_node *server_create_closed(const struct cli_options *options, struct console *console,
+                                         const char *host, uint16_t port)
 {
-    struct server *server = memory_alloc_zero(sizeof(*server));
+    struct remote_node *server = memory_alloc_zero(sizeof(*server));
     server->console = console;
     server->options = *options;
     server->options.password = NULL; /* log_in sends AUTH, to print its own error message */
@@ -125,16 +125,16 @@ struct server *server_create_closed(const struct cli_options *options, struct co
     return server;
 }
 
-struct server *server_create(const struct cli_options *options, struct console *console,
-                             const char *host, uint16_t port)
+struct remote_node *server_create(const struct cli_options *options, struct console *console,
+                                  const char *host, uint16_t port)
 {
-    struct server *server = server_create_closed(options, console, host, port);
+    struct remote_node *server = server_create_closed(options, console, host, port);
     if (server_connect(server, options)) return server;
     server_destroy(server);
     return NULL;
 }
 
-void server_destroy(struct server *server)
+void server_destroy(struct remote_node *server)
 {
     if (server == NULL) return;
     cli_link_fini(&server->link);
@@ -142,15 +142,15 @@ void server_destroy(struct server *server)
     memory_free(server);
 }
 
-void server_print_error(struct server *server, const struct resp_value *error)
+void server_print_error(struct remote_node *server, const struct resp_value *error)
 {
     if (server->is_quiet) return;
     console_print(server->console, CONSOLE_BAD, "Node %s replied with error:\n%s\n",
                   server->address, error->text.data);
 }
 
-struct resp_value *server_try_long(struct server *server, size_t argc, const struct bytes *argv,
-                                   time_ms work_ms)
+struct resp_value *server_try_long(struct remote_node *server, size_t argc,
+                                   const struct bytes *argv, time_ms work_ms)
 {
     struct buffer request = { 0 };
     resp_write_command(&request, argc, argv);
@@ -164,12 +164,12 @@ struct resp_value *server_try_long(struct server *server, size_t argc, const str
     return value;
 }
 
-struct resp_value *server_try(struct server *server, size_t argc, const struct bytes *argv)
+struct resp_value *server_try(struct remote_node *server, size_t argc, const struct bytes *argv)
 {
     return server_try_long(server, argc, argv, WORK_MS);
 }
 
-static struct resp_value *ask(struct server *server, va_list words)
+static struct resp_value *ask(struct remote_node *server, va_list words)
 {
     struct bytes argv[WORDS_MAX];
     size_t argc = 0;
@@ -183,7 +183,7 @@ static struct resp_value *ask(struct server *server, va_list words)
     return NULL;
 }
 
-struct resp_value *server_ask(struct server *server, ...)
+struct resp_value *server_ask(struct remote_node *server, ...)
 {
     va_list words;
     va_start(words, server);
@@ -192,7 +192,7 @@ struct resp_value *server_ask(struct server *server, ...)
     return value;
 }
 
-bool server_command(struct server *server, ...)
+bool server_command(struct remote_node *server, ...)
 {
     va_list words;
     va_start(words, server);
@@ -202,7 +202,7 @@ bool server_command(struct server *server, ...)
     return value != NULL;
 }
 
-int64_t server_count(struct server *server, ...)
+int64_t server_count(struct remote_node *server, ...)
 {
     va_list words;
     va_start(words, server);
@@ -213,7 +213,8 @@ int64_t server_count(struct server *server, ...)
     return count;
 }
 
-struct resp_value *server_try_read(struct server *server, size_t argc, const struct bytes *argv)
+struct resp_value *server_try_read(struct remote_node *server, size_t argc,
+                                   const struct bytes *argv)
 {
     struct resp_value *value = server_try(server, argc, argv);
     if (value == NULL || value->type != RESP_ERROR) return value;
@@ -227,7 +228,7 @@ struct resp_value *server_try_read(struct server *server, size_t argc, const str
     return server_try(server, argc, argv);
 }
 
-const struct database_set *server_pinned(struct server *server)
+const struct database_set *server_pinned(struct remote_node *server)
 {
     if (server->has_asked_pinned) return &server->pinned;
     server->has_asked_pinned = true;
@@ -246,19 +247,19 @@ const struct database_set *server_pinned(struct server *server)
     return &server->pinned;
 }
 
-bool server_pins_slot(struct server *server, size_t slot)
+bool server_pins_slot(struct remote_node *server, size_t slot)
 {
     return database_set_contains(server_pinned(server), pinned_database_of((uint32_t)slot));
 }
 
-bool server_has_open_slot(const struct server *server, size_t slot)
+bool server_has_open_slot(const struct remote_node *server, size_t slot)
 {
     for (size_t i = 0; i < server->self.open_count; ++i)
         if (server->self.open[i].slot == slot) return true;
     return false;
 }
 
-bool server_has_proxy_port(struct server *server)
+bool server_has_proxy_port(struct remote_node *server)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("clients") };
     struct resp_value *value = server_try(server, COUNT_OF(argv), argv);
@@ -269,7 +270,7 @@ bool server_has_proxy_port(struct server *server)
 }
 
 /* Of the selected database. DBSIZE of a pinned one is redirected to the owner of its slot. */
-static int64_t database_size(struct server *server, int64_t database)
+static int64_t database_size(struct remote_node *server, int64_t database)
 {
     if (database_set_contains(server_pinned(server), (uint64_t)database)) {
         char slot[NUMBER_TEXT_MAX];
@@ -285,7 +286,7 @@ static int64_t database_size(struct server *server, int64_t database)
     return size;
 }
 
-int64_t server_database_size(struct server *server)
+int64_t server_database_size(struct remote_node *server)
 {
     return database_size(server, 0);
 }
@@ -304,7 +305,7 @@ int64_t field_integer(const struct resp_value *map, const char *field)
 }
 
 /* Later on the same connection the id may change, by CLUSTER RESET HARD. */
-static bool identify(struct server *server, const char *id)
+static bool identify(struct remote_node *server, const char *id)
 {
     bool is_expected = server->self.id[0] == '\0' || strcmp(server->self.id, id) == 0;
     server->is_identified |= is_expected;
@@ -317,7 +318,7 @@ static bool identify(struct server *server, const char *id)
 }
 
 /* On success the list has the node itself, and the caller calls members_fini. */
-static bool read_members(struct server *server, struct members *members)
+static bool read_members(struct remote_node *server, struct members *members)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") };
     struct resp_value *value = server_try_long(server, 2, argv, 0);
@@ -344,7 +345,7 @@ static bool read_members(struct server *server, struct members *members)
     return false;
 }
 
-bool server_reconnect(struct server *server, const struct cli_options *options)
+bool server_reconnect(struct remote_node *server, const struct cli_options *options)
 {
     if (!server_connect(server, options)) return false;
     if (server->self.id[0] == '\0') return true; /* no cluster node */
@@ -359,7 +360,7 @@ bool server_reconnect(struct server *server, const struct cli_options *options)
 
 /* Valkey and earlier releases answer with an error, and so does a node to a user without the
  * permission. They are not asked again. */
-static void add_inner_addresses(struct server *server, struct member *members, size_t count)
+static void add_inner_addresses(struct remote_node *server, struct member *members, size_t count)
 {
     if (server->hides_inner) return;
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("ADDRESSES") };
@@ -373,7 +374,7 @@ static void add_inner_addresses(struct server *server, struct member *members, s
     resp_value_destroy(reply);
 }
 
-bool server_refresh(struct server *server, struct members *others)
+bool server_refresh(struct remote_node *server, struct members *others)
 {
     struct members members;
     if (!read_members(server, &members)) return false;
@@ -393,14 +394,14 @@ bool server_refresh(struct server *server, struct members *others)
     return true;
 }
 
-struct node_address server_ask_inner_address(struct server *server)
+struct node_address server_ask_inner_address(struct remote_node *server)
 {
     if (!server->has_asked_inner) add_inner_addresses(server, &server->self, 1);
     server->has_asked_inner = true;
     return (struct node_address){ server->self.inner_host, server->self.inner_port };
 }
 
-struct node_address server_inner_address(struct server *server)
+struct node_address server_inner_address(struct remote_node *server)
 {
     struct node_address inner = server_ask_inner_address(server);
     if (inner.host[0] != '\0') return inner;
@@ -410,14 +411,14 @@ struct node_address server_inner_address(struct server *server)
     return (struct node_address){ server->link.host, server->link.port };
 }
 
-bool server_set_slot(struct server *server, size_t slot, const char *state, const char *id)
+bool server_set_slot(struct remote_node *server, size_t slot, const char *state, const char *id)
 {
     char number[NUMBER_TEXT_MAX];
     snprintf(number, sizeof(number), "%zu", slot);
     return server_command(server, "CLUSTER", "SETSLOT", number, state, id, NULL);
 }
 
-int64_t server_database_count(struct server *server)
+int64_t server_database_count(struct remote_node *server)
 {
     if (server->database_count > 0) return server->database_count;
     struct bytes argv[] = { BYTES("CONFIG"), BYTES("GET"), BYTES("cluster-databases") };
@@ -430,7 +431,7 @@ int64_t server_database_count(struct server *server)
     return server->database_count;
 }
 
-bool server_can_own_slots(struct server *server)
+bool server_can_own_slots(struct remote_node *server)
 {
     if (server->self.is_replica) return false;
     if (server->self.slots.count > 0) return true;
@@ -446,7 +447,8 @@ bool server_can_own_slots(struct server *server)
 }
 
 /* Pipelined requests; `counts` gets their integer replies, and 0 for others. False: one failed. */
-static bool ask_counts(struct server *server, struct bytes requests, int64_t *counts, size_t count)
+static bool ask_counts(struct remote_node *server, struct bytes requests, int64_t *counts,
+                       size_t count)
 {
     bool is_good = true;
     server_extend_timeout(server, WORK_MS);
@@ -479,7 +481,7 @@ static size_t write_select_next(struct buffer *requests, int64_t database, int64
 }
 
 /* The keys of the slot's pinned database, if that is above those that every slot has. */
-static int64_t count_pinned_above(struct server *server, size_t slot)
+static int64_t count_pinned_above(struct remote_node *server, size_t slot)
 {
     uint32_t database = pinned_database_of((uint32_t)slot);
     if (!server_pins_slot(server, slot) || database < server_database_count(server)) return 0;
@@ -490,7 +492,7 @@ static int64_t count_pinned_above(struct server *server, size_t slot)
     return server_command(server, "SELECT", "0", NULL) ? keys : -1;
 }
 
-int64_t server_count_keys(struct server *server, size_t slot)
+int64_t server_count_keys(struct remote_node *server, size_t slot)
 {
     int64_t databases = server_database_count(server);
     struct buffer requests = { 0 };
@@ -510,7 +512,7 @@ int64_t server_count_keys(struct server *server, size_t slot)
     return sum;
 }
 
-static bool count_keys_in_database(struct server *server, const struct slot_set *slots,
+static bool count_keys_in_database(struct remote_node *server, const struct slot_bitmap *slots,
                                    size_t *sums)
 {
     struct buffer requests = { 0 };
@@ -533,7 +535,8 @@ static bool count_keys_in_database(struct server *server, const struct slot_set 
     return is_good;
 }
 
-bool server_count_keys_by_slot(struct server *server, const struct slot_set *slots, size_t *counts)
+bool server_count_keys_by_slot(struct remote_node *server, const struct slot_bitmap *slots,
+                               size_t *counts)
 {
     int64_t databases = server_database_count(server);
     struct buffer request = { 0 };
@@ -554,7 +557,8 @@ bool server_count_keys_by_slot(struct server *server, const struct slot_set *slo
     return is_good;
 }
 
-bool server_find_keys(struct server *server, const struct slot_set *slots, struct slot_set *found)
+bool server_find_keys(struct remote_node *server, const struct slot_bitmap *slots,
+                      struct slot_bitmap *found)
 {
     size_t *counts = memory_alloc_zero(SLOT_COUNT * sizeof(*counts));
     bool is_good = server_count_keys_by_slot(server, slots, counts);
@@ -566,7 +570,7 @@ bool server_find_keys(struct server *server, const struct slot_set *slots, struc
 
 /* COMMAND INFO returns null for an unknown command. If it is not permitted, assume that the command
  * exists. */
-bool server_supports(struct server *server, const char *command)
+bool server_supports(struct remote_node *server, const char *command)
 {
     struct bytes argv[] = { BYTES("COMMAND"), BYTES("INFO"), bytes_text(command) };
     struct resp_value *value = server_try(server, 3, argv);

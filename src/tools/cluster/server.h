@@ -9,7 +9,7 @@
 
 #define ADDRESS_TEXT_MAX (MEMBER_HOST_MAX + 8)
 
-struct server {
+struct remote_node {
     struct console *console;    /* borrowed */
     struct cli_options options; /* for the link; its strings are borrowed */
     struct cli_link link;
@@ -34,40 +34,41 @@ bool address_read(struct bytes text, char host[MEMBER_HOST_MAX], uint16_t *port)
 
 /* Connects and authenticates. On failure, prints an error and returns NULL. The strings in
  * `options` must outlive the server. */
-struct server *server_create(const struct cli_options *options, struct console *console,
-                             const char *host, uint16_t port);
+struct remote_node *server_create(const struct cli_options *options, struct console *console,
+                                  const char *host, uint16_t port);
 /* The two halves of server_create. */
-struct server *server_create_closed(const struct cli_options *options, struct console *console,
-                                    const char *host, uint16_t port);
-bool server_connect(struct server *server, const struct cli_options *options);
+struct remote_node *server_create_closed(const struct cli_options *options, struct console *console,
+                                         const char *host, uint16_t port);
+bool server_connect(struct remote_node *server, const struct cli_options *options);
 /* Connects and authenticates anew, with the options that it was created with. Fails if another
  * node has taken the address. */
-bool server_reconnect(struct server *server, const struct cli_options *options);
+bool server_reconnect(struct remote_node *server, const struct cli_options *options);
 /* In place of -t; 0: the default. */
-void server_set_timeout(struct server *server, time_ms timeout_ms);
-void server_destroy(struct server *server); /* NULL is allowed */
+void server_set_timeout(struct remote_node *server, time_ms timeout_ms);
+void server_destroy(struct remote_node *server); /* NULL is allowed */
 /* Updates the server from its CLUSTER NODES. On failure, prints an error and returns false. If
  * `others` is not NULL, it receives all entries with their inner addresses, and the caller calls
  * members_fini. The first refresh on a connection fails if `self` has another node's id. */
-bool server_refresh(struct server *server, struct members *others);
+bool server_refresh(struct remote_node *server, struct members *others);
 
 /* These send one request, given as a NULL-terminated list of strings. On an error reply or a lost
  * connection they print an error and return NULL, false or -1. The caller owns a returned reply. */
-struct resp_value *server_ask(struct server *server, ...) __attribute__((sentinel));
-bool server_command(struct server *server, ...) __attribute__((sentinel));
-int64_t server_count(struct server *server, ...) __attribute__((sentinel));
+struct resp_value *server_ask(struct remote_node *server, ...) __attribute__((sentinel));
+bool server_command(struct remote_node *server, ...) __attribute__((sentinel));
+int64_t server_count(struct remote_node *server, ...) __attribute__((sentinel));
 /* Like server_ask, but returns an error reply without printing it. NULL: the connection was
  * lost. */
-struct resp_value *server_try(struct server *server, size_t argc, const struct bytes *argv);
+struct resp_value *server_try(struct remote_node *server, size_t argc, const struct bytes *argv);
 /* Like server_try, for a read. Where synchronous commands are the default and cannot run, it turns
  * them off for this connection. */
-struct resp_value *server_try_read(struct server *server, size_t argc, const struct bytes *argv);
+struct resp_value *server_try_read(struct remote_node *server, size_t argc,
+                                   const struct bytes *argv);
 /* Like server_try, for a request that may legitimately take `work_ms` longer. */
-struct resp_value *server_try_long(struct server *server, size_t argc, const struct bytes *argv,
-                                   time_ms work_ms);
+struct resp_value *server_try_long(struct remote_node *server, size_t argc,
+                                   const struct bytes *argv, time_ms work_ms);
 /* Extends the timeout of the link's next request by `work_ms`. */
-void server_extend_timeout(struct server *server, time_ms work_ms);
-void server_print_error(struct server *server, const struct resp_value *error);
+void server_extend_timeout(struct remote_node *server, time_ms work_ms);
+void server_print_error(struct remote_node *server, const struct resp_value *error);
 
 /* A field of a map in a reply; "" or 0 if it is missing or of another type. */
 const char *field_text(const struct resp_value *map, const char *field);
@@ -75,36 +76,38 @@ int64_t field_integer(const struct resp_value *map, const char *field);
 
 /* The address at which other nodes reach it. This tool's address for it may be "localhost", which
  * means a different machine to them, or one that only clients can use. */
-struct node_address server_inner_address(struct server *server);
+struct node_address server_inner_address(struct remote_node *server);
 /* The same, but with an empty host unless the node itself tells it. */
-struct node_address server_ask_inner_address(struct server *server);
+struct node_address server_ask_inner_address(struct remote_node *server);
 
 /* CLUSTER SETSLOT slot state [id] */
-bool server_set_slot(struct server *server, size_t slot, const char *state, const char *id);
+bool server_set_slot(struct remote_node *server, size_t slot, const char *state, const char *id);
 /* Its pinned databases. `hides_pinned` is set if it would not say, or keeps no slots. */
-const struct database_set *server_pinned(struct server *server);
+const struct database_set *server_pinned(struct remote_node *server);
 /* Is a pinned database of this server in the slot? */
-bool server_pins_slot(struct server *server, size_t slot);
+bool server_pins_slot(struct remote_node *server, size_t slot);
 /* Was it migrating or importing the slot when it was last asked? */
-bool server_has_open_slot(const struct server *server, size_t slot);
+bool server_has_open_slot(const struct remote_node *server, size_t slot);
 /* Such a node refuses to migrate slots key by key. False also if it would not say. */
-bool server_has_proxy_port(struct server *server);
+bool server_has_proxy_port(struct remote_node *server);
 /* The number of databases in which any slot can have keys; pinned ones may be above it. */
-int64_t server_database_count(struct server *server);
+int64_t server_database_count(struct remote_node *server);
 /* DBSIZE of database 0, also where synchronous commands are the default and cannot run. On failure,
  * prints an error and returns -1. */
-int64_t server_database_size(struct server *server);
+int64_t server_database_size(struct remote_node *server);
 /* Can it own slots: is it a primary, and no witness (cluster-voter-only)? A witness appears as a
  * primary without slots, so such a node is asked. */
-bool server_can_own_slots(struct server *server);
+bool server_can_own_slots(struct remote_node *server);
 /* Counts the slot's keys in all databases. On failure, prints an error and returns -1. */
-int64_t server_count_keys(struct server *server, size_t slot);
+int64_t server_count_keys(struct remote_node *server, size_t slot);
 /* Adds the keys of each of `slots`, in all databases, to `counts`, which is indexed by slot. On
  * failure, prints an error. */
-bool server_count_keys_by_slot(struct server *server, const struct slot_set *slots, size_t *counts);
+bool server_count_keys_by_slot(struct remote_node *server, const struct slot_bitmap *slots,
+                               size_t *counts);
 /* Adds to `found` those `slots` that have keys in any database. On failure, prints an error. */
-bool server_find_keys(struct server *server, const struct slot_set *slots, struct slot_set *found);
+bool server_find_keys(struct remote_node *server, const struct slot_bitmap *slots,
+                      struct slot_bitmap *found);
 /* Asks whether the node supports a command, instead of inferring that from its name or version. */
-bool server_supports(struct server *server, const char *command);
+bool server_supports(struct remote_node *server, const char *command);
 
 #endif

@@ -36,7 +36,7 @@ void shape_write(const struct resp_value *plan, struct json *json)
         json_integer(json, counts[i].name, field_integer(plan, counts[i].field));
 }
 
-void shape_report(struct server *server, struct json *json)
+void shape_report(struct remote_node *server, struct json *json)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("PLAN") };
     struct resp_value *plan = server_try(server, COUNT_OF(argv), argv);

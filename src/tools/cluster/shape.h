@@ -13,6 +13,6 @@ void shape_write(const struct resp_value *plan, struct json *json);
 
 /* For `check`: warns unless the shape is reached. Valkey, earlier releases and clusters in classic
  * mode have no plan, and nothing is printed or written for them. */
-void shape_report(struct server *server, struct json *json);
+void shape_report(struct remote_node *server, struct json *json);
 
 #endif

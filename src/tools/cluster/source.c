@@ -13,7 +13,7 @@
 
 #define KEY_SHOWN_MAX 200
 
-static bool fail(struct source *source, const char *name, const char *why)
+static bool fail(struct backup_source *source, const char *name, const char *why)
 {
     const char *path = strcmp(source->path, "-") == 0 ? "Standard input" : source->path;
     progress_end(&source->progress);
@@ -24,7 +24,7 @@ static bool fail(struct source *source, const char *name, const char *why)
 }
 
 /* Prints what the reader has to say after a call with this result, and returns that. */
-static bool report(struct source *source, bool is_good)
+static bool report(struct backup_source *source, bool is_good)
 {
     struct backup_reader *reader = &source->reader;
     struct bytes rest = buffer_bytes(&reader->warnings), line;
@@ -36,14 +36,14 @@ static bool report(struct source *source, bool is_good)
     return is_good;
 }
 
-static bool open_paths(struct source *source, struct console *console, const char *const *paths,
-                       size_t count)
+static bool open_paths(struct backup_source *source, struct console *console,
+                       const char *const *paths, size_t count)
 {
     struct backup_reader *reader = &source->reader;
-    *source = (struct source){ .console = console,
-                               .path = count == 1 ? paths[0] : "",
-                               .disk = os_disk_create(),
-                               .manifest = &reader->manifest };
+    *source = (struct backup_source){ .console = console,
+                                      .path = count == 1 ? paths[0] : "",
+                                      .disk = os_disk_create(),
+                                      .manifest = &reader->manifest };
     if (!report(source, backup_reader_open(reader, source->disk, paths, count))) return false;
     source->is_pipe = reader->is_pipe;
     source->index = reader->index;
@@ -54,18 +54,18 @@ static bool open_paths(struct source *source, struct console *console, const cha
     return true;
 }
 
-bool source_open(struct source *source, struct console *console, const char *path)
+bool source_open(struct backup_source *source, struct console *console, const char *path)
 {
     return open_paths(source, console, &path, 1);
 }
 
-bool source_open_all(struct source *source, struct console *console, char *const *paths,
+bool source_open_all(struct backup_source *source, struct console *console, char *const *paths,
                      size_t count)
 {
     return open_paths(source, console, (const char *const *)paths, count);
 }
 
-void source_fini(struct source *source)
+void source_fini(struct backup_source *source)
 {
     survey_destroy(source->survey);
     backup_reader_fini(&source->reader);
@@ -74,10 +74,10 @@ void source_fini(struct source *source)
 
 /* ---- one reading ---- */
 
-struct reading {
-    struct source *source;
+struct source_reading {
+    struct backup_source *source;
     const char *label;
-    struct survey *survey; /* NULL: nothing looks into the snapshots */
+    struct snapshot_survey *survey; /* NULL: nothing looks into the snapshots */
     source_consumer consume;
     void *context;
     const bool *wanted;
@@ -85,8 +85,8 @@ struct reading {
 
 static bool take_bytes(void *context, size_t index, struct bytes bytes)
 {
-    struct reading *reading = context;
-    struct source *source = reading->source;
+    struct source_reading *reading = context;
+    struct backup_source *source = reading->source;
     source->progress.total = source->reader.total;
     progress_advance(&source->progress, source->reader.done);
     if (reading->survey != NULL && !survey_feed(reading->survey, index, bytes)) {
@@ -102,15 +102,15 @@ static bool take_bytes(void *context, size_t index, struct bytes bytes)
 
 static bool end_part(void *context, size_t index)
 {
-    struct reading *reading = context;
+    struct source_reading *reading = context;
     return reading->survey == NULL || survey_end(reading->survey, index) ||
            fail(reading->source, reading->source->manifest->parts[index].name,
                 reading->survey->why);
 }
 
-static bool read_parts(struct reading reading)
+static bool read_parts(struct source_reading reading)
 {
-    struct source *source = reading.source;
+    struct backup_source *source = reading.source;
     struct backup_consumer consumer = { take_bytes, end_part, &reading, reading.wanted };
     progress_begin(&source->progress, reading.label, 0);
     return report(source, backup_reader_read(&source->reader, &consumer));
@@ -118,24 +118,24 @@ static bool read_parts(struct reading reading)
 
 /* A manifest shows that a running server wrote the values. Other files may come from any program,
  * whose checksum does not say that a server would take them. */
-static bool decode_values(struct source *source)
+static bool decode_values(struct backup_source *source)
 {
     if (source->index == SOURCE_MANIFEST || source->is_pipe) return true;
     for (size_t i = 0; i < source->survey->part_count; i++)
         survey_begin_decoding(source->survey, i);
     return read_parts(
-        (struct reading){ .source = source, .label = "Decoding", .survey = source->survey });
+        (struct source_reading){ .source = source, .label = "Decoding", .survey = source->survey });
 }
 
 /* ---- files that no index gives slots ---- */
 
 struct part_keys {
     uint64_t db; /* of the next key */
-    struct slot_set slots;
+    struct slot_bitmap slots;
 };
 
 struct key_search {
-    struct source *source;
+    struct backup_source *source;
     struct part_keys *parts;       /* owned */
     struct duplicates *duplicates; /* owned */
     struct duplicates_found found;
@@ -169,14 +169,15 @@ static void see_key(void *context, size_t index, const struct snapshot_sighting 
 /* Only its fingerprint is known, so one of its files is read again. */
 static bool name_duplicate(struct key_search *search)
 {
-    struct source *source = search->source;
-    struct survey *survey = survey_create(source->manifest, source->survey->wall_ms);
+    struct backup_source *source = search->source;
+    struct snapshot_survey *survey = survey_create(source->manifest, source->survey->wall_ms);
     survey->skips_unsupported = survey->is_relaxed = true;
     survey->observe = see_key;
     survey->observer = search;
     bool *wanted = memory_alloc_zero(survey->part_count * sizeof(*wanted));
     wanted[search->found.parts[0]] = true;
-    bool is_good = read_parts((struct reading){ source, "Searching", survey, .wanted = wanted });
+    bool is_good =
+        read_parts((struct source_reading){ source, "Searching", survey, .wanted = wanted });
     memory_free(wanted);
     survey_destroy(survey);
     return is_good;
@@ -208,9 +209,9 @@ static bool report_duplicates(struct key_search *search)
 
 static bool share_a_slot(const struct key_search *search)
 {
-    struct slot_set taken = { 0 };
+    struct slot_bitmap taken = { 0 };
     for (size_t i = 0; i < search->source->manifest->part_count; i++) {
-        struct slot_set own = { 0 };
+        struct slot_bitmap own = { 0 };
         backup_claim_slots(&search->parts[i].slots, &taken, &own);
         if (own.count < search->parts[i].slots.count) return true;
     }
@@ -230,9 +231,9 @@ static bool has_no_duplicates(struct key_search *search)
     return false;
 }
 
-static bool check_files(struct reading reading)
+static bool check_files(struct source_reading reading)
 {
-    struct source *source = reading.source;
+    struct backup_source *source = reading.source;
     struct backup_manifest *manifest = &source->reader.manifest;
     struct key_search search = {
         .source = source,
@@ -256,13 +257,13 @@ static bool check_files(struct reading reading)
 
 /* ---- the whole ---- */
 
-bool source_read(struct source *source, source_consumer consume, void *context)
+bool source_read(struct backup_source *source, source_consumer consume, void *context)
 {
     ensure(!(source->is_pipe && source->is_checked));
-    struct reading reading = { .source = source,
-                               .label = consume != NULL ? "Restoring" : "Checking",
-                               .consume = consume,
-                               .context = context };
+    struct source_reading reading = { .source = source,
+                                      .label = consume != NULL ? "Restoring" : "Checking",
+                                      .consume = consume,
+                                      .context = context };
     if (source->is_checked) return source->is_checked = read_parts(reading);
     reading.survey = source->survey;
     bool has_index = source->index == SOURCE_MANIFEST || source->index == SOURCE_NODES_JSON;
@@ -270,7 +271,7 @@ bool source_read(struct source *source, source_consumer consume, void *context)
     return source->is_checked = is_good && decode_values(source);
 }
 
-int64_t source_digest(const struct source *source)
+int64_t source_digest(const struct backup_source *source)
 {
     ensure(source->is_checked);
     uint64_t digest = 0;
@@ -281,14 +282,14 @@ int64_t source_digest(const struct source *source)
     return (int64_t)(digest & INT64_MAX);
 }
 
-bool source_is_one_shard(const struct source *source)
+bool source_is_one_shard(const struct backup_source *source)
 {
     const char *slash = strrchr(source->path, '/');
     return source->index == SOURCE_ONE_FILE &&
            backup_name_is_of_shard(slash != NULL ? slash : source->path);
 }
 
-size_t source_missing_slot_count(const struct source *source)
+size_t source_missing_slot_count(const struct backup_source *source)
 {
     if (source->index == SOURCE_FILES) return 0;
     size_t count = SLOT_COUNT;

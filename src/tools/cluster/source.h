@@ -7,7 +7,7 @@
 #include "tools/cluster/console.h"
 #include "tools/cluster/progress.h"
 
-struct source {
+struct backup_source {
     struct console *console; /* borrowed */
     const char *path;        /* borrowed; empty for several files */
     struct disk *disk;       /* owned */
@@ -16,9 +16,9 @@ struct source {
     /* The manifest, a stream's header, or what stands in for them. Of several RDB files without
      * an index, each names all slots before source_read, and after it those of its keys. */
     const struct backup_manifest *manifest;
-    struct survey *survey; /* owned; complete after source_read */
-    bool is_checked;       /* source_read has succeeded */
-    struct progress progress;
+    struct snapshot_survey *survey; /* owned; complete after source_read */
+    bool is_checked;                /* source_read has succeeded */
+    struct progress_meter progress;
     struct backup_reader reader;
 };
 
@@ -28,20 +28,20 @@ typedef bool (*source_consumer)(void *context, size_t part_index, struct bytes b
 /* These print what is wrong, and return false. */
 
 /* Reads which parts there are. `path` is "-" for standard input. Call source_fini in any case. */
-bool source_open(struct source *source, struct console *console, const char *path);
+bool source_open(struct backup_source *source, struct console *console, const char *path);
 /* The same, or several RDB files. */
-bool source_open_all(struct source *source, struct console *console, char *const *paths,
+bool source_open_all(struct backup_source *source, struct console *console, char *const *paths,
                      size_t count);
 /* Reads and checks everything, also that no key is there twice. What the consumer (or NULL) gets is
  * valid only if this succeeds. A second reading only checks that the bytes are the same. */
-bool source_read(struct source *source, source_consumer consume, void *context);
-void source_fini(struct source *source);
+bool source_read(struct backup_source *source, source_consumer consume, void *context);
+void source_fini(struct backup_source *source);
 
 /* Of a checked source: identifies its snapshots. Not negative. */
-int64_t source_digest(const struct source *source);
+int64_t source_digest(const struct backup_source *source);
 /* It is one snapshot, under the name that a backup of a cluster has given it. */
-bool source_is_one_shard(const struct source *source);
+bool source_is_one_shard(const struct backup_source *source);
 /* How many slots no part names. */
-size_t source_missing_slot_count(const struct source *source);
+size_t source_missing_slot_count(const struct backup_source *source);
 
 #endif

@@ -37,7 +37,7 @@ static bool can_evict(struct bytes info)
     return false;
 }
 
-bool target_read_state(struct server *server, struct target_state *state)
+bool target_read_state(struct remote_node *server, struct target_state *state)
 {
     struct resp_value *reply = server_ask(server, "INFO", NULL);
     if (reply == NULL) return false;
@@ -72,7 +72,8 @@ bool target_read_state(struct server *server, struct target_state *state)
     return true;
 }
 
-static bool refuse(struct targets *targets, const struct server *server, const char *why)
+static bool refuse(struct restore_targets *targets, const struct remote_node *server,
+                   const char *why)
 {
     console_print(targets->console, CONSOLE_BAD, "[ERR] Node %s %s\n", server->address, why);
     return false;
@@ -81,7 +82,7 @@ static bool refuse(struct targets *targets, const struct server *server, const c
 /* ---- finding them ---- */
 
 /* Any other error shows again at the first step. */
-static bool ask_version(struct target *target)
+static bool ask_version(struct restore_target *target)
 {
     struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("VERSION") };
     struct resp_value *reply = server_try(target->server, COUNT_OF(argv), argv);
@@ -92,9 +93,9 @@ static bool ask_version(struct target *target)
     return true;
 }
 
-static bool add_server(struct targets *targets, struct server *server)
+static bool add_server(struct restore_targets *targets, struct remote_node *server)
 {
-    struct target target = { .server = server, .slots = server->self.slots };
+    struct restore_target target = { .server = server, .slots = server->self.slots };
     if (!target_read_state(server, &target.state)) return false;
     if (!targets->is_cluster) slot_set_add_range(&target.slots, 0, SLOT_COUNT - 1);
     if (targets->is_cluster && server->self.is_replica) {
@@ -121,9 +122,9 @@ static bool add_server(struct targets *targets, struct server *server)
     return true;
 }
 
-static bool covers_slots_once(struct targets *targets)
+static bool covers_slots_once(struct restore_targets *targets)
 {
-    struct slot_set covered;
+    struct slot_bitmap covered;
     size_t sum = 0;
     view_covered(&targets->run->view, &covered);
     TARGETS_EACH(targets, target) sum += target->slots.count;
@@ -134,7 +135,7 @@ static bool covers_slots_once(struct targets *targets)
     return false;
 }
 
-static bool read_name(struct targets *targets)
+static bool read_name(struct restore_targets *targets)
 {
     struct resp_value *reply = server_ask(targets->run->view.servers[0], "CLUSTER", "INFO", NULL);
     if (reply == NULL) return false;
@@ -145,14 +146,14 @@ static bool read_name(struct targets *targets)
     return true;
 }
 
-bool restore_targets_load(struct targets *targets, struct cluster_run *run)
+bool restore_targets_load(struct restore_targets *targets, struct cluster_run *run)
 {
     struct view *view = &run->view;
     struct target_state state;
-    *targets = (struct targets){ .run = run,
-                                 .console = view->console,
-                                 .run_id = (int64_t)(clock_entropy() >> 1) };
-    struct server *entry = server_create(&view->options, view->console, run->host, run->port);
+    *targets = (struct restore_targets){ .run = run,
+                                         .console = view->console,
+                                         .run_id = (int64_t)(clock_entropy() >> 1) };
+    struct remote_node *entry = server_create(&view->options, view->console, run->host, run->port);
     if (entry == NULL || !target_read_state(entry, &state)) {
         server_destroy(entry);
         return false;
@@ -161,7 +162,7 @@ bool restore_targets_load(struct targets *targets, struct cluster_run *run)
     targets->is_cluster = state.is_cluster;
     targets->hides_cluster = state.hides_cluster;
     if (!targets->is_cluster) {
-        view->servers = memory_alloc(sizeof(struct server *));
+        view->servers = memory_alloc(sizeof(struct remote_node *));
         view->servers[view->count++] = entry;
         return add_server(targets, entry);
     }
@@ -172,12 +173,12 @@ bool restore_targets_load(struct targets *targets, struct cluster_run *run)
     return covers_slots_once(targets);
 }
 
-void restore_targets_fini(struct targets *targets)
+void restore_targets_fini(struct restore_targets *targets)
 {
     memory_free(targets->items);
 }
 
-enum restore_outlook targets_judge(const struct targets *targets)
+enum restore_outlook targets_judge(const struct restore_targets *targets)
 {
     struct restore_mark *marks = memory_alloc(targets->count * sizeof(*marks));
     for (size_t i = 0; i < targets->count; i++) marks[i] = targets->items[i].state.mark;
@@ -189,7 +190,7 @@ enum restore_outlook targets_judge(const struct targets *targets)
 /* ---- requests ---- */
 
 /* Replies that were still due would be taken for those of later requests. */
-static bool lose(struct targets *targets, struct target *target, enum err err)
+static bool lose(struct restore_targets *targets, struct restore_target *target, enum err err)
 {
     console_print(targets->console, CONSOLE_BAD, "[ERR] Lost the connection to node %s: %s\n",
                   target->server->address, err_text(err));
@@ -198,7 +199,7 @@ static bool lose(struct targets *targets, struct target *target, enum err err)
     return false;
 }
 
-static struct resp_value *take_reply(struct targets *targets, struct target *target)
+static struct resp_value *take_reply(struct restore_targets *targets, struct restore_target *target)
 {
     struct resp_value *reply;
     enum err err = cli_link_read_reply(&target->server->link, &reply);
@@ -215,7 +216,8 @@ static struct resp_value *take_reply(struct targets *targets, struct target *tar
     return NULL;
 }
 
-static bool take_replies(struct targets *targets, struct target *target, size_t left)
+static bool take_replies(struct restore_targets *targets, struct restore_target *target,
+                         size_t left)
 {
     while (target->awaited_count > left) {
         struct resp_value *reply = take_reply(targets, target);
@@ -225,7 +227,7 @@ static bool take_replies(struct targets *targets, struct target *target, size_t 
     return true;
 }
 
-bool target_send(struct targets *targets, struct target *target, size_t argc,
+bool target_send(struct restore_targets *targets, struct restore_target *target, size_t argc,
                  const struct bytes *argv)
 {
     struct cli_link *link = &target->server->link;
@@ -238,22 +240,22 @@ bool target_send(struct targets *targets, struct target *target, size_t argc,
     return true;
 }
 
-struct resp_value *target_ask(struct targets *targets, struct target *target, size_t argc,
-                              const struct bytes *argv)
+struct resp_value *target_ask(struct restore_targets *targets, struct restore_target *target,
+                              size_t argc, const struct bytes *argv)
 {
     if (!take_replies(targets, target, 0) || !target_send(targets, target, argc, argv)) return NULL;
     return take_reply(targets, target);
 }
 
-static bool target_command(struct targets *targets, struct target *target, size_t argc,
-                           const struct bytes *argv)
+static bool target_command(struct restore_targets *targets, struct restore_target *target,
+                           size_t argc, const struct bytes *argv)
 {
     struct resp_value *reply = target_ask(targets, target, argc, argv);
     resp_value_destroy(reply);
     return reply != NULL;
 }
 
-bool target_may_run(struct target *target, const char *command, const char *word)
+bool target_may_run(struct restore_target *target, const char *command, const char *word)
 {
     struct bytes argv[] = { bytes_text(command), bytes_text(word), BYTES("-") };
     struct resp_value *reply = server_try(target->server, COUNT_OF(argv), argv);
@@ -266,7 +268,8 @@ bool target_may_run(struct target *target, const char *command, const char *word
     return !is_refused;
 }
 
-bool target_step(struct targets *targets, struct target *target, const char *step, int64_t number)
+bool target_step(struct restore_targets *targets, struct restore_target *target, const char *step,
+                 int64_t number)
 {
     char text[NUMBER_TEXT_MAX];
     struct bytes argv[] = { BYTES("LOADBACKUP"), bytes_text(step),
@@ -274,7 +277,7 @@ bool target_step(struct targets *targets, struct target *target, const char *ste
     return target_command(targets, target, number < 0 ? 2 : 3, argv);
 }
 
-bool target_close(struct targets *targets, struct target *target, bool is_forced)
+bool target_close(struct restore_targets *targets, struct restore_target *target, bool is_forced)
 {
     char run[NUMBER_TEXT_MAX];
     struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("CLOSE"),
@@ -288,7 +291,7 @@ bool target_close(struct targets *targets, struct target *target, bool is_forced
     return true;
 }
 
-bool target_flush(struct targets *targets, struct target *target)
+bool target_flush(struct restore_targets *targets, struct restore_target *target)
 {
     struct bytes argv[] = { BYTES("FLUSHALL"), BYTES("ASYNC") };
     if (!target->needs_flush) return true;
@@ -298,7 +301,7 @@ bool target_flush(struct targets *targets, struct target *target)
 
 /* ---- waiting for the copies ---- */
 
-static bool await_node(struct targets *targets, struct server *server,
+static bool await_node(struct restore_targets *targets, struct remote_node *server,
                        const struct restore_mark *mark, time_ms deadline_ms)
 {
     bool is_replica = server->self.is_replica;
@@ -319,7 +322,8 @@ static bool await_node(struct targets *targets, struct server *server,
     }
 }
 
-static bool is_replica_of_target(const struct targets *targets, const struct server *server)
+static bool is_replica_of_target(const struct restore_targets *targets,
+                                 const struct remote_node *server)
 {
     TARGETS_EACH(targets, target)
     {
@@ -331,7 +335,7 @@ static bool is_replica_of_target(const struct targets *targets, const struct ser
 }
 
 /* The connection to a replica is idle while the keys are loaded, and may have timed out. */
-static bool reach_replica(struct targets *targets, struct server *server)
+static bool reach_replica(struct restore_targets *targets, struct remote_node *server)
 {
     targets->console->is_muted = true;
     bool is_reached = server_command(server, "INFO", "server", NULL) ||
@@ -340,7 +344,7 @@ static bool reach_replica(struct targets *targets, struct server *server)
     return is_reached;
 }
 
-bool targets_await(struct targets *targets, const struct restore_mark *mark)
+bool targets_await(struct restore_targets *targets, const struct restore_mark *mark)
 {
     const struct view *view = &targets->run->view;
     time_ms deadline_ms = clock_now_ms() + targets->run->options->timeout_ms;
@@ -350,7 +354,7 @@ bool targets_await(struct targets *targets, const struct restore_mark *mark)
     }
     /* A primary cannot tell a replica without an AOF from one that is rewriting it. */
     for (size_t i = 0; i < view->count; i++) {
-        struct server *server = view->servers[i];
+        struct remote_node *server = view->servers[i];
         if (is_replica_of_target(targets, server) && server->link.channel.fd >= 0 &&
             reach_replica(targets, server) && !await_node(targets, server, mark, deadline_ms))
             return false;
@@ -359,7 +363,7 @@ bool targets_await(struct targets *targets, const struct restore_mark *mark)
     /* That took time, in which a primary may have been replaced or have lost a slot. */
     TARGETS_EACH(targets, target)
     {
-        struct server *server = target->server;
+        struct remote_node *server = target->server;
         if (!await_node(targets, server, mark, deadline_ms)) return false;
         if (!targets->is_cluster) continue;
         if (!server_refresh(server, NULL)) return false;
@@ -369,7 +373,7 @@ bool targets_await(struct targets *targets, const struct restore_mark *mark)
     return true;
 }
 
-size_t targets_count_missed_replicas(const struct targets *targets)
+size_t targets_count_missed_replicas(const struct restore_targets *targets)
 {
     const struct view *view = &targets->run->view;
     size_t count = 0;

@@ -20,9 +20,9 @@ struct target_state {
     bool is_freeing;                    /* deleted keys, in the background */
 };
 
-struct target {
-    struct server *server; /* borrowed from the view */
-    struct slot_set slots;
+struct restore_target {
+    struct remote_node *server; /* borrowed from the view */
+    struct slot_bitmap slots;
     struct target_state state;
     bool has_new_steps;   /* it is newer than release 0.3: MEASURE, FITS, FLUSH and EVICT */
     bool needs_flush;     /* it had keys when this run closed it */
@@ -31,10 +31,10 @@ struct target {
     uint64_t unconfirmed; /* bytes sent since its replicas were last waited for */
 };
 
-struct targets {
-    struct cluster_run *run; /* borrowed */
-    struct console *console; /* borrowed */
-    struct target *items;    /* owned */
+struct restore_targets {
+    struct cluster_run *run;      /* borrowed */
+    struct console *console;      /* borrowed */
+    struct restore_target *items; /* owned */
     size_t count;
     bool is_cluster;
     bool hides_cluster;          /* cluster-client-mode standalone */
@@ -44,38 +44,39 @@ struct targets {
 };
 
 #define TARGETS_EACH(targets, target)                                                              \
-    for (struct target *target = (targets)->items; target < (targets)->items + (targets)->count;   \
-         target++)
+    for (struct restore_target *target = (targets)->items;                                         \
+         target < (targets)->items + (targets)->count; target++)
 
 /* Fails unless every slot has a reachable owner of this release. Finish `targets` in any case. */
-bool restore_targets_load(struct targets *targets, struct cluster_run *run);
-void restore_targets_fini(struct targets *targets);
-enum restore_outlook targets_judge(const struct targets *targets);
-bool target_read_state(struct server *server, struct target_state *state);
+bool restore_targets_load(struct restore_targets *targets, struct cluster_run *run);
+void restore_targets_fini(struct restore_targets *targets);
+enum restore_outlook targets_judge(const struct restore_targets *targets);
+bool target_read_state(struct remote_node *server, struct target_state *state);
 
-static inline bool target_needs_dry_run(const struct target *target)
+static inline bool target_needs_dry_run(const struct restore_target *target)
 {
     return target->has_new_steps && target->state.memory_max > 0;
 }
 
 /* Sends a request without waiting for its reply, unless many are due already. */
-bool target_send(struct targets *targets, struct target *target, size_t argc,
+bool target_send(struct restore_targets *targets, struct restore_target *target, size_t argc,
                  const struct bytes *argv);
 /* Reads the replies that are due, and sends one more request. The caller owns its reply, which is
  * no error; NULL on failure. */
-struct resp_value *target_ask(struct targets *targets, struct target *target, size_t argc,
-                              const struct bytes *argv);
+struct resp_value *target_ask(struct restore_targets *targets, struct restore_target *target,
+                              size_t argc, const struct bytes *argv);
 /* Sends these two words and "-", to see whether the ACL or rename-command stands in the way. The
  * request must be one that the command itself refuses. */
-bool target_may_run(struct target *target, const char *command, const char *word);
+bool target_may_run(struct restore_target *target, const char *command, const char *word);
 /* LOADBACKUP step [number] */
-bool target_step(struct targets *targets, struct target *target, const char *step, int64_t number);
-bool target_close(struct targets *targets, struct target *target, bool is_forced);
-bool target_flush(struct targets *targets, struct target *target);
+bool target_step(struct restore_targets *targets, struct restore_target *target, const char *step,
+                 int64_t number);
+bool target_close(struct restore_targets *targets, struct restore_target *target, bool is_forced);
+bool target_flush(struct restore_targets *targets, struct restore_target *target);
 /* Waits until the mark is on all primaries and their replicas, and in their AOFs. Fails if one of
  * the primaries has lost its role or a slot. */
-bool targets_await(struct targets *targets, const struct restore_mark *mark);
+bool targets_await(struct restore_targets *targets, const struct restore_mark *mark);
 /* Those that were never reached, or were lost since. */
-size_t targets_count_missed_replicas(const struct targets *targets);
+size_t targets_count_missed_replicas(const struct restore_targets *targets);
 
 #endif

@@ -7,7 +7,7 @@
 #include "tools/common/plural.h"
 #include <inttypes.h>
 
-static bool has_all_files(const struct source *source)
+static bool has_all_files(const struct backup_source *source)
 {
     if (!source->reader.lacks_extras) return true;
     console_print(source->console, CONSOLE_BAD,
@@ -18,7 +18,7 @@ static bool has_all_files(const struct source *source)
 
 bool backup_verify_directory(struct console *console, const char *path, uint64_t *key_count)
 {
-    struct source source;
+    struct backup_source source;
     bool is_good = source_open(&source, console, path) && source_read(&source, NULL, NULL) &&
                    has_all_files(&source) && backup_warn_of_gaps(&source);
     *key_count = is_good ? source.survey->key_count : 0;
@@ -27,7 +27,7 @@ bool backup_verify_directory(struct console *console, const char *path, uint64_t
 }
 
 /* A server ignores what follows a snapshot, such as padding. Returns false if that has keys. */
-static bool warn_of_excess(const struct source *source)
+static bool warn_of_excess(const struct backup_source *source)
 {
     bool is_harmless = true;
     for (size_t i = 0; i < source->survey->part_count; i++) {
@@ -47,7 +47,7 @@ static bool warn_of_excess(const struct source *source)
 }
 
 /* Returns false if there is such a part. */
-static bool warn_of_restores(const struct source *source)
+static bool warn_of_restores(const struct backup_source *source)
 {
     for (size_t i = 0; i < source->survey->part_count; i++) {
         const struct part_survey *part = &source->survey->parts[i];
@@ -60,10 +60,10 @@ static bool warn_of_restores(const struct source *source)
     return true;
 }
 
-bool backup_warn_of_gaps(const struct source *source)
+bool backup_warn_of_gaps(const struct backup_source *source)
 {
     struct console *console = source->console;
-    const struct survey *survey = source->survey;
+    const struct snapshot_survey *survey = source->survey;
     size_t missing = source_missing_slot_count(source);
     /* At a cut no slot is open: other keys are copies, such as those of an unfinished import. */
     bool loses_strays = survey->stray_count > 0 && !source->manifest->has_cut;
@@ -93,15 +93,15 @@ bool backup_warn_of_gaps(const struct source *source)
     return warn_of_restores(source) && is_complete;
 }
 
-static bool has_cut(const struct source *source)
+static bool has_cut(const struct backup_source *source)
 {
     return source->manifest->has_cut || source->index == SOURCE_ONE_FILE;
 }
 
-static void print_json(const struct source *source, bool is_complete)
+static void print_json(const struct backup_source *source, bool is_complete)
 {
     const struct backup_manifest *manifest = source->manifest;
-    const struct survey *survey = source->survey;
+    const struct snapshot_survey *survey = source->survey;
     struct json *json = &source->console->result;
     json_boolean(json, "complete", is_complete);
     json_boolean(json, "manifest", source->index == SOURCE_MANIFEST);
@@ -125,11 +125,11 @@ static void print_json(const struct source *source, bool is_complete)
     json_close(json, ']');
 }
 
-static void print_text(const struct source *source)
+static void print_text(const struct backup_source *source)
 {
     struct console *console = source->console;
     const struct backup_manifest *manifest = source->manifest;
-    const struct survey *survey = source->survey;
+    const struct snapshot_survey *survey = source->survey;
     if (source->index == SOURCE_MANIFEST) {
         char time[64];
         clock_print_iso(manifest->created_ms, time);
@@ -164,7 +164,7 @@ static void print_text(const struct source *source)
 int subcommand_verify(struct cluster_run *run)
 {
     struct console *console = run->view.console;
-    struct source source;
+    struct backup_source source;
     bool is_good =
         source_open_all(&source, console, run->options->words, run->options->word_count) &&
         source_read(&source, NULL, NULL) && has_all_files(&source);

@@ -8,6 +8,6 @@
 bool backup_verify_directory(struct console *console, const char *path, uint64_t *key_count);
 /* Warns of what a checked source lacks. Returns false if keys of its cluster would not come
  * back. */
-bool backup_warn_of_gaps(const struct source *source);
+bool backup_warn_of_gaps(const struct backup_source *source);
 
 #endif

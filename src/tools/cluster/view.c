@@ -25,15 +25,16 @@ void view_fini(struct view *view)
     members_fini(&view->absent);
 }
 
-static void adopt(struct view *view, struct server *server)
+static void adopt(struct view *view, struct remote_node *server)
 {
-    view->servers = memory_realloc(view->servers, (view->count + 1) * sizeof(struct server *));
+    view->servers = memory_realloc(view->servers, (view->count + 1) * sizeof(struct remote_node *));
     view->servers[view->count++] = server;
 }
 
-struct server *view_add(struct view *view, const char *host, uint16_t port, struct members *others)
+struct remote_node *view_add(struct view *view, const char *host, uint16_t port,
+                             struct members *others)
 {
-    struct server *server = server_create(&view->options, view->console, host, port);
+    struct remote_node *server = server_create(&view->options, view->console, host, port);
     if (server == NULL) return NULL;
     if (!server_refresh(server, others)) {
         server_destroy(server);
@@ -48,7 +49,7 @@ static void count_replicas(struct view *view)
     for (size_t i = 0; i < view->count; ++i) view->servers[i]->replica_count = 0;
     for (size_t i = 0; i < view->count; ++i) {
         const struct member *self = &view->servers[i]->self;
-        struct server *primary = self->is_replica ? view_find(view, self->primary_id) : NULL;
+        struct remote_node *primary = self->is_replica ? view_find(view, self->primary_id) : NULL;
         if (primary != NULL) ++primary->replica_count;
     }
 }
@@ -69,8 +70,8 @@ static bool add_member(struct view *view, const struct member *member)
     struct cli_options options = view->options;
     if (member->is_failed && options.timeout_ms == 0) options.timeout_ms = FAILED_MS;
     size_t refused_count = view->console->refused_login_count;
-    struct reach reach = { &view->route, &options, view->console };
-    struct server *server = reach_member(reach, member, NULL, NULL);
+    struct reachability reach = { &view->route, &options, view->console };
+    struct remote_node *server = reach_member(reach, member, NULL, NULL);
     if (view->console->refused_login_count > refused_count)
         for (size_t slot = 0; slot < SLOT_COUNT; ++slot)
             if (slot_set_has(&member->slots, slot)) slot_set_add(&view->unchecked, slot);
@@ -83,7 +84,7 @@ static bool add_member(struct view *view, const struct member *member)
 bool view_load(struct view *view, const char *host, uint16_t port)
 {
     struct members members;
-    const struct server *entry = view_add(view, host, port, &members);
+    const struct remote_node *entry = view_add(view, host, port, &members);
     if (entry == NULL) return false;
     view->route = reach_route(entry, &members, &view->options);
     for (size_t i = 0; i < members.count; ++i) {
@@ -126,7 +127,7 @@ bool view_refresh(struct view *view)
     return is_complete;
 }
 
-struct server *view_find(const struct view *view, const char *id)
+struct remote_node *view_find(const struct view *view, const char *id)
 {
     for (size_t i = 0; i < view->count; ++i)
         if (strcmp(view->servers[i]->self.id, id) == 0) return view->servers[i];
@@ -155,18 +156,18 @@ bool view_settle(struct view *view)
     return false;
 }
 
-void view_covered(const struct view *view, struct slot_set *covered)
+void view_covered(const struct view *view, struct slot_bitmap *covered)
 {
-    *covered = (struct slot_set){ 0 };
+    *covered = (struct slot_bitmap){ 0 };
     for (size_t i = 0; i < view->count; ++i) {
-        const struct slot_set *slots = &view->servers[i]->self.slots;
+        const struct slot_bitmap *slots = &view->servers[i]->self.slots;
         struct slot_range range;
         for (size_t from = 0; slot_set_find_range(slots, from, &range); from = range.last + 1)
             slot_set_add_range(covered, range.first, range.last);
     }
 }
 
-void view_print_server(const struct view *view, const struct server *server, int indent)
+void view_print_server(const struct view *view, const struct remote_node *server, int indent)
 {
     const struct member *self = &server->self;
     struct buffer slots = { 0 };

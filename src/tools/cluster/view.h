@@ -5,15 +5,15 @@
 #include "tools/cluster/reach.h"
 
 struct view {
-    struct console *console;    /* borrowed */
-    int database;               /* of -n; connections begin in database 0 */
-    struct cli_options options; /* for the connections; its strings are borrowed */
-    struct route route;         /* set by view_load */
-    struct server **servers;    /* owned; the entry node is first */
+    struct console *console;      /* borrowed */
+    int database;                 /* of -n; connections begin in database 0 */
+    struct cli_options options;   /* for the connections; its strings are borrowed */
+    struct route route;           /* set by view_load */
+    struct remote_node **servers; /* owned; the entry node is first */
     size_t count;
     struct members absent;        /* owned: unreachable nodes, as the entry node lists them */
     size_t unreachable_primaries; /* that own slots */
-    struct slot_set unchecked;    /* the slots of those that run, but refuse the login */
+    struct slot_bitmap unchecked; /* the slots of those that run, but refuse the login */
 };
 
 void view_init(struct view *view, const struct cli_options *options, struct console *console);
@@ -21,7 +21,8 @@ void view_fini(struct view *view);
 
 /* Adds one node to the view. If it is unreachable or not a cluster node, prints an error and
  * returns NULL. `others` is as in server_refresh. */
-struct server *view_add(struct view *view, const char *host, uint16_t port, struct members *others);
+struct remote_node *view_add(struct view *view, const char *host, uint16_t port,
+                             struct members *others);
 /* Adds the entry node and all nodes that it knows. Unreachable nodes are reported and skipped.
  * Returns false if the entry node fails. */
 bool view_load(struct view *view, const char *host, uint16_t port);
@@ -42,13 +43,13 @@ bool view_refresh(struct view *view);
 bool view_settle(struct view *view);
 
 /* Finds a server by its full id; NULL if there is none. */
-struct server *view_find(const struct view *view, const char *id);
+struct remote_node *view_find(const struct view *view, const char *id);
 /* Do all nodes agree on the owner of every slot? */
 bool view_agrees(const struct view *view);
 /* Slots that some primary of the view owns. */
-void view_covered(const struct view *view, struct slot_set *covered);
+void view_covered(const struct view *view, struct slot_bitmap *covered);
 
 /* Prints "M: id address" with the slots and replicas, each line indented by `indent` spaces. */
-void view_print_server(const struct view *view, const struct server *server, int indent);
+void view_print_server(const struct view *view, const struct remote_node *server, int indent);
 
 #endif

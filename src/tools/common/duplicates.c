@@ -81,7 +81,7 @@ void duplicates_add(struct duplicates *duplicates, size_t part_index, uint64_t d
     block->notes[block->total++ % BLOCK_NOTES] = note;
 }
 
-struct round {
+struct duplicates_round {
     struct note *table; /* borrowed */
     size_t size, used;
     uint64_t number, count; /* it takes the notes that leave this remainder */
@@ -89,7 +89,7 @@ struct round {
 };
 
 /* False if the table is full. */
-static bool insert(struct round *round, struct note note)
+static bool insert(struct duplicates_round *round, struct note note)
 {
     size_t at = (size_t)(note.low >> 16) & (round->size - 1);
     for (; round->table[at].low != 0; at = (at + 1) & (round->size - 1)) {
@@ -107,7 +107,8 @@ static bool insert(struct round *round, struct note note)
     return ++round->used < round->size;
 }
 
-static enum err run_round(struct duplicates *duplicates, struct block block, struct round *round)
+static enum err run_round(struct duplicates *duplicates, struct block block,
+                          struct duplicates_round *round)
 {
     memset(round->table, 0, round->size * sizeof(*round->table));
     for (;;) {
@@ -134,7 +135,7 @@ enum err duplicates_find(struct duplicates *duplicates, struct duplicates_found 
         while (size < duplicates->table_size && size <= 2 * block->total) size *= 2;
         uint64_t count = 2 * block->total / size + 1;
         for (uint64_t number = 0; !err && number < count; number++) {
-            struct round round = { table, size, 0, number, count, found };
+            struct duplicates_round round = { table, size, 0, number, count, found };
             err = run_round(duplicates, *block, &round);
         }
     }

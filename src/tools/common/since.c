@@ -6,19 +6,19 @@
 #define DAY_MS    (24 * HOUR_MS)
 #define AGE_MAX   999999999 /* of any unit: so many days fit into 63 bits of ms */
 
-struct reader {
+struct time_reader {
     struct bytes left;
     bool has_failed;
 };
 
-static bool skip(struct reader *reader, char wanted)
+static bool skip(struct time_reader *reader, char wanted)
 {
     if (reader->left.size == 0 || reader->left.data[0] != wanted) return false;
     reader->left = bytes_from(reader->left, 1);
     return true;
 }
 
-static void expect(struct reader *reader, char wanted)
+static void expect(struct time_reader *reader, char wanted)
 {
     if (!skip(reader, wanted)) reader->has_failed = true;
 }
@@ -31,7 +31,7 @@ static size_t count_digits(struct bytes text)
 }
 
 /* Of exactly so many digits. It is within the bounds also if the reader fails. */
-static int64_t take_field(struct reader *reader, size_t size, int64_t min, int64_t max)
+static int64_t take_field(struct time_reader *reader, size_t size, int64_t min, int64_t max)
 {
     int64_t value = -1;
     if (size > 0 && size <= 9 && count_digits(reader->left) == size) {
@@ -44,7 +44,7 @@ static int64_t take_field(struct reader *reader, size_t size, int64_t min, int64
     return min;
 }
 
-static time_ms take_age(struct reader *reader, time_ms wall_ms)
+static time_ms take_age(struct time_reader *reader, time_ms wall_ms)
 {
     do {
         int64_t count = take_field(reader, count_digits(reader->left), 0, AGE_MAX);
@@ -64,7 +64,7 @@ static int64_t leap_years_until(int64_t year)
     return year / 4 - year / 100 + year / 400;
 }
 
-static time_ms take_date(struct reader *reader)
+static time_ms take_date(struct time_reader *reader)
 {
     int64_t year = take_field(reader, 4, 1970, 9999);
     int64_t february = 28 + leap_years_until(year) - leap_years_until(year - 1);
@@ -78,7 +78,7 @@ static time_ms take_date(struct reader *reader)
     return days * DAY_MS;
 }
 
-static time_ms take_hours_and_minutes(struct reader *reader)
+static time_ms take_hours_and_minutes(struct time_reader *reader)
 {
     time_ms hours_ms = take_field(reader, 2, 0, 23) * HOUR_MS;
     expect(reader, ':');
@@ -86,7 +86,7 @@ static time_ms take_hours_and_minutes(struct reader *reader)
 }
 
 /* +01:00, or +0100 as `date +%z` prints it. */
-static time_ms take_zone_offset(struct reader *reader)
+static time_ms take_zone_offset(struct time_reader *reader)
 {
     if (count_digits(reader->left) != 4) return take_hours_and_minutes(reader);
     int64_t digits = take_field(reader, 4, 0, 2359);
@@ -94,7 +94,7 @@ static time_ms take_zone_offset(struct reader *reader)
     return digits / 100 * HOUR_MS + digits % 100 * MINUTE_MS;
 }
 
-static struct since take_moment(struct reader *reader)
+static struct since take_moment(struct time_reader *reader)
 {
     struct since since = { .wall_ms = take_date(reader), .is_local = true };
     if (!skip(reader, 'T') && !skip(reader, ' ')) return since;
@@ -115,7 +115,7 @@ static struct since take_moment(struct reader *reader)
 
 bool since_read(struct bytes text, time_ms wall_ms, struct since *since)
 {
-    struct reader reader = { .left = text };
+    struct time_reader reader = { .left = text };
     if (bytes_index_of(text, '-') >= 0)
         *since = take_moment(&reader);
     else

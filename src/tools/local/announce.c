@@ -22,7 +22,7 @@ static char *read_listing(struct mapping *mapping)
 
 static bool read_mapping(struct local *local, struct mapping *mapping)
 {
-    const struct words *pairs = &local->options.more;
+    const struct word_list *pairs = &local->options.more;
     char *fault = mapping_read_host(mapping, local->options.argument);
     mapping->is_for_proxy = local->options.has_proxy;
     bool is_listing = pairs->count == 1 && strcmp(pairs->items[0], "-") == 0;
@@ -110,7 +110,7 @@ static bool check_family(struct local *local, const struct local_node *node)
 
 static bool tell(struct local *local, const struct local_node *node, bool was_for_proxy)
 {
-    struct words pairs = { 0 };
+    struct word_list pairs = { 0 };
     arguments_add_addresses(&local->state, node, &pairs);
     if (was_for_proxy && !local->state.mapping.is_for_proxy)
         words_add(&pairs, "proxy-announce", "", (char *)NULL);
@@ -152,7 +152,7 @@ bool local_announce(struct local *local)
 {
     struct local_state *state = &local->state;
     struct mapping mapping = { 0 };
-    struct step step = step_begin("Announcing the addresses");
+    struct local_step step = step_begin("Announcing the addresses");
     if (!read_mapping(local, &mapping) || !wait_for_formation(local) || !local_has_nodes(local)) {
         mapping_fini(&mapping);
         return false;

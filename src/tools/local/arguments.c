@@ -5,14 +5,14 @@
 
 #define SEEDS_MAX 100
 
-static void add_number(struct words *argv, const char *name, int64_t number)
+static void add_number(struct word_list *argv, const char *name, int64_t number)
 {
     words_add(argv, name, (char *)NULL);
     words_adopt(argv, word_format("%lld", (long long)number));
 }
 
 void arguments_add_addresses(const struct local_state *state, const struct local_node *node,
-                             struct words *pairs)
+                             struct word_list *pairs)
 {
     const struct mapping *mapping = &state->mapping;
     if (mapping->host == NULL) return;
@@ -34,7 +34,7 @@ void arguments_add_addresses(const struct local_state *state, const struct local
 }
 
 void arguments_add_isolation(const struct local_state *state, const struct local_node *node,
-                             struct words *pairs)
+                             struct word_list *pairs)
 {
     struct buffer ports = { 0 };
     size_t size;
@@ -48,7 +48,7 @@ void arguments_add_isolation(const struct local_state *state, const struct local
     words_adopt(pairs, buffer_take(&ports, &size));
 }
 
-static void add_user_option(struct words *argv, const char *option)
+static void add_user_option(struct word_list *argv, const char *option)
 {
     option += strspn(option, "-");
     struct bytes name = bytes_of(option, strcspn(option, "="));
@@ -62,7 +62,7 @@ static void add_user_option(struct words *argv, const char *option)
 /* The first nodes form the cluster through node 0. One that is added later asks them all, since any
  * of them may be down or removed by then. */
 static void add_seeds(const struct local_state *state, const struct local_node *node,
-                      struct words *argv)
+                      struct word_list *argv)
 {
     int64_t founder_count = state->shards * (1 + state->replicas);
     int64_t count = node->index < founder_count ? 1 : MIN(node->index, SEEDS_MAX);
@@ -72,7 +72,7 @@ static void add_seeds(const struct local_state *state, const struct local_node *
 }
 
 static void add_defaults(const struct local_state *state, const struct local_node *node,
-                         struct words *argv)
+                         struct word_list *argv)
 {
     add_number(argv, "--port", node->port);
     words_add(argv, "--bind", LOCAL_HOST, "--cluster-enabled", "yes", "--save", "",
@@ -101,10 +101,10 @@ static void add_defaults(const struct local_state *state, const struct local_nod
 }
 
 /* Of two values of an option, the server takes the later one. */
-struct words arguments_list(const struct local *local, const struct local_state *state,
-                            const struct local_node *node, const struct node_place *place)
+struct word_list arguments_list(const struct local *local, const struct local_state *state,
+                                const struct local_node *node, const struct node_place *place)
 {
-    struct words argv = { 0 }, pairs = { 0 };
+    struct word_list argv = { 0 }, pairs = { 0 };
     words_add(&argv, state->server, place->config_file, (char *)NULL);
     /* Paths are given anew in any case, because the cluster's directory may have been copied. */
     words_add(&argv, "--dir", place->directory, (char *)NULL);

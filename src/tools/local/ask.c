@@ -16,7 +16,7 @@ bool ask_prepare(struct local *local)
     tls_setup_destroy(local->client.tls.setup);
     local->client = (struct cli_options){ .host = local->cli->host };
     if (!local->state.has_tls) return true;
-    struct words paths = { 0 };
+    struct word_list paths = { 0 };
     char why[256];
     certificates_add_options(local, "", "", "", &paths);
     struct channel_tls tls = { .is_wanted = true,
@@ -103,7 +103,7 @@ struct resp_value *ask_link(struct local *local, struct cli_link *link, const ch
 }
 
 struct resp_value *ask_words(struct local *local, const struct local_node *node,
-                             const struct words *request)
+                             const struct word_list *request)
 {
     if (program_state(node->process) != PROGRAM_RUNNING) return NULL;
     struct bytes argv[REQUEST_WORDS_MAX];

@@ -9,7 +9,7 @@
 static enum err write_files(const struct local *local, const struct tls_issued *issued)
 {
     const struct buffer *contents[] = { &issued->ca, &issued->certificate, &issued->key };
-    struct words paths = { 0 };
+    struct word_list paths = { 0 };
     struct disk *disk = os_disk_create();
     certificates_add_options(local, "", "", "", &paths);
     enum err err = ERR_NONE;
@@ -47,7 +47,7 @@ bool certificates_create(struct local *local)
 }
 
 void certificates_add_options(const struct local *local, const char *ca, const char *certificate,
-                              const char *key, struct words *words)
+                              const char *key, struct word_list *words)
 {
     words_add(words, ca, (char *)NULL);
     words_adopt(words, store_path(local, "tls/ca.crt"));
@@ -57,7 +57,7 @@ void certificates_add_options(const struct local *local, const char *ca, const c
     words_adopt(words, store_path(local, "tls/node.key"));
 }
 
-void certificates_add_cli_options(const struct local *local, struct words *words)
+void certificates_add_cli_options(const struct local *local, struct word_list *words)
 {
     if (!local->state.has_tls) return;
     words_add(words, "--tls", (char *)NULL);

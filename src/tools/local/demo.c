@@ -54,7 +54,7 @@ static bool write_keys(struct demo *demo)
     struct local *local = demo->local;
     size_t count = (size_t)local->options.keys;
     local_say(local, "\n");
-    struct step step = step_begin("Writing %zu key%s", count, plural(count));
+    struct local_step step = step_begin("Writing %zu key%s", count, plural(count));
     for (size_t i = 0; i < count; i++) {
         char request[80];
         (void)snprintf(request, sizeof(request), "SET key:%zu value:%zu", i, i);
@@ -181,7 +181,7 @@ bool local_demo(struct local *local)
     if (!choose_port(local) || !local_up(local) || !store_lock(local) || !store_load(local) ||
         !nodes_find(local, "primary:0", &victim) || !survive(local, victim.first))
         return false;
-    struct step step = step_begin("Starting node %d again", victim.first->index);
+    struct local_step step = step_begin("Starting node %d again", victim.first->index);
     if (!nodes_start(local, victim.first) ||
         !nodes_await(local, &step, victim, is_replica_in_sync, "restart"))
         return false;

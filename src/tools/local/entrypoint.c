@@ -34,7 +34,7 @@ static bool read_switch(const char *name, bool *is_on)
     return false;
 }
 
-static bool add_variables(struct words *argv)
+static bool add_variables(struct word_list *argv)
 {
     static const struct {
         const char *name, *option;
@@ -61,7 +61,7 @@ static bool add_variables(struct words *argv)
     return true;
 }
 
-static void add_extra_flags(struct words *argv)
+static void add_extra_flags(struct word_list *argv)
 {
     const char *at = variable("VALKEY_EXTRA_FLAGS");
     for (size_t size; at != NULL && *(at += strspn(at, " \t\n")) != '\0'; at += size) {
@@ -73,7 +73,8 @@ static void add_extra_flags(struct words *argv)
 /* The nodes listen on the container's addresses, where published ports arrive. They redirect
  * clients to 127.0.0.1, where the host has those ports, unless `announce` says otherwise.
  * docker-healthcheck.sh knows the cluster by the beginning of this command. */
-static bool list_cluster(const char *program, char **words, bool are_for_server, struct words *argv)
+static bool list_cluster(const char *program, char **words, bool are_for_server,
+                         struct word_list *argv)
 {
     words_add(argv, program, "--cluster", "local", "up", "--foreground", "--option", "bind=* -::*",
               "--option", "protected-mode=no", "--option", "cluster-announce-ip=127.0.0.1",
@@ -105,7 +106,7 @@ static bool names_server(const char *word)
            strcmp(name, "redis-server") == 0;
 }
 
-static void list_server(const char *server, char **words, struct words *argv)
+static void list_server(const char *server, char **words, struct word_list *argv)
 {
     if (variable("EIR_CLUSTER_PASSWORD") != NULL)
         (void)fputs("eir-cli: EIR_CLUSTER_PASSWORD is ignored without EIR_CLUSTER=yes\n", stderr);
@@ -119,7 +120,7 @@ static void list_server(const char *server, char **words, struct words *argv)
     for (; *words != NULL; words++) words_add(argv, *words, (char *)NULL);
 }
 
-static bool list_command(const char *program, char **words, struct words *argv)
+static bool list_command(const char *program, char **words, struct word_list *argv)
 {
     bool wants_cluster, is_good = true;
     bool has_server = words[0] != NULL && names_server(words[0]);
@@ -141,7 +142,7 @@ static bool list_command(const char *program, char **words, struct words *argv)
 
 int entrypoint_run(const char *program, char **words)
 {
-    struct words argv = { 0 };
+    struct word_list argv = { 0 };
     int status = 1;
     if (list_command(program, words, &argv)) {
         enum err err = program_become(argv.items);

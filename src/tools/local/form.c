@@ -24,7 +24,7 @@ static bool accepts_primary(struct local *local, const struct local_node *node)
     return accepts;
 }
 
-static bool form_by_commands(struct local *local, const struct step *step)
+static bool form_by_commands(struct local *local, const struct local_step *step)
 {
     const struct local_state *state = &local->state;
     for (size_t i = 0; i < state->node_count; i++)
@@ -58,7 +58,7 @@ static bool form_by_valkey_cli(struct local *local)
     char *program = find_valkey_cli(state->server);
     if (program == NULL)
         return local_fail(local, "no valkey-cli beside the server, in EIR_PEER or in PATH");
-    struct words argv = { 0 };
+    struct word_list argv = { 0 };
     words_adopt(&argv, program);
     certificates_add_cli_options(local, &argv);
     words_add(&argv, "--cluster", "create", (char *)NULL);
@@ -83,7 +83,7 @@ static bool form_by_valkey_cli(struct local *local)
 
 bool form_cluster(struct local *local)
 {
-    struct step step = step_begin("Forming the cluster");
+    struct local_step step = step_begin("Forming the cluster");
     if (local->state.form == FORM_COMMANDS && !form_by_commands(local, &step)) return false;
     if (local->state.form == FORM_VALKEY_CLI && !form_by_valkey_cli(local)) return false;
     if (!nodes_await(local, &step, local_nodes_from(local, 0), ask_is_ready, "formation") ||

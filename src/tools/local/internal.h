@@ -65,7 +65,7 @@ static inline bool local_is_present(const struct local_node *node)
 /* --- output.c. With --json, only local_write_result writes to standard output. --- */
 
 /* One line that says what is waited for, and then how long it took. */
-struct step {
+struct local_step {
     char text[120];
     time_ms start_ms;
 };
@@ -79,10 +79,10 @@ bool local_has_changed(const struct local *local, int index);
 bool local_has_nodes(struct local *local);
 /* Prints to standard error, unless the run was interrupted. Returns false. */
 bool local_fail(struct local *local, const char *format, ...) __attribute__((format(printf, 2, 3)));
-struct step step_begin(const char *format, ...) __attribute__((format(printf, 1, 2)));
-void step_show(struct local *local, const struct step *step, size_t done, size_t total);
-void step_show_text(struct local *local, const struct step *step, const char *text);
-void step_end(struct local *local, const struct step *step, const char *result);
+struct local_step step_begin(const char *format, ...) __attribute__((format(printf, 1, 2)));
+void step_show(struct local *local, const struct local_step *step, size_t done, size_t total);
+void step_show_text(struct local *local, const struct local_step *step, const char *text);
+void step_end(struct local *local, const struct local_step *step, const char *result);
 
 /* --- store.c: the cluster's directory. The caller owns returned paths. --- */
 
@@ -130,9 +130,9 @@ void ports_release(struct local *local);
 bool certificates_create(struct local *local);
 /* Adds the paths of the CA's certificate, the common certificate and its key, after these names. */
 void certificates_add_options(const struct local *local, const char *ca, const char *certificate,
-                              const char *key, struct words *words);
+                              const char *key, struct word_list *words);
 /* What eir-cli and valkey-cli need to connect, if anything. */
-void certificates_add_cli_options(const struct local *local, struct words *words);
+void certificates_add_cli_options(const struct local *local, struct word_list *words);
 
 /* --- arguments.c --- */
 
@@ -142,13 +142,13 @@ struct node_place {
     bool is_rewritten;       /* CONFIG REWRITE has filled that file */
 };
 
-struct words arguments_list(const struct local *local, const struct local_state *state,
-                            const struct local_node *node, const struct node_place *place);
+struct word_list arguments_list(const struct local *local, const struct local_state *state,
+                                const struct local_node *node, const struct node_place *place);
 /* These add names and values, as CONFIG SET takes them. */
 void arguments_add_addresses(const struct local_state *state, const struct local_node *node,
-                             struct words *pairs);
+                             struct word_list *pairs);
 void arguments_add_isolation(const struct local_state *state, const struct local_node *node,
-                             struct words *pairs);
+                             struct word_list *pairs);
 
 /* --- ask.c --- */
 
@@ -173,7 +173,7 @@ struct resp_value *ask_node(struct local *local, const struct local_node *node, 
                             ...) __attribute__((format(printf, 3, 4)));
 /* The reply, which may be an error, or NULL. */
 struct resp_value *ask_words(struct local *local, const struct local_node *node,
-                             const struct words *request);
+                             const struct word_list *request);
 /* False: no answer, and nothing needs to be freed. Else the node itself is among them. */
 bool ask_members(struct local *local, const struct local_node *node, struct members *members);
 const struct member *ask_find_member(const struct members *members, const char *id);
@@ -212,11 +212,13 @@ bool nodes_end(struct local *local, struct node_range range, time_ms grace_ms);
 /* Fails with the end of its log if one of them has ended. */
 bool nodes_check_running(struct local *local, struct node_range range);
 /* Repeats the request until the node has accepted it. A node that is down or paused is skipped. */
-bool nodes_order(struct local *local, const struct local_node *node, const struct words *request);
+bool nodes_order(struct local *local, const struct local_node *node,
+                 const struct word_list *request);
 /* The same for CONFIG SET. */
-bool nodes_configure(struct local *local, const struct local_node *node, const struct words *pairs);
+bool nodes_configure(struct local *local, const struct local_node *node,
+                     const struct word_list *pairs);
 /* Waits until each node has met the condition; fails if one of them ends. */
-bool nodes_await(struct local *local, const struct step *step, struct node_range range,
+bool nodes_await(struct local *local, const struct local_step *step, struct node_range range,
                  node_condition *condition, const char *what);
 
 /* --- settled.c and wait.c --- */
@@ -241,10 +243,10 @@ void settled_judge_node(struct local *local, const struct local_node *node,
 /* These three load the state anew, so pointers to nodes become invalid. The first takes the lock,
  * and succeeds also if no cluster appears. */
 bool wait_for_formation(struct local *local);
-bool wait_until_settled(struct local *local, const struct step *step);
+bool wait_until_settled(struct local *local, const struct local_step *step);
 /* Waits until each node of the range is in sync, or needs others that are missing. Ends the step,
  * and says there which it was. */
-bool wait_for_sync(struct local *local, const struct step *step, struct node_range range);
+bool wait_for_sync(struct local *local, const struct local_step *step, struct node_range range);
 
 /* --- isolate.c and verbs.c. These need the lock. --- */
 

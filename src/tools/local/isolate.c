@@ -6,7 +6,7 @@
 
 static bool may_be_cut(struct local *local, const struct local_node *node)
 {
-    struct words request = { 0 };
+    struct word_list request = { 0 };
     words_add(&request, "CONFIG", "GET", "debug-unreachable-ports", (char *)NULL);
     struct resp_value *reply = ask_words(local, node, &request);
     bool may_be = reply == NULL || (reply->count == 2 && reply->items[1].text.size > 0);
@@ -17,7 +17,7 @@ static bool may_be_cut(struct local *local, const struct local_node *node)
 
 static bool tell(struct local *local, const struct local_node *node)
 {
-    struct words pairs = { 0 };
+    struct word_list pairs = { 0 };
     arguments_add_isolation(&local->state, node, &pairs);
     bool is_told = nodes_configure(local, node, &pairs);
     words_fini(&pairs);
@@ -91,7 +91,7 @@ bool local_heal(struct local *local)
 {
     if (!ask_prepare(local) || !isolation_heal(local)) return false;
     store_unlock(local);
-    struct step step =
+    struct local_step step =
         step_begin("Reconnecting %zu node%s", local->changed.count, plural(local->changed.count));
     return wait_for_sync(local, &step, local_nodes_from(local, 0));
 }

@@ -67,7 +67,7 @@ size_t nodes_count_running(const struct local *local)
 /* Another server would take that option for a mistake. */
 static bool can_check(const char *server)
 {
-    struct words argv = { 0 };
+    struct word_list argv = { 0 };
     struct buffer help = { 0 };
     words_add(&argv, server, "--help", (char *)NULL);
     enum err err = program_run(argv.items, NULL, CHECK_TIMEOUT_MS, &help);
@@ -89,7 +89,7 @@ bool nodes_check_options(struct local *local, const struct local_state *plan)
     char *directory = store_path(local, "check");
     const char *place = directory_create_private(directory) ? local->directory : directory;
     struct local_node first = { .port = (uint16_t)plan->port };
-    struct words argv =
+    struct word_list argv =
         arguments_list(local, &checked, &first, &(struct node_place){ .directory = place });
     struct buffer said = { 0 };
     words_add(&argv, "--check-config", (char *)NULL);
@@ -150,8 +150,8 @@ static bool launch(struct local *local, struct local_node *node, const char *dir
                                     is_script(local->state.server) ? NULL : config_file };
     bool is_prepared =
         place.config_file == NULL || store_prepare_config(local, config_file, &place.is_rewritten);
-    struct words argv =
-        is_prepared ? arguments_list(local, &local->state, node, &place) : (struct words){ 0 };
+    struct word_list argv =
+        is_prepared ? arguments_list(local, &local->state, node, &place) : (struct word_list){ 0 };
     memory_free(config_file);
     if (!is_prepared) return false;
     struct launch context = { .local = local, .node = node };
@@ -235,7 +235,8 @@ static bool is_passing(const struct resp_value *reply)
            resp_value_is_error(reply, "BUSY") || resp_value_is_error(reply, "TRYAGAIN");
 }
 
-bool nodes_order(struct local *local, const struct local_node *node, const struct words *request)
+bool nodes_order(struct local *local, const struct local_node *node,
+                 const struct word_list *request)
 {
     time_ms deadline_ms = clock_now_ms() + local->options.timeout_ms;
     struct resp_value *reply = NULL;
@@ -254,9 +255,10 @@ bool nodes_order(struct local *local, const struct local_node *node, const struc
     return is_done;
 }
 
-bool nodes_configure(struct local *local, const struct local_node *node, const struct words *pairs)
+bool nodes_configure(struct local *local, const struct local_node *node,
+                     const struct word_list *pairs)
 {
-    struct words request = { 0 };
+    struct word_list request = { 0 };
     words_add(&request, "CONFIG", "SET", (char *)NULL);
     for (size_t i = 0; i < pairs->count; i++) words_add(&request, pairs->items[i], (char *)NULL);
     bool is_done = pairs->count == 0 || nodes_order(local, node, &request);
@@ -274,7 +276,7 @@ static void report_timeout(struct local *local, const char *what, const int *wai
     buffer_fini(&list);
 }
 
-bool nodes_await(struct local *local, const struct step *step, struct node_range range,
+bool nodes_await(struct local *local, const struct local_step *step, struct node_range range,
                  node_condition *condition, const char *what)
 {
     time_ms deadline_ms = clock_now_ms() + local->options.timeout_ms;

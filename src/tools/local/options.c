@@ -14,7 +14,7 @@ struct verb_row {
 
 enum option_kind { KIND_FLAG, KIND_TEXT, KIND_INTEGER, KIND_SECONDS, KIND_LIST };
 
-struct option_row {
+struct local_row {
     const char *name;
     const char *value; /* for the help */
     unsigned verbs;    /* that take it */
@@ -50,7 +50,7 @@ static const struct verb_row verbs[VERB_COUNT] = {
     [VERB_HELP] = { "help", "", "print this help" },
 };
 
-static const struct option_row rows[] = {
+static const struct local_row rows[] = {
     { "--dir", "<path>", ALL, KIND_TEXT, FIELD(directory), 0, 0,
       "The cluster's directory (default: eir-cluster)." },
     { "--timeout", "<seconds>", ALL, KIND_SECONDS, FIELD(timeout_ms), 0, 0,
@@ -133,7 +133,7 @@ void local_options_append_help(struct buffer *into)
             buffer_printf(into, "  %-12s %-12s %s\n", rows[i].name, rows[i].value, rows[i].help);
 }
 
-static char *set_value(struct local_options *options, const struct option_row *row,
+static char *set_value(struct local_options *options, const struct local_row *row,
                        const char *value)
 {
     void *field = (char *)options + row->offset;
@@ -177,7 +177,7 @@ static char *take_option(struct local_options *options, size_t argc, char **argv
     struct bytes name = bytes_of(word, strcspn(word, "="));
     const char *value = word[name.size] == '=' ? word + name.size + 1 : NULL;
     for (size_t i = 0; i < COUNT_OF(rows); i++) {
-        const struct option_row *row = &rows[i];
+        const struct local_row *row = &rows[i];
         if (!bytes_equal(name, bytes_text(row->name))) continue;
         given[i] = true;
         if (row->kind == KIND_FLAG)
@@ -217,7 +217,7 @@ static char *take_word(struct local_options *options, const char *word)
 }
 
 /* "--save 60 1" becomes "save=60 1". */
-static char *take_server_options(struct words *list, size_t argc, char **argv)
+static char *take_server_options(struct word_list *list, size_t argc, char **argv)
 {
     size_t first = list->count;
     bool has_value = false;

@@ -28,15 +28,15 @@ enum local_verb {
 /* Texts are borrowed from the arguments. */
 struct local_options {
     enum local_verb verb;
-    const char *argument; /* a node, the count of `add`, or the host of `announce` */
-    struct words more;    /* the further arguments of `announce` */
-    const char *host;     /* of --announce; may be NULL */
+    const char *argument;  /* a node, the count of `add`, or the host of `announce` */
+    struct word_list more; /* the further arguments of `announce` */
+    const char *host;      /* of --announce; may be NULL */
     const char *directory;
     const char *server; /* NULL: look for one */
     const char *form;
     const char *signal;
-    struct words server_options; /* NAME=VALUE */
-    int64_t shards, replicas;    /* -1: not given */
+    struct word_list server_options; /* NAME=VALUE */
+    int64_t shards, replicas;        /* -1: not given */
     int64_t port, http_port, proxy_port;
     int64_t lines, keys;
     time_ms timeout_ms;

@@ -89,9 +89,9 @@ void local_note_change(struct local *local, const struct local_node *node)
     number_list_add(&local->changed, (uint64_t)node->index);
 }
 
-struct step step_begin(const char *format, ...)
+struct local_step step_begin(const char *format, ...)
 {
-    struct step step = { .start_ms = clock_now_ms() };
+    struct local_step step = { .start_ms = clock_now_ms() };
     va_list arguments;
     va_start(arguments, format);
     (void)vsnprintf(step.text, sizeof(step.text), format, arguments);
@@ -99,7 +99,7 @@ struct step step_begin(const char *format, ...)
     return step;
 }
 
-void step_show_text(struct local *local, const struct step *step, const char *text)
+void step_show_text(struct local *local, const struct local_step *step, const char *text)
 {
     if (!terminal_is_attached(TERMINAL_OUT) || local->options.is_json) return;
     /* A line that wraps cannot be cleared. */
@@ -109,14 +109,14 @@ void step_show_text(struct local *local, const struct step *step, const char *te
     local->has_open_line = true;
 }
 
-void step_show(struct local *local, const struct step *step, size_t done, size_t total)
+void step_show(struct local *local, const struct local_step *step, size_t done, size_t total)
 {
     char text[60];
     (void)snprintf(text, sizeof(text), "%zu of %zu", done, total);
     step_show_text(local, step, text);
 }
 
-void step_end(struct local *local, const struct step *step, const char *result)
+void step_end(struct local *local, const struct local_step *step, const char *result)
 {
     local_say(local, "%s%s: %s (%lld ms)\n", local->has_open_line ? CLEAR_LINE : "", step->text,
               result, (long long)(clock_now_ms() - step->start_ms));

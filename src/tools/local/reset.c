@@ -20,7 +20,7 @@ static bool empty(struct local *local, const struct local_node *node, bool is_pr
                      { "SCRIPT", "FLUSH", false } };
     bool is_good = true;
     for (size_t i = 0; i < COUNT_OF(requests) && is_good; i++) {
-        struct words request = { 0 };
+        struct word_list request = { 0 };
         words_add(&request, requests[i].command, requests[i].argument, (char *)NULL);
         is_good = (requests[i].is_replicated && !is_primary) || nodes_order(local, node, &request);
         words_fini(&request);
@@ -48,7 +48,7 @@ static bool empty_files(struct local *local, const struct local_node *node)
            local_fail(local, "node %d has not replaced its snapshot", node->index);
 }
 
-static bool empty_all(struct local *local, const struct step *step)
+static bool empty_all(struct local *local, const struct local_step *step)
 {
     /* A node that stayed away would bring its keys back later. */
     if (!isolation_heal(local) || !verbs_launch(local, local_nodes_from(local, 0)) ||
@@ -108,7 +108,7 @@ static bool check_login(struct local *local)
 /* The lock is kept, so that no other run takes a node away meanwhile. */
 bool local_reset(struct local *local)
 {
-    struct step step = step_begin("Resetting the cluster");
+    struct local_step step = step_begin("Resetting the cluster");
     if (!ask_prepare(local) || !check_login(local)) return false;
     time_ms timeout_ms = local->options.timeout_ms;
     local->options.timeout_ms = MIN(timeout_ms, PATIENCE_MS);

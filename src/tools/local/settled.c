@@ -10,24 +10,25 @@
 #include <stdio.h>
 
 /* What one node has said. */
-struct view {
+struct node_view {
     char id[MEMBER_ID_SIZE + 1]; /* empty: not known */
     struct members members;      /* none: it is not present, or has not answered */
     const struct member *self;
     struct resp_value *info; /* owned: CLUSTER INFO; may be NULL */
 };
 
-struct survey {
+struct cluster_survey {
     struct local *local;
-    struct view *views; /* owned; by the node's index */
+    struct node_view *views; /* owned; by the node's index */
     struct obstacle *obstacle;
 };
 
 /* Returns false. */
-static bool note_obstacle(struct survey *survey, enum obstacle_kind kind, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+static bool note_obstacle(struct cluster_survey *survey, enum obstacle_kind kind,
+                          const char *format, ...) __attribute__((format(printf, 3, 4)));
 
-static bool note_obstacle(struct survey *survey, enum obstacle_kind kind, const char *format, ...)
+static bool note_obstacle(struct cluster_survey *survey, enum obstacle_kind kind,
+                          const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
@@ -37,14 +38,15 @@ static bool note_obstacle(struct survey *survey, enum obstacle_kind kind, const 
     return false;
 }
 
-static void survey_init(struct survey *survey, struct local *local, struct obstacle *obstacle)
+static void survey_init(struct cluster_survey *survey, struct local *local,
+                        struct obstacle *obstacle)
 {
     *obstacle = (struct obstacle){ .kind = OBSTACLE_NONE };
-    *survey = (struct survey){ .local = local, .obstacle = obstacle };
-    survey->views = memory_alloc_zero(local->state.node_count * sizeof(struct view));
+    *survey = (struct cluster_survey){ .local = local, .obstacle = obstacle };
+    survey->views = memory_alloc_zero(local->state.node_count * sizeof(struct node_view));
     for (size_t i = 0; i < local->state.node_count; i++) {
         const struct local_node *node = &local->state.nodes[i];
-        struct view *view = &survey->views[i];
+        struct node_view *view = &survey->views[i];
         if (local_is_present(node) && ask_members(local, node, &view->members)) {
             view->self = members_find_myself(&view->members);
             view->info = ask_node(local, node, "CLUSTER INFO");
@@ -55,7 +57,7 @@ static void survey_init(struct survey *survey, struct local *local, struct obsta
     }
 }
 
-static void survey_fini(struct survey *survey)
+static void survey_fini(struct cluster_survey *survey)
 {
     for (size_t i = 0; i < survey->local->state.node_count; i++) {
         members_fini(&survey->views[i].members);
@@ -65,7 +67,7 @@ static void survey_fini(struct survey *survey)
 }
 
 /* -1 if there is no such field, as with Valkey. */
-static int64_t number_in(const struct view *view, const char *field)
+static int64_t number_in(const struct node_view *view, const char *field)
 {
     struct bytes rest = view->info != NULL ? view->info->text : BYTES_EMPTY, line, name;
     int64_t number;
@@ -81,7 +83,7 @@ static bool has_slots(const struct member *member)
     return slot_set_find_range(&member->slots, 0, &range);
 }
 
-static int index_of(const struct survey *survey, const char *id)
+static int index_of(const struct cluster_survey *survey, const char *id)
 {
     for (size_t i = 0; i < survey->local->state.node_count && id[0] != '\0'; i++)
         if (strcmp(survey->views[i].id, id) == 0) return (int)i;
@@ -89,15 +91,15 @@ static int index_of(const struct survey *survey, const char *id)
 }
 
 /* It is alone, as after CLUSTER RESET or `--cluster del-node`. */
-static bool is_outside(const struct survey *survey, int index)
+static bool is_outside(const struct cluster_survey *survey, int index)
 {
-    const struct view *view = &survey->views[index];
+    const struct node_view *view = &survey->views[index];
     return survey->local->state.node_count > 1 && view->members.count == 1 &&
            !has_slots(view->self);
 }
 
 /* Do the others know that it has left? After CLUSTER RESET HARD they list it by its former id. */
-static bool was_removed(const struct survey *survey, int index)
+static bool was_removed(const struct cluster_survey *survey, int index)
 {
     bool has_cluster = false;
     for (int i = 0; i < (int)survey->local->state.node_count; i++) {
@@ -117,11 +119,11 @@ static bool has_same_address(const struct member *one, const struct member *othe
            strcmp(one->hostname, other->hostname) == 0;
 }
 
-static bool is_seen_by_all(struct survey *survey, int index)
+static bool is_seen_by_all(struct cluster_survey *survey, int index)
 {
     const struct member *self = survey->views[index].self;
     for (int i = 0; i < (int)survey->local->state.node_count; i++) {
-        const struct view *view = &survey->views[i];
+        const struct node_view *view = &survey->views[i];
         if (i == index || view->self == NULL || is_outside(survey, i)) continue;
         const struct member *seen = ask_find_member(&view->members, self->id);
         const struct member *back = ask_find_member(&survey->views[index].members, view->id);
@@ -140,7 +142,7 @@ static bool is_seen_by_all(struct survey *survey, int index)
     return true;
 }
 
-static bool follows_primary(struct survey *survey, int index)
+static bool follows_primary(struct cluster_survey *survey, int index)
 {
     struct local *local = survey->local;
     int primary = index_of(survey, survey->views[index].self->primary_id);
@@ -156,13 +158,13 @@ static bool follows_primary(struct survey *survey, int index)
                          "node %d is not in sync with its primary", index);
 }
 
-static bool is_replica_of(const struct survey *survey, int index, int primary)
+static bool is_replica_of(const struct cluster_survey *survey, int index, int primary)
 {
     const struct member *self = survey->views[index].self;
     return self != NULL && strcmp(self->primary_id, survey->views[primary].id) == 0;
 }
 
-static int64_t count_replicas(const struct survey *survey, int primary)
+static int64_t count_replicas(const struct cluster_survey *survey, int primary)
 {
     int64_t count = 0;
     for (int i = 0; i < (int)survey->local->state.node_count; i++)
@@ -170,7 +172,7 @@ static int64_t count_replicas(const struct survey *survey, int primary)
     return count;
 }
 
-static bool feeds_replicas(struct survey *survey, int primary)
+static bool feeds_replicas(struct cluster_survey *survey, int primary)
 {
     for (int i = 0; i < (int)survey->local->state.node_count; i++)
         if (is_replica_of(survey, i, primary) && !follows_primary(survey, i)) return false;
@@ -178,9 +180,9 @@ static bool feeds_replicas(struct survey *survey, int primary)
 }
 
 /* Of a shard whose replicas have its data: could each of them take over? */
-static bool has_successors(struct survey *survey, int primary)
+static bool has_successors(struct cluster_survey *survey, int primary)
 {
-    const struct view *view = &survey->views[primary];
+    const struct node_view *view = &survey->views[primary];
     int64_t count = count_replicas(survey, primary);
     int64_t successors = number_in(view, "eir_successors");
     bool is_set_short =
@@ -192,7 +194,7 @@ static bool has_successors(struct survey *survey, int primary)
 }
 
 /* Is there a shard of which no node is present? No failover can help then. */
-static bool lacks_shard(const struct survey *survey, const struct members *members)
+static bool lacks_shard(const struct cluster_survey *survey, const struct members *members)
 {
     for (size_t i = 0; i < members->count; i++) {
         const struct member *primary = &members->items[i];
@@ -207,10 +209,10 @@ static bool lacks_shard(const struct survey *survey, const struct members *membe
     return false;
 }
 
-static bool serves(struct survey *survey, int index)
+static bool serves(struct cluster_survey *survey, int index)
 {
     struct local *local = survey->local;
-    const struct view *view = &survey->views[index];
+    const struct node_view *view = &survey->views[index];
     if (view->self == NULL)
         return note_obstacle(survey, OBSTACLE_DATA, "node %d does not answer", index);
     if (!ask_answers(local, &local->state.nodes[index]))
@@ -225,7 +227,7 @@ static bool serves(struct survey *survey, int index)
 void settled_judge_node(struct local *local, const struct local_node *node,
                         struct obstacle *obstacle)
 {
-    struct survey survey;
+    struct cluster_survey survey;
     survey_init(&survey, local, obstacle);
     const struct member *self = survey.views[node->index].self;
     bool has_left = !local_has_changed(local, node->index) && is_outside(&survey, node->index);
@@ -241,7 +243,7 @@ void settled_judge_node(struct local *local, const struct local_node *node,
 }
 
 /* No present node sends clients to this one any more. */
-static bool is_given_up(struct survey *survey, const struct local_node *node)
+static bool is_given_up(struct cluster_survey *survey, const struct local_node *node)
 {
     struct local *local = survey->local;
     if (!local_is_running(node) && !node->stays_down &&
@@ -264,9 +266,9 @@ static bool is_given_up(struct survey *survey, const struct local_node *node)
     return true;
 }
 
-static bool moves_nothing(struct survey *survey, int index)
+static bool moves_nothing(struct cluster_survey *survey, int index)
 {
-    const struct view *view = &survey->views[index];
+    const struct node_view *view = &survey->views[index];
     bool is_moving = view->self->open_count > 0 || number_in(view, "eir_slots_to_move") > 0 ||
                      strstr(view->info->text.data, "eir_shape_state:changing") != NULL;
     return !is_moving || note_obstacle(survey, OBSTACLE_OTHER,
@@ -274,7 +276,7 @@ static bool moves_nothing(struct survey *survey, int index)
 }
 
 /* A restore that was interrupted leaves a node at LOADING, although it answers PING. */
-static bool restores_nothing(struct survey *survey, int index)
+static bool restores_nothing(struct cluster_survey *survey, int index)
 {
     const struct local_node *node = &survey->local->state.nodes[index];
     return !ask_has(ask_node(survey->local, node, "INFO persistence"), "eir_restore_mark:load") ||
@@ -283,10 +285,10 @@ static bool restores_nothing(struct survey *survey, int index)
 
 /* A spare takes a vacant place by itself if it was started with a shape, or when the planner tells
  * it to. Other servers have no spares. */
-static bool has_no_place_to_take(struct survey *survey, int index)
+static bool has_no_place_to_take(struct cluster_survey *survey, int index)
 {
     const struct local_state *state = &survey->local->state;
-    const struct view *view = &survey->views[index];
+    const struct node_view *view = &survey->views[index];
     if (state->form != FORM_SEEDS || view->self->is_replica || has_slots(view->self)) return true;
     if (number_in(view, "eir_spares") == 0 ||
         strstr(view->info->text.data, "eir_shape_state:paused") != NULL)
@@ -302,7 +304,7 @@ static bool has_no_place_to_take(struct survey *survey, int index)
     return true;
 }
 
-static bool has_settled(struct survey *survey)
+static bool has_settled(struct cluster_survey *survey)
 {
     const struct local_state *state = &survey->local->state;
     size_t present = 0;
@@ -330,7 +332,7 @@ static bool has_settled(struct survey *survey)
 
 void settled_judge(struct local *local, struct obstacle *obstacle)
 {
-    struct survey survey;
+    struct cluster_survey survey;
     survey_init(&survey, local, obstacle);
     (void)has_settled(&survey);
     survey_fini(&survey);

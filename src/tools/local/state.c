@@ -108,7 +108,7 @@ static bool take_nodes(struct bytes *rest, struct local_state *state)
     return json_take_char(rest, ']');
 }
 
-static bool take_options(struct bytes *rest, struct words *options)
+static bool take_options(struct bytes *rest, struct word_list *options)
 {
     if (!json_take_char(rest, '[')) return false;
     if (json_take_char(rest, ']')) return true;
@@ -121,7 +121,7 @@ static bool take_options(struct bytes *rest, struct words *options)
 
 static bool take_pairs(struct bytes *rest, struct mapping *mapping)
 {
-    struct words pairs = { 0 };
+    struct word_list pairs = { 0 };
     bool is_good = take_options(rest, &pairs);
     for (size_t i = 0; i < pairs.count && is_good; i++) {
         char *fault = mapping_read_pair(mapping, bytes_text(pairs.items[i]));

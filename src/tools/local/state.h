@@ -33,7 +33,7 @@ struct local_state {
     char *server;       /* owned */
     char *first_node;   /* owned: the directory of node 0 when the file was written; may be NULL */
     enum local_form form;
-    struct words options; /* NAME=VALUE */
+    struct word_list options; /* NAME=VALUE */
     struct mapping mapping;
     bool is_standalone;
     bool has_proxy;

@@ -15,14 +15,15 @@ static const struct {
                             { "role", false }, { "slots", false }, { "link", false },
                             { "offset", true } };
 
-struct row {
-    struct words cells; /* one for each column; "-" stands for none */
+struct status_row {
+    struct word_list cells; /* one for each column; "-" stands for none */
     char id[MEMBER_ID_SIZE + 1], primary_id[MEMBER_ID_SIZE + 1];
 };
 
-static void describe_running(struct local *local, const struct local_node *node, struct row *row)
+static void describe_running(struct local *local, const struct local_node *node,
+                             struct status_row *row)
 {
-    struct words *cells = &row->cells;
+    struct word_list *cells = &row->cells;
     struct role_reply role = ask_role(local, node);
     struct members members = { 0 };
     char *slots = role.role != ROLE_UNKNOWN ? ask_slots(local, node) : NULL;
@@ -50,9 +51,10 @@ static void describe_running(struct local *local, const struct local_node *node,
 }
 
 /* One row for each node. */
-static struct row *rows_create(struct local *local)
+static struct status_row *rows_create(struct local *local)
 {
-    struct row *rows = memory_alloc_zero((local->state.node_count + 1) * sizeof(struct row));
+    struct status_row *rows =
+        memory_alloc_zero((local->state.node_count + 1) * sizeof(struct status_row));
     for (size_t i = 0; i < local->state.node_count; i++) {
         const struct local_node *node = &local->state.nodes[i];
         store_read_id(local, node->index, rows[i].id);
@@ -68,7 +70,7 @@ static struct row *rows_create(struct local *local)
     return rows;
 }
 
-static void rows_destroy(const struct local *local, struct row *rows)
+static void rows_destroy(const struct local *local, struct status_row *rows)
 {
     for (size_t i = 0; i < local->state.node_count; i++) words_fini(&rows[i].cells);
     memory_free(rows);
@@ -76,10 +78,11 @@ static void rows_destroy(const struct local *local, struct row *rows)
 
 /* --- The table --- */
 
-static void print_table(const struct local *local, const struct row *rows, struct buffer *into)
+static void print_table(const struct local *local, const struct status_row *rows,
+                        struct buffer *into)
 {
     const struct local_state *state = &local->state;
-    struct words cells = { 0 };
+    struct word_list cells = { 0 };
     size_t widths[COLUMN_COUNT + 1] = { 0 }, count = COLUMN_COUNT + (state->mapping.host != NULL);
     for (size_t i = 0; i < count; i++)
         words_add(&cells, i < COLUMN_COUNT ? columns[i].name : "announced", (char *)NULL);
@@ -105,20 +108,20 @@ static void print_table(const struct local *local, const struct row *rows, struc
 
 /* --- JSON --- */
 
-struct fields {
+struct status_fields {
     struct buffer *into;
     const char *indent; /* before each field */
     bool has_any;
 };
 
-static struct buffer *add_name(struct fields *fields, const char *name)
+static struct buffer *add_name(struct status_fields *fields, const char *name)
 {
     buffer_printf(fields->into, "%s%s\"%s\": ", fields->has_any ? "," : "", fields->indent, name);
     fields->has_any = true;
     return fields->into;
 }
 
-static void add_text(struct fields *fields, const char *name, const char *text)
+static void add_text(struct status_fields *fields, const char *name, const char *text)
 {
     if (text[0] != '\0')
         json_append_string(add_name(fields, name), bytes_text(text));
@@ -126,12 +129,12 @@ static void add_text(struct fields *fields, const char *name, const char *text)
         buffer_append_text(add_name(fields, name), "null");
 }
 
-static void add_flag(struct fields *fields, const char *name, bool flag)
+static void add_flag(struct status_fields *fields, const char *name, bool flag)
 {
     buffer_append_text(add_name(fields, name), flag ? "true" : "false");
 }
 
-static void add_port(struct fields *fields, const char *name, int port)
+static void add_port(struct status_fields *fields, const char *name, int port)
 {
     if (port != 0)
         buffer_printf(add_name(fields, name), "%d", port);
@@ -140,7 +143,7 @@ static void add_port(struct fields *fields, const char *name, int port)
 }
 
 static void add_addresses(const struct local_state *state, const struct local_node *node,
-                          struct fields *fields)
+                          struct status_fields *fields)
 {
     const struct mapping *mapping = &state->mapping;
     int port = mapping_port(mapping, node->port);
@@ -159,11 +162,11 @@ static void add_addresses(const struct local_state *state, const struct local_no
         add_port(fields, "http_port", mapping_port(mapping, state->http_port + node->index));
 }
 
-static void print_row(const struct local *local, const struct row *rows, int index,
-                      struct fields fields)
+static void print_row(const struct local *local, const struct status_row *rows, int index,
+                      struct status_fields fields)
 {
     const struct local_node *node = &local->state.nodes[index];
-    const struct row *row = &rows[index];
+    const struct status_row *row = &rows[index];
     for (size_t i = 0; i < COLUMN_COUNT; i++) {
         const char *cell = row->cells.items[i];
         if (columns[i].is_number)
@@ -181,16 +184,17 @@ static void print_row(const struct local *local, const struct row *rows, int ind
 }
 
 /* With a field on each line, which scripts may rely on. */
-static void print_array(const struct local *local, const struct row *rows, struct buffer *into)
+static void print_array(const struct local *local, const struct status_row *rows,
+                        struct buffer *into)
 {
     for (int i = 0; i < (int)local->state.node_count; i++) {
         buffer_append_text(into, i == 0 ? "[\n  {" : "\n  },\n  {");
-        print_row(local, rows, i, (struct fields){ .into = into, .indent = "\n    " });
+        print_row(local, rows, i, (struct status_fields){ .into = into, .indent = "\n    " });
     }
     buffer_append_text(into, "\n  }\n]\n");
 }
 
-static void print_list(const struct local *local, const struct row *rows, bool only_changed,
+static void print_list(const struct local *local, const struct status_row *rows, bool only_changed,
                        struct buffer *into)
 {
     size_t count = only_changed ? local->changed.count : local->state.node_count;
@@ -198,7 +202,7 @@ static void print_list(const struct local *local, const struct row *rows, bool o
     for (size_t i = 0; i < count && local->state.node_count > 0; i++) {
         buffer_append_text(into, i > 0 ? ",{" : "{");
         print_row(local, rows, (int)(only_changed ? local->changed.items[i] : i),
-                  (struct fields){ .into = into, .indent = "" });
+                  (struct status_fields){ .into = into, .indent = "" });
         buffer_append_byte(into, '}');
     }
     buffer_append_byte(into, ']');
@@ -207,13 +211,13 @@ static void print_list(const struct local *local, const struct row *rows, bool o
 void status_print_result(struct local *local, bool is_good)
 {
     struct buffer text = { 0 };
-    struct fields fields = { .into = &text, .indent = "" };
+    struct status_fields fields = { .into = &text, .indent = "" };
     buffer_append_byte(&text, '{');
     add_flag(&fields, "ok", is_good);
     if (!is_good)
         add_text(&fields, "error", local->failure != NULL ? local->failure : "interrupted");
     if (is_good) {
-        struct words paths = { 0 };
+        struct word_list paths = { 0 };
         if (local->state.has_tls)
             certificates_add_options(local, "ca_file", "cert_file", "key_file", &paths);
         add_text(&fields, "directory", local->directory);
@@ -221,7 +225,7 @@ void status_print_result(struct local *local, bool is_good)
             add_text(&fields, paths.items[i], paths.items[i + 1]);
         if (local->result.text.size > 0) buffer_append_byte(&text, ',');
         buffer_append(&text, buffer_bytes(&local->result.text));
-        struct row *rows = rows_create(local);
+        struct status_row *rows = rows_create(local);
         print_list(local, rows, true, add_name(&fields, "changed"));
         print_list(local, rows, false, add_name(&fields, "nodes"));
         rows_destroy(local, rows);
@@ -248,7 +252,7 @@ static size_t count_slots(const char *slots)
 
 /* Only slots of primaries that answer count: the others notice a failure some time later. A dead
  * node whose replica has taken over leaves the cluster healthy. */
-static bool check_health(struct local *local, const struct row *rows)
+static bool check_health(struct local *local, const struct status_row *rows)
 {
     if (local->state.is_forming) return local_fail(local, "the cluster has not formed yet");
     size_t served = 0;
@@ -263,7 +267,7 @@ bool local_status(struct local *local)
 {
     struct buffer text = { 0 };
     if (!ask_prepare(local)) return false;
-    struct row *rows = rows_create(local);
+    struct status_row *rows = rows_create(local);
     if (local->options.is_json && local->options.verb == VERB_STATUS) {
         print_array(local, rows, &text);
         local_write_result(local, buffer_bytes(&text));

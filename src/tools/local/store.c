@@ -116,9 +116,10 @@ bool store_save(struct local *local)
     return !err;
 }
 
-static struct words list_paths(const struct local *local, size_t first, size_t count, bool with_tls)
+static struct word_list list_paths(const struct local *local, size_t first, size_t count,
+                                   bool with_tls)
 {
-    struct words paths = { 0 };
+    struct word_list paths = { 0 };
     for (size_t i = first; i < first + count; i++)
         words_adopt(&paths, store_node_path(local, (int)i));
     if (with_tls) words_adopt(&paths, store_path(local, "tls"));
@@ -127,7 +128,7 @@ static struct words list_paths(const struct local *local, size_t first, size_t c
 
 bool store_check_unused(struct local *local, size_t first, size_t count, bool with_tls)
 {
-    struct words paths = list_paths(local, first, count, with_tls);
+    struct word_list paths = list_paths(local, first, count, with_tls);
     bool is_unused = true;
     for (size_t i = 0; i < paths.count && is_unused; i++)
         if (directory_has_entry(paths.items[i]))
@@ -148,7 +149,7 @@ bool store_node_has(const struct local *local, int index, const char *name)
 
 bool store_add_nodes(struct local *local, size_t count)
 {
-    struct words paths = list_paths(local, local->state.node_count, count, false);
+    struct word_list paths = list_paths(local, local->state.node_count, count, false);
     for (size_t i = 0; i < count; i++) local_state_add_node(&local->state);
     bool is_good = store_save(local);
     for (size_t i = 0; i < paths.count && is_good; i++) {
@@ -161,7 +162,7 @@ bool store_add_nodes(struct local *local, size_t count)
 
 /* A link in place of a directory stays, but not one in place of the last path, if that is a file.
  */
-static bool remove_paths(struct local *local, struct words paths, bool ends_with_file)
+static bool remove_paths(struct local *local, struct word_list paths, bool ends_with_file)
 {
     enum err err = ERR_NONE;
     for (size_t i = 0; i < paths.count && !err; i++) {
@@ -186,7 +187,7 @@ bool store_remove_nodes(struct local *local)
 
 bool store_remove(struct local *local)
 {
-    struct words paths = list_paths(local, 0, local->state.node_count, local->state.has_tls);
+    struct word_list paths = list_paths(local, 0, local->state.node_count, local->state.has_tls);
     words_adopt(&paths, store_path(local, STATE_NAME)); /* last, so that a failure can be retried */
     if (!remove_paths(local, paths, true)) return false;
     local_state_fini(&local->state);

@@ -19,7 +19,7 @@
 #define GRACE_MS 3000
 #define LOCK_MS  2000
 
-struct watch {
+struct supervised_node {
     time_ms ended_ms; /* when its end was noticed; 0: it runs */
     time_ms restarted_ms;
     unsigned restarts;
@@ -35,7 +35,7 @@ static void report_end(struct local *local, const struct local_node *node)
     buffer_fini(&log);
 }
 
-static void watch_node(struct local *local, struct local_node *node, struct watch *watch)
+static void watch_node(struct local *local, struct local_node *node, struct supervised_node *watch)
 {
     time_ms now_ms = clock_now_ms();
     if (node->stays_down || local_is_running(node)) {
@@ -51,7 +51,7 @@ static void watch_node(struct local *local, struct local_node *node, struct watc
     if (watch->restarts++ == RESTARTS_MAX) {
         local_say(local, "Node %d keeps ending, and stays down until `%s start %d`.\n", node->index,
                   local->command, node->index);
-        *watch = (struct watch){ 0 };
+        *watch = (struct supervised_node){ 0 };
         node->stays_down = true;
         (void)store_save(local);
         return;
@@ -78,7 +78,8 @@ static bool refresh(struct local *local, bool *has_failed)
 
 bool local_supervise(struct local *local)
 {
-    struct watch *watches = memory_alloc_zero(LOCAL_PORT_MAX * sizeof(struct watch));
+    struct supervised_node *watches =
+        memory_alloc_zero(LOCAL_PORT_MAX * sizeof(struct supervised_node));
     bool is_ours = true, has_failed = false;
     for (; is_ours && !terminal_is_interrupted(); terminal_pause(ROUND_US)) {
         process_bury_strangers(); /* as process 1 of a container, also those of other runs */

@@ -40,7 +40,7 @@ static bool choose_server(struct local *local, struct local_state *plan)
                              : local_fail(local, "no eir-server beside eir-cli or in PATH; name "
                                                  "one with --server");
     if (plan->form != FORM_AUTO) return true;
-    struct words argv = { 0 };
+    struct word_list argv = { 0 };
     struct buffer output = { 0 };
     words_add(&argv, plan->server, "--version", (char *)NULL);
     enum err err = program_run(argv.items, NULL, VERSION_TIMEOUT_MS, &output);
@@ -121,7 +121,7 @@ static bool create(struct local *local)
     return store_add_nodes(local, count) && (!plan.has_tls || certificates_create(local));
 }
 
-static bool start_all(struct local *local, const struct step *step, struct node_range range)
+static bool start_all(struct local *local, const struct local_step *step, struct node_range range)
 {
     if (!ask_prepare(local)) return false;
     for (struct local_node *node = range.first; node != range.end; node++) {
@@ -134,7 +134,7 @@ static bool start_all(struct local *local, const struct step *step, struct node_
 bool up_start_and_form(struct local *local)
 {
     struct local_state *state = &local->state;
-    struct step step = step_begin(
+    struct local_step step = step_begin(
         "Starting %zu node%s (%lld shard%s, %lld replica%s each) on ports %lld-%d",
         state->node_count, plural(state->node_count), (long long)state->shards,
         plural((size_t)state->shards), (long long)state->replicas, plural((size_t)state->replicas),
@@ -150,7 +150,7 @@ bool up_start_and_form(struct local *local)
 char *local_connect_line(const struct local *local)
 {
     const struct local_state *state = &local->state;
-    struct words words = { 0 };
+    struct word_list words = { 0 };
     words_add(&words, local->cli->cluster.program, (char *)NULL);
     bool is_plain = local_state_has_plain_port(state);
     if (!is_plain) words_add(&words, "-c", (char *)NULL);
@@ -246,8 +246,8 @@ bool local_add(struct local *local)
     int taken = ports_await(state, first, (size_t)count);
     if (taken != 0) return local_fail(local, "port %d is in use", taken);
     int port = (int)state->port + (int)first;
-    struct step step = step_begin("Adding %d node%s on ports %d-%d", (int)count,
-                                  plural((size_t)count), port, port + (int)count - 1);
+    struct local_step step = step_begin("Adding %d node%s on ports %d-%d", (int)count,
+                                        plural((size_t)count), port, port + (int)count - 1);
     if (!store_check_unused(local, first, (size_t)count, false) ||
         !store_add_nodes(local, (size_t)count))
         return false;

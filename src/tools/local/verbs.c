@@ -26,7 +26,7 @@ static bool catch_up(struct local *local, const struct local_node *node)
     time_ms deadline_ms = clock_now_ms() + KILL_TIMEOUT_MS;
     while (program_state(node->process) == PROGRAM_STOPPED && clock_now_ms() < deadline_ms)
         process_wait(1000);
-    struct words pairs = { 0 };
+    struct word_list pairs = { 0 };
     arguments_add_addresses(&local->state, node, &pairs);
     bool is_good =
         ask_prepare(local) && isolation_tell(local, node) && nodes_configure(local, node, &pairs);
@@ -109,7 +109,7 @@ bool verbs_launch(struct local *local, struct node_range range)
 
 static bool start_nodes(struct local *local, struct node_range range)
 {
-    struct step step = step_begin("Starting");
+    struct local_step step = step_begin("Starting");
     if (!ask_prepare(local) || !verbs_launch(local, range)) return false;
     /* Restarts take turns, or two of one shard would lose its keys. */
     if (local->options.verb != VERB_RESTART) store_unlock(local);

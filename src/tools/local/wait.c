@@ -44,13 +44,13 @@ bool wait_for_formation(struct local *local)
 }
 
 /* How long the obstacle has been of its kind. */
-struct watch {
+struct wait_state {
     struct obstacle obstacle;
     enum obstacle_kind last_kind;
     time_ms since_ms;
 };
 
-static time_ms watch_note(struct watch *watch)
+static time_ms watch_note(struct wait_state *watch)
 {
     if (watch->since_ms == 0 || watch->obstacle.kind != watch->last_kind)
         watch->since_ms = clock_now_ms();
@@ -58,15 +58,15 @@ static time_ms watch_note(struct watch *watch)
     return clock_now_ms() - watch->since_ms;
 }
 
-static bool is_over(struct watch *watch)
+static bool is_over(struct wait_state *watch)
 {
     time_ms lasted_ms = watch_note(watch);
     return watch->obstacle.kind == OBSTACLE_NONE ||
            (watch->obstacle.kind == OBSTACLE_SUCCESSOR && lasted_ms >= SUCCESSOR_MS);
 }
 
-static bool may_go_on(struct local *local, const struct step *step, const struct watch *watch,
-                      const char *what)
+static bool may_go_on(struct local *local, const struct local_step *step,
+                      const struct wait_state *watch, const char *what)
 {
     if (!ask_check_access(local)) return false;
     if (clock_now_ms() - step->start_ms >= local->options.timeout_ms)
@@ -78,9 +78,9 @@ static bool may_go_on(struct local *local, const struct step *step, const struct
     return !terminal_is_interrupted();
 }
 
-bool wait_until_settled(struct local *local, const struct step *step)
+bool wait_until_settled(struct local *local, const struct local_step *step)
 {
-    for (struct watch watch = { 0 };;) {
+    for (struct wait_state watch = { 0 };;) {
         /* Other runs of the tool may start and end nodes meanwhile. */
         if (!store_load(local)) return false;
         if (local->state.node_count == 0) return local_fail(local, "the cluster has been removed");
@@ -104,10 +104,10 @@ static bool needs_others(const struct local *local, const struct local_node *nod
 
 /* `copied_ms` is when the wait began, or last saw a copy in progress. The nodes of one verb share
  * it: they have all had that time, and one wait for each would outlast the timeout. */
-static bool wait_until_in_sync(struct local *local, const struct step *step, int index,
+static bool wait_until_in_sync(struct local *local, const struct local_step *step, int index,
                                time_ms *copied_ms, bool *is_in_sync)
 {
-    for (struct watch watch = { 0 };;) {
+    for (struct wait_state watch = { 0 };;) {
         if (!store_load(local)) return false;
         if ((size_t)index >= local->state.node_count)
             return local_fail(local, "the cluster has been removed");
@@ -123,7 +123,7 @@ static bool wait_until_in_sync(struct local *local, const struct step *step, int
     }
 }
 
-bool wait_for_sync(struct local *local, const struct step *step, struct node_range range)
+bool wait_for_sync(struct local *local, const struct local_step *step, struct node_range range)
 {
     bool are_in_sync = true;
     time_ms copied_ms = clock_now_ms();
@@ -145,7 +145,7 @@ bool wait_for_sync(struct local *local, const struct step *step, struct node_ran
 
 bool local_wait(struct local *local)
 {
-    struct step step = step_begin("Waiting for the cluster");
+    struct local_step step = step_begin("Waiting for the cluster");
     if (!wait_for_formation(local) || !local_has_nodes(local)) return false;
     store_unlock(local);
     if (!ask_prepare(local) || !wait_until_settled(local, &step)) return false;

@@ -5,21 +5,21 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-void words_fini(struct words *words)
+void words_fini(struct word_list *words)
 {
     for (size_t i = 0; i < words->count; i++) memory_free(words->items[i]);
     memory_free(words->items);
-    *words = (struct words){ 0 };
+    *words = (struct word_list){ 0 };
 }
 
-void words_adopt(struct words *words, char *word)
+void words_adopt(struct word_list *words, char *word)
 {
     words->items = memory_realloc(words->items, (words->count + 2) * sizeof(char *));
     words->items[words->count++] = word;
     words->items[words->count] = NULL;
 }
 
-void words_add(struct words *words, ...)
+void words_add(struct word_list *words, ...)
 {
     va_list texts;
     va_start(texts, words);
@@ -39,7 +39,7 @@ static void append_quoted(struct buffer *line, const char *word)
     if (!is_plain) buffer_append_byte(line, '\'');
 }
 
-char *words_quote(const struct words *words)
+char *words_quote(const struct word_list *words)
 {
     struct buffer line = { 0 };
     size_t size;

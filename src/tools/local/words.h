@@ -6,17 +6,17 @@
 #include <stdarg.h>
 
 /* All zero is the empty list. */
-struct words {
+struct word_list {
     char **items; /* owned, and so is each; NULL follows the last */
     size_t count;
 };
 
-void words_fini(struct words *words);
-void words_adopt(struct words *words, char *word);
+void words_fini(struct word_list *words);
+void words_adopt(struct word_list *words, char *word);
 /* Copies the texts up to a NULL. */
-void words_add(struct words *words, ...) __attribute__((sentinel));
+void words_add(struct word_list *words, ...) __attribute__((sentinel));
 /* The line that a shell reads as these words; the caller owns it. */
-char *words_quote(const struct words *words);
+char *words_quote(const struct word_list *words);
 /* The caller owns the result. */
 char *word_format(const char *format, ...) __attribute__((format(printf, 1, 2)));
 char *word_format_list(const char *format, va_list arguments) __attribute__((format(printf, 1, 0)));

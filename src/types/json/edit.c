@@ -73,13 +73,13 @@ void json_text_edit(struct bytes text, uint32_t start, struct json_edits *edits,
 
 /* One pass over a node. Each step takes at least one edit, or one run's part of a removal, and
  * leaves a valid node behind. */
-struct pass {
+struct edit_pass {
     struct json_node *node;
     struct json_edits *edits;
     struct buffer text; /* what the run at hand becomes */
 };
 
-static void replace_run(struct pass *pass, uint32_t id)
+static void replace_run(struct edit_pass *pass, uint32_t id)
 {
     uint32_t next = json_tree_next(&pass->node->tree, id);
     json_node_remove(pass->node, id);
@@ -93,7 +93,7 @@ static bool only_replaces(const struct json_edits *edits, uint32_t end)
     return true;
 }
 
-static void edit_text_run(struct pass *pass, uint32_t id, uint32_t start)
+static void edit_text_run(struct edit_pass *pass, uint32_t id, uint32_t start)
 {
     struct json_node *node = pass->node;
     const struct json_run *run = &node->tree.runs[id];
@@ -113,7 +113,7 @@ static void edit_text_run(struct pass *pass, uint32_t id, uint32_t start)
         replace_run(pass, id);
 }
 
-static void edit_child_run(struct pass *pass, uint32_t id, uint32_t start)
+static void edit_child_run(struct edit_pass *pass, uint32_t id, uint32_t start)
 {
     struct json_node *node = pass->node;
     const struct json_run *run = &node->tree.runs[id];
@@ -139,14 +139,14 @@ static void edit_child_run(struct pass *pass, uint32_t id, uint32_t start)
 }
 
 /* The next edit is an insertion, and gets runs of its own. */
-static void insert_before(struct pass *pass, uint32_t next)
+static void insert_before(struct edit_pass *pass, uint32_t next)
 {
     const struct json_edit *edit = pass->edits->next++;
     ensure(edit->kind == EDIT_INSERT);
     json_node_insert(pass->node, next, text_of(pass->edits, edit), pass->edits->key);
 }
 
-static void edit_run(struct pass *pass, uint32_t id, uint32_t start)
+static void edit_run(struct edit_pass *pass, uint32_t id, uint32_t start)
 {
     const struct json_run *run = &pass->node->tree.runs[id];
     const struct json_edit *edit = pass->edits->next;
@@ -168,7 +168,7 @@ static void edit_run(struct pass *pass, uint32_t id, uint32_t start)
 
 void json_node_edit(struct json_node *node, uint32_t start, struct json_edits *edits)
 {
-    struct pass pass = { .node = node, .edits = edits };
+    struct edit_pass pass = { .node = node, .edits = edits };
     uint32_t closer = start + json_node_size(node) - 1;
     for (struct json_edit *edit; (edit = edit_until(edits, closer)) != NULL;) {
         /* Only the text behind this edit is unchanged, so offsets are reckoned from the closing

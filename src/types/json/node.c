@@ -173,15 +173,15 @@ struct json_node *json_node_copy(const struct json_node *node)
 
 /* ---- Parts of the text ---- */
 
-struct range {
+struct text_range {
     size_t start;
     size_t size;
 };
 
 /* What falls into the next `size` bytes; the range goes on behind them. */
-static struct range range_take(struct range *range, size_t size)
+static struct text_range range_take(struct text_range *range, size_t size)
 {
-    struct range part = { .start = MIN(range->start, size) };
+    struct text_range part = { .start = MIN(range->start, size) };
     part.size = MIN(range->size, size - part.start);
     range->start -= part.start;
     range->size -= part.size;
@@ -189,29 +189,30 @@ static struct range range_take(struct range *range, size_t size)
 }
 
 /* For a range from behind the opening bracket: its first run, from which it counts then. */
-static uint32_t range_seek(struct range *range, const struct json_node *node)
+static uint32_t range_seek(struct text_range *range, const struct json_node *node)
 {
     struct json_place place = json_tree_find_offset(&node->tree, range->start);
     range->start -= place.before.size;
     return place.id;
 }
 
-static void print_text(const char *text, size_t size, struct range *range, struct buffer *into)
+static void print_text(const char *text, size_t size, struct text_range *range, struct buffer *into)
 {
-    struct range part = range_take(range, size);
+    struct text_range part = range_take(range, size);
     buffer_append(into, bytes_of(text + part.start, part.size));
 }
 
 void json_node_print(const struct json_node *node, size_t start, size_t size, struct buffer *into)
 {
-    struct range range = { start, size };
+    struct text_range range = { start, size };
     const char *closer = node->index != NULL ? "}" : "]";
     print_text(node->index != NULL ? "{" : "[", 1, &range, into);
     for (uint32_t id = range_seek(&range, node); id != NO_RUN && range.size > 0;
          id = json_tree_next(&node->tree, id)) {
         const struct json_run *run = &node->tree.runs[id];
         print_text(run->text, run->text_size - (run->child != NULL), &range, into);
-        struct range part = range_take(&range, run->child == NULL ? 0 : json_node_size(run->child));
+        struct text_range part =
+            range_take(&range, run->child == NULL ? 0 : json_node_size(run->child));
         if (run->child != NULL && part.size > 0)
             json_node_print(run->child, part.start, part.size, into);
         if (run->beside[RIGHT] != NO_RUN) print_text(",", 1, &range, into);
@@ -221,7 +222,7 @@ void json_node_print(const struct json_node *node, size_t start, size_t size, st
 
 size_t json_node_vacate(struct json_node *node, size_t start, size_t size)
 {
-    struct range range = { start, size };
+    struct text_range range = { start, size };
     size_t moved = 0;
     (void)range_take(&range, 1);
     for (uint32_t id = range_seek(&range, node); id != NO_RUN && range.size > 0;
@@ -232,7 +233,8 @@ size_t json_node_vacate(struct json_node *node, size_t start, size_t size)
             run->text = slabs_vacate(run->text, run->text_size);
         moved += run->text != before;
         (void)range_take(&range, run->text_size - (run->child != NULL));
-        struct range part = range_take(&range, run->child == NULL ? 0 : json_node_size(run->child));
+        struct text_range part =
+            range_take(&range, run->child == NULL ? 0 : json_node_size(run->child));
         if (run->child != NULL && part.size > 0)
             moved += json_node_vacate(run->child, part.start, part.size);
         (void)range_take(&range, 1);

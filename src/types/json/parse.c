@@ -22,39 +22,39 @@
 /* A value takes a few dozen instructions, to which a call would add as many. */
 #define INLINED inline __attribute__((always_inline))
 
-struct member {
+struct parsed_member {
     const char *name;  /* in the output */
     const char *place; /* only while duplicates are removed: where the member is to stand */
     uint32_t name_size;
     uint32_t size; /* with its value; only while duplicates are removed */
 };
 
-struct parser {
+struct json_parser {
     char *write;
     char *kept;
     unsigned depth_max;
     unsigned depth_reached;
-    enum json_fault fault;  /* says why, if a function returns NULL */
-    const char *stop;       /* and where */
-    struct member *members; /* of the objects that are open; owned unless it is `few` */
+    enum json_fault fault;         /* says why, if a function returns NULL */
+    const char *stop;              /* and where */
+    struct parsed_member *members; /* of the objects that are open; owned unless it is `few` */
     size_t member_count;
     size_t member_capacity;
-    struct member few[MEMBERS_FEW];
+    struct parsed_member few[MEMBERS_FEW];
 };
 
-static inline char *stop_at(struct parser *parser, const char *at)
+static inline char *stop_at(struct json_parser *parser, const char *at)
 {
     parser->stop = at;
     return NULL;
 }
 
-static inline char *output_of(const struct parser *parser, const char *at)
+static inline char *output_of(const struct json_parser *parser, const char *at)
 {
     return parser->write + (at - parser->kept);
 }
 
 /* Moves what was checked up to `at` into the output, and goes on at `next`. */
-static void cut(struct parser *parser, char *at, char *next)
+static void cut(struct json_parser *parser, char *at, char *next)
 {
     size_t size = (size_t)(at - parser->kept);
     if (parser->write != parser->kept) memmove(parser->write, parser->kept, size);
@@ -62,7 +62,7 @@ static void cut(struct parser *parser, char *at, char *next)
     parser->kept = next;
 }
 
-static char *cut_space(struct parser *parser, char *at)
+static char *cut_space(struct json_parser *parser, char *at)
 {
     char *next = at;
     while (*next == ' ' || *next == '\n' || *next == '\r' || *next == '\t') next++;
@@ -70,7 +70,7 @@ static char *cut_space(struct parser *parser, char *at)
     return next;
 }
 
-static inline char *skip_space(struct parser *parser, char *at)
+static inline char *skip_space(struct json_parser *parser, char *at)
 {
     return __builtin_expect((unsigned char)*at > ' ', 1) ? at : cut_space(parser, at);
 }
@@ -110,7 +110,7 @@ static size_t spell_code_point(uint32_t point, char *text)
     return size;
 }
 
-static char *parse_escape(struct parser *parser, char *at)
+static char *parse_escape(struct json_parser *parser, char *at)
 {
     if (at[1] != '\0' && strchr("\"\\bfnrt", at[1]) != NULL) return at + 2;
     uint32_t point = '/';
@@ -121,7 +121,7 @@ static char *parse_escape(struct parser *parser, char *at)
     return next;
 }
 
-static INLINED char *parse_string(struct parser *parser, char *at)
+static INLINED char *parse_string(struct json_parser *parser, char *at)
 {
     for (at++;;) {
         unsigned span = string_span(at);
@@ -142,7 +142,7 @@ static INLINED char *parse_digits(char *at)
     return at == start ? NULL : at;
 }
 
-static INLINED char *parse_number(struct parser *parser, char *start)
+static INLINED char *parse_number(struct json_parser *parser, char *start)
 {
     char *at = start + (*start == '-');
     bool may_overflow = false;
@@ -161,7 +161,7 @@ static INLINED char *parse_number(struct parser *parser, char *start)
     return at;
 }
 
-static INLINED char *parse_word(struct parser *parser, char *at, struct bytes word)
+static INLINED char *parse_word(struct json_parser *parser, char *at, struct bytes word)
 {
     uint64_t wanted = 0;
     memcpy(&wanted, word.data, word.size);
@@ -171,14 +171,14 @@ static INLINED char *parse_word(struct parser *parser, char *at, struct bytes wo
 
 /* ---- Duplicate names: the last value stays, in the place of the first ---- */
 
-static inline struct bytes name_of(const struct member *member)
+static inline struct bytes name_of(const struct parsed_member *member)
 {
     return bytes_of(member->name, member->name_size);
 }
 
 /* A filter of 1024 bits spares nearly all comparisons. Names that are chosen to defeat it cost no
  * more than comparing all of the few. */
-static bool has_duplicates(const struct member *members, size_t count)
+static bool has_duplicates(const struct parsed_member *members, size_t count)
 {
     uint64_t seen[16] = { 0 };
     for (size_t i = 0; i < count; i++) {
@@ -199,7 +199,7 @@ static bool has_duplicates(const struct member *members, size_t count)
 
 static int by_place(const void *left, const void *right)
 {
-    const struct member *a = left, *b = right;
+    const struct parsed_member *a = left, *b = right;
     return (a->place > b->place) - (a->place < b->place);
 }
 
@@ -210,7 +210,8 @@ static int by_name(const void *left, const void *right)
 }
 
 /* The members are the end of the output. */
-static void remove_duplicates(struct parser *parser, struct member *members, size_t count)
+static void remove_duplicates(struct json_parser *parser, struct parsed_member *members,
+                              size_t count)
 {
     char *start = parser->write - (parser->write - members[0].name);
     for (size_t i = 0; i < count; i++) {
@@ -237,21 +238,21 @@ static void remove_duplicates(struct parser *parser, struct member *members, siz
     buffer_fini(&text);
 }
 
-static void grow_members(struct parser *parser)
+static void grow_members(struct json_parser *parser)
 {
     bool is_few = parser->members == parser->few;
     parser->member_capacity *= 2;
-    size_t size = parser->member_capacity * sizeof(struct member);
+    size_t size = parser->member_capacity * sizeof(struct parsed_member);
     parser->members = is_few ? memory_alloc(size) : memory_realloc(parser->members, size);
     if (is_few) memcpy(parser->members, parser->few, sizeof(parser->few));
 }
 
 /* ---- Containers ---- */
 
-static char *parse_container(struct parser *parser, char *at, unsigned depth);
+static char *parse_container(struct json_parser *parser, char *at, unsigned depth);
 
 /* With the space around it. */
-static INLINED char *parse_value(struct parser *parser, char *at, unsigned depth)
+static INLINED char *parse_value(struct json_parser *parser, char *at, unsigned depth)
 {
     at = skip_space(parser, at);
     if (*at == '"')
@@ -269,21 +270,21 @@ static INLINED char *parse_value(struct parser *parser, char *at, unsigned depth
 }
 
 /* With its colon. */
-static INLINED char *parse_name(struct parser *parser, char *at)
+static INLINED char *parse_name(struct json_parser *parser, char *at)
 {
     at = skip_space(parser, at);
     const char *name = output_of(parser, at);
     if (*at != '"') return stop_at(parser, at);
     if ((at = parse_string(parser, at)) == NULL) return NULL;
     if (parser->member_count == parser->member_capacity) grow_members(parser);
-    struct member *member = &parser->members[parser->member_count++];
+    struct parsed_member *member = &parser->members[parser->member_count++];
     member->name = name;
     member->name_size = (uint32_t)(output_of(parser, at) - name);
     at = skip_space(parser, at);
     return *at == ':' ? at + 1 : stop_at(parser, at);
 }
 
-static char *parse_container(struct parser *parser, char *at, unsigned depth)
+static char *parse_container(struct json_parser *parser, char *at, unsigned depth)
 {
     if (depth > parser->depth_max) {
         parser->fault = JSON_TOO_DEEP;
@@ -323,7 +324,7 @@ static enum json_fault parse(struct bytes input, unsigned depth_max, struct buff
     memcpy(text, input.data, input.size);
     memset(text + input.size, 0, PADDING);
 
-    struct parser parser; /* not cleared: `few` is large */
+    struct json_parser parser; /* not cleared: `few` is large */
     parser.stop = parser.write = parser.kept = text;
     parser.depth_max = depth_max;
     parser.depth_reached = 0;

@@ -141,7 +141,7 @@ struct operand {
     int64_t work; /* of finding and reading it */
 };
 
-struct search {
+struct path_search {
     const struct json_path *path;
     const struct json_selector *selectors;
     const struct json_test *tests;
@@ -158,14 +158,14 @@ struct search {
     enum json_fault fault;
 };
 
-static bool goes_on(struct search *search, int64_t work)
+static bool goes_on(struct path_search *search, int64_t work)
 {
     search->work -= work;
     if (search->work < 0) search->fault = JSON_TOO_COSTLY;
     return !search->fault;
 }
 
-static void add_match(struct search *search, const struct json_value *value)
+static void add_match(struct path_search *search, const struct json_value *value)
 {
     if (search->found.count < search->found_max)
         values_add(&search->found, value);
@@ -173,7 +173,8 @@ static void add_match(struct search *search, const struct json_value *value)
         search->fault = JSON_TOO_COSTLY;
 }
 
-static bool next_child(struct search *search, struct json_cursor *cursor, struct json_value *child)
+static bool next_child(struct path_search *search, struct json_cursor *cursor,
+                       struct json_value *child)
 {
     if (!json_cursor_next(cursor, child)) return false;
     size_t size_read = child->name_size + MIN(child->size, BLOCK_SIZE_MAX);
@@ -186,7 +187,7 @@ static struct bytes path_text(const struct json_path *path, struct json_range ra
 }
 
 /* The fault says why there is no such child. */
-static enum json_fault child_of(struct search *search, const struct json_value *value,
+static enum json_fault child_of(struct path_search *search, const struct json_value *value,
                                 const struct json_selector *selector, struct json_value *child)
 {
     enum json_type type = json_value_type(value);
@@ -203,7 +204,8 @@ static enum json_fault child_of(struct search *search, const struct json_value *
 }
 
 /* Goes down from a value by one selector after the other. */
-static bool follow(struct search *search, struct json_range selectors, struct json_value *value)
+static bool follow(struct path_search *search, struct json_range selectors,
+                   struct json_value *value)
 {
     for (uint32_t i = 0; i < selectors.count; i++) {
         struct json_value parent = *value;
@@ -215,7 +217,7 @@ static bool follow(struct search *search, struct json_range selectors, struct js
 /* ---- Filters ---- */
 
 /* What operands are compared with is the same for all of them, so it is found and read once. */
-static void find_constants(struct search *search, const struct json_value *root)
+static void find_constants(struct path_search *search, const struct json_value *root)
 {
     size_t count = search->path->tests.size / sizeof(struct json_test);
     if (count > 0) search->constants = memory_alloc(count * sizeof(struct scalar));
@@ -232,7 +234,7 @@ static void find_constants(struct search *search, const struct json_value *root)
     }
 }
 
-static void read_operand(struct search *search, struct json_range selectors,
+static void read_operand(struct path_search *search, struct json_range selectors,
                          const struct json_value *value)
 {
     struct operand *operand = search->operand;
@@ -247,7 +249,7 @@ static void read_operand(struct search *search, struct json_range selectors,
 }
 
 /* A string has one spelling, so equality needs no decoding and is many times quicker than order. */
-static bool strings_pass(struct search *search, unsigned orders, const struct scalar *a,
+static bool strings_pass(struct path_search *search, unsigned orders, const struct scalar *a,
                          const struct scalar *b)
 {
     bool needs_order = !(orders & ORDER_LESS) != !(orders & ORDER_GREATER);
@@ -258,7 +260,7 @@ static bool strings_pass(struct search *search, unsigned orders, const struct sc
            (orders == ORDER_EQUAL);
 }
 
-static INLINED bool comparison_passes(struct search *search, uint32_t index,
+static INLINED bool comparison_passes(struct path_search *search, uint32_t index,
                                       const struct json_value *value)
 {
     const struct json_test *test = &search->tests[index];
@@ -277,10 +279,11 @@ static INLINED bool comparison_passes(struct search *search, uint32_t index,
     return order_of(a, b) & test->orders;
 }
 
-static bool other_passes(struct search *search, const struct json_test *test,
+static bool other_passes(struct path_search *search, const struct json_test *test,
                          const struct json_value *value);
 
-static INLINED bool passes(struct search *search, uint32_t index, const struct json_value *value)
+static INLINED bool passes(struct path_search *search, uint32_t index,
+                           const struct json_value *value)
 {
     const struct json_test *test = &search->tests[index];
     if (++search->test_count % TESTS_PER_WORK != 0)
@@ -292,7 +295,7 @@ static INLINED bool passes(struct search *search, uint32_t index, const struct j
 }
 
 /* Any test but a comparison. */
-static bool other_passes(struct search *search, const struct json_test *test,
+static bool other_passes(struct path_search *search, const struct json_test *test,
                          const struct json_value *value)
 {
     if (test->kind == TEST_ANY || test->kind == TEST_ALL) {
@@ -313,7 +316,7 @@ static bool other_passes(struct search *search, const struct json_test *test,
 
 /* ---- Steps ---- */
 
-static void select_children(struct search *search, const struct json_step *step,
+static void select_children(struct path_search *search, const struct json_step *step,
                             const struct json_value *value)
 {
     for (uint32_t i = 0; i < step->selectors.count && !search->fault; i++) {
@@ -329,7 +332,7 @@ static int64_t clamp_bound(int64_t bound, int64_t count)
     return bound < 0 ? MAX(bound + count, 0) : MIN(bound, count);
 }
 
-static void select_slice(struct search *search, const struct json_step *step,
+static void select_slice(struct path_search *search, const struct json_step *step,
                          const struct json_value *array)
 {
     int64_t count = (int64_t)json_count(array);
@@ -354,7 +357,7 @@ static void select_slice(struct search *search, const struct json_step *step,
 }
 
 /* A wildcard; or a filter, which tests the elements of an array, and any other value itself. */
-static void select_each(struct search *search, const struct json_step *step,
+static void select_each(struct path_search *search, const struct json_step *step,
                         const struct json_value *value)
 {
     struct json_cursor cursor;
@@ -364,7 +367,7 @@ static void select_each(struct search *search, const struct json_step *step,
             add_match(search, &child);
 }
 
-static void select_at(struct search *search, const struct json_step *step,
+static void select_at(struct path_search *search, const struct json_step *step,
                       const struct json_value *value)
 {
     enum json_type type = json_value_type(value);
@@ -391,7 +394,7 @@ static void select_at(struct search *search, const struct json_step *step,
     }
 }
 
-static void select_below(struct search *search, const struct json_step *step,
+static void select_below(struct path_search *search, const struct json_step *step,
                          const struct json_value *value)
 {
     if (!json_is_container(value)) return;
@@ -408,8 +411,8 @@ static bool names_one_child(const struct json_step *step)
 }
 
 /* `parents` may be NULL. */
-static void take_step(struct search *search, const struct json_step *step, struct json_values *from,
-                      struct json_values *parents)
+static void take_step(struct path_search *search, const struct json_step *step,
+                      struct json_values *from, struct json_values *parents)
 {
     if (step->descends) values_drop(from, DROP_NESTED_TOO);
     for (size_t i = 0; i < from->count && goes_on(search, 1); i++) {
@@ -428,7 +431,7 @@ static void take_step(struct search *search, const struct json_step *step, struc
 }
 
 /* Leaves the matches in `search->found`. */
-static void take_steps(struct search *search, enum json_purpose purpose,
+static void take_steps(struct path_search *search, enum json_purpose purpose,
                        struct json_selection *selection)
 {
     const struct json_path *path = search->path;
@@ -462,7 +465,7 @@ enum json_fault json_select(const struct json_document *document, const struct j
     struct json_value root = json_root(document);
     struct operand operand;
     operand.of = NULL;
-    struct search search = {
+    struct path_search search = {
         .path = path,
         .selectors = (const void *)path->selectors.data,
         .tests = (const void *)path->tests.data,

@@ -17,9 +17,9 @@ static void tear_down(void)
 
 TEST_FIXTURE(set_up, tear_down);
 
-static struct part *add(size_t size, uint32_t flags)
+static struct request_part *add(size_t size, uint32_t flags)
 {
-    struct draft draft = { 0 };
+    struct request_draft draft = { 0 };
     memset(buffer_reserve(&draft.text, size), 'x', size);
     draft.text.size = size;
     draft_add_part(&draft, (struct draft_part){ .size = size });
@@ -30,7 +30,7 @@ static struct part *add(size_t size, uint32_t flags)
     return request->parts;
 }
 
-static void answer(struct part *part)
+static void answer(struct request_part *part)
 {
     pipeline_on_answer(&pipeline, part);
     proxy_request_destroy(pipeline_take_answered(&pipeline));
@@ -39,10 +39,10 @@ static void answer(struct part *part)
 TEST(it_is_full_at_its_count_or_its_size)
 {
     answer(add(2 * PIPELINE_SIZE_MAX, 0));
-    struct part *alone = add(1, FORWARD_ALONE);
+    struct request_part *alone = add(1, FORWARD_ALONE);
     ck_assert(!pipeline_has_room(&pipeline, 0));
     answer(alone);
-    struct part *large = add(PIPELINE_SIZE_MAX, 0);
+    struct request_part *large = add(PIPELINE_SIZE_MAX, 0);
     ck_assert(!pipeline_has_room(&pipeline, 0));
     answer(large);
     while (pipeline_has_room(&pipeline, 0)) add(1, 0);
@@ -52,7 +52,7 @@ TEST(it_is_full_at_its_count_or_its_size)
 TEST(pauses_double_up_to_a_bound_and_a_new_map_ends_them)
 {
     static const time_ms pauses[] = { 0, 1, 2, 4, 8, 16, 32, 64, 64 };
-    struct part *part = add(1, 0);
+    struct request_part *part = add(1, 0);
     time_ms now_ms = 1000;
     for (size_t i = 0; i < COUNT_OF(pauses); now_ms += pauses[i++]) {
         ck_assert(pipeline_may_send(&pipeline, 0, now_ms));
@@ -67,7 +67,7 @@ TEST(pauses_double_up_to_a_bound_and_a_new_map_ends_them)
 
 TEST(replies_before_a_write_in_doubt_are_still_passed_on)
 {
-    struct part *first = add(1, FORWARD_PARALLEL), *second = add(1, FORWARD_PARALLEL);
+    struct request_part *first = add(1, FORWARD_PARALLEL), *second = add(1, FORWARD_PARALLEL);
     pipeline_on_sent(&pipeline, first, &member);
     pipeline_on_sent(&pipeline, second, &pipeline);
     pipeline_on_doubt(&pipeline, second);
@@ -78,9 +78,9 @@ TEST(replies_before_a_write_in_doubt_are_still_passed_on)
 
 TEST(a_later_write_counts_from_when_it_is_sent)
 {
-    struct part *first = add(1, FORWARD_PARALLEL | FORWARD_WRITES);
-    struct part *read = add(1, FORWARD_PARALLEL);
-    struct part *write = add(1, FORWARD_PARALLEL | FORWARD_WRITES);
+    struct request_part *first = add(1, FORWARD_PARALLEL | FORWARD_WRITES);
+    struct request_part *read = add(1, FORWARD_PARALLEL);
+    struct request_part *write = add(1, FORWARD_PARALLEL | FORWARD_WRITES);
     pipeline_on_sent(&pipeline, first, &member);
     pipeline_on_sent(&pipeline, read, &pipeline);
     ck_assert(!pipeline_has_later_write(&pipeline));

@@ -45,7 +45,7 @@ static const struct command_entry *entry_of(const char *name)
 
 static void check_route(const struct command_entry *entry)
 {
-    struct route route = route_decide(entry);
+    struct command_route route = route_decide(entry);
     bool is_refused = route.kind == ROUTE_REFUSED || route.kind == ROUTE_NO_CLUSTER;
     bool is_shared = route.kind >= ROUTE_USERS && route.kind <= ROUTE_OPTIONS;
     bool is_forwarded = route.kind >= ROUTE_KEYS;
@@ -92,7 +92,7 @@ TEST(every_row_names_a_command)
 static struct proxy_request *split(const char *const *lines, size_t count)
 {
     struct bytes words[4][8];
-    struct route routes[4];
+    struct command_route routes[4];
     struct split_command commands[4];
     for (size_t i = 0; i < count; i++) {
         struct bytes rest = bytes_text(lines[i]);
@@ -101,7 +101,7 @@ static struct proxy_request *split(const char *const *lines, size_t count)
         routes[i] = route_decide(command_table_find(&node->engine->table, words[i][0]));
         commands[i] = (struct split_command){ &routes[i], words[i], argc, key_slot(words[i][1]) };
     }
-    struct draft draft = { 0 };
+    struct request_draft draft = { 0 };
     split_commands(&draft, commands, count, BYTES_EMPTY, BYTES_EMPTY);
     struct proxy_request *request = proxy_request_create(&draft);
     request->merge = count == 1 ? MERGE_PLAN : MERGE_TRANSACTION;

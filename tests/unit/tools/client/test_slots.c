@@ -3,8 +3,8 @@
 
 #include "lib/unit.h"
 
-static void expect_text(void (*print)(const struct slot_set *set, struct buffer *into),
-                        const struct slot_set *set, const char *expected)
+static void expect_text(void (*print)(const struct slot_bitmap *set, struct buffer *into),
+                        const struct slot_bitmap *set, const char *expected)
 {
     struct buffer text = { 0 };
     print(set, &text);
@@ -15,7 +15,7 @@ static void expect_text(void (*print)(const struct slot_set *set, struct buffer 
 
 TEST(a_slot_counts_once)
 {
-    struct slot_set set = { 0 };
+    struct slot_bitmap set = { 0 };
     slot_set_add(&set, 5);
     slot_set_add(&set, 5);
     slot_set_add_range(&set, 4, 6);
@@ -28,7 +28,7 @@ TEST(a_slot_counts_once)
 
 TEST(ranges_are_found_one_after_another)
 {
-    struct slot_set set = { 0 };
+    struct slot_bitmap set = { 0 };
     struct slot_range range;
     ck_assert(!slot_set_find_range(&set, 0, &range));
     slot_set_add_range(&set, 0, 9);
@@ -45,7 +45,7 @@ TEST(ranges_are_found_one_after_another)
 
 TEST(slots_are_written_as_valkey_cli_does)
 {
-    struct slot_set set = { 0 };
+    struct slot_bitmap set = { 0 };
     expect_text(slot_set_print, &set, "");
     expect_text(slot_set_print_list, &set, "");
     slot_set_add_range(&set, 0, 2);

@@ -10,8 +10,8 @@
 #define SHARES_MAX 100
 
 struct rebalance {
-    struct share shares[4]; /* up to the first without slots and weight */
-    const char *moves;      /* "0>1:5" is five slots from share 0 to share 1 */
+    struct slot_share shares[4]; /* up to the first without slots and weight */
+    const char *moves;           /* "0>1:5" is five slots from share 0 to share 1 */
 };
 
 /* clang-format off */
@@ -29,7 +29,7 @@ static const struct rebalance rebalances[] = {
 };
 /* clang-format on */
 
-static double weight_of(const struct share *shares, size_t count)
+static double weight_of(const struct slot_share *shares, size_t count)
 {
     double total = 0;
     for (size_t i = 0; i < count; ++i) total += shares[i].weight;
@@ -62,7 +62,7 @@ TEST(every_plan_ends_in_balance)
     struct prng prng;
     prng_init(&prng, 20);
     for (size_t round = 0; round < 2000; ++round) {
-        struct share shares[SHARES_MAX] = { { 0 } };
+        struct slot_share shares[SHARES_MAX] = { { 0 } };
         size_t count = 1 + (size_t)prng_below(&prng, SHARES_MAX);
         for (size_t slot = 0; slot < SLOT_COUNT; slot += 16)
             shares[prng_below(&prng, count)].slot_count += 16;
@@ -72,7 +72,7 @@ TEST(every_plan_ends_in_balance)
         struct transfers transfers;
         balance_plan(shares, count, total, &transfers);
         for (size_t i = 0; i < transfers.count; ++i) {
-            const struct transfer *transfer = &transfers.items[i];
+            const struct balance_move *transfer = &transfers.items[i];
             expect(transfer->slot_count > 0);
             expect(shares[transfer->from].slot_count >= transfer->slot_count);
             shares[transfer->from].slot_count -= transfer->slot_count;
@@ -90,12 +90,12 @@ TEST(every_plan_ends_in_balance)
 
 TEST(an_error_is_a_part_of_what_one_has)
 {
-    ck_assert_double_eq(balance_error(&(struct share){ 8192, 1 }, 2), 0);
-    ck_assert_double_eq(balance_error(&(struct share){ 16384, 1 }, 2), 50);
-    ck_assert_double_eq(balance_error(&(struct share){ 4096, 1 }, 2), 100);
-    ck_assert_double_eq(balance_error(&(struct share){ 100, 0 }, 2), 100);
-    ck_assert(isinf(balance_error(&(struct share){ 0, 1 }, 2)));
-    ck_assert_double_eq(balance_error(&(struct share){ 0, 0 }, 2), 0);
+    ck_assert_double_eq(balance_error(&(struct slot_share){ 8192, 1 }, 2), 0);
+    ck_assert_double_eq(balance_error(&(struct slot_share){ 16384, 1 }, 2), 50);
+    ck_assert_double_eq(balance_error(&(struct slot_share){ 4096, 1 }, 2), 100);
+    ck_assert_double_eq(balance_error(&(struct slot_share){ 100, 0 }, 2), 100);
+    ck_assert(isinf(balance_error(&(struct slot_share){ 0, 1 }, 2)));
+    ck_assert_double_eq(balance_error(&(struct slot_share){ 0, 0 }, 2), 0);
 }
 
 static void expect_taken(const size_t *counts, size_t count, size_t wanted, const size_t *expected)
