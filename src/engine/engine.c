@@ -175,20 +175,6 @@ struct scripts *engine_scripts(const struct engine *engine)
     return engine->scripts;
 }
 
-struct keyspace *engine_keyspace(struct engine *engine)
-{
-    return engine->keyspace;
-}
-
-struct keyspace *engine_swap_keyspace(struct engine *engine, struct keyspace *keyspace)
-{
-    struct keyspace *old = engine->keyspace;
-    engine->keyspace = keyspace;
-    engine_tell_kinds(engine);
-    waiting_tell_kinds(&engine->waiting, keyspace);
-    return old;
-}
-
 /* --- statistics -------------------------------------------------------------------------- */
 
 struct engine_counters *engine_counters(struct engine *engine)

@@ -134,9 +134,6 @@ struct engine_settings *engine_settings(struct engine *engine);
 void engine_settings_changed(struct engine *engine);
 /* What engine_options named, its magic checked. */
 void *engine_host(const struct engine *engine);
-struct keyspace *engine_keyspace(struct engine *engine);
-/* A full synchronisation made another one valid. The old one is the caller's again. */
-struct keyspace *engine_swap_keyspace(struct engine *engine, struct keyspace *keyspace);
 
 /* What script/ works on, for its rows; borrowed. */
 void engine_set_scripts(struct engine *engine, struct scripts *scripts);
@@ -235,7 +232,6 @@ void engine_propagate(struct engine *engine, int32_t db, uint32_t argc, const st
 /* Oldest first: NULL gives the first one; NULL ends. */
 struct session *engine_session_next(struct engine *engine, struct session *previous);
 struct session *engine_session_find(struct engine *engine, uint64_t id);
-size_t engine_session_count(const struct engine *engine);
 struct engine_counters *engine_counters(struct engine *engine);
 /* Clients whose watched keys have not changed, and different keys that they watch. Looks at every
  * session while there are any. */

@@ -209,8 +209,3 @@ struct session *engine_session_next(struct engine *engine, struct session *previ
     struct list_link *link = previous == NULL ? engine->sessions.head.next : previous->link.next;
     return link == &engine->sessions.head ? NULL : CONTAINER_OF(link, struct session, link);
 }
-
-size_t engine_session_count(const struct engine *engine)
-{
-    return engine->session_count;
-}

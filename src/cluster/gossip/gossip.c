@@ -211,13 +211,6 @@ void gossip_ping_inbound(struct cluster *cluster, struct peer *peer)
     send_on_link(cluster, link, message);
 }
 
-void gossip_send_pong(struct cluster *cluster, struct peer *peer)
-{
-    ensure(peer != cluster->me);
-    if (!peer_is_connected(peer) || lineage_is_mute(cluster)) return;
-    send_to_peer(cluster, peer, packet(cluster, MESSAGE_PONG, peer, peer->outbound, GOSSIP_FULL));
-}
-
 void gossip_answer(struct cluster *cluster, struct link *link, struct peer *sender,
                    const struct cluster_message *message)
 {

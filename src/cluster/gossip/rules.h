@@ -8,8 +8,6 @@
 /* --- gossip.c --- */
 
 void gossip_send_ping(struct cluster *cluster, struct peer *peer);
-/* An unsolicited PONG to one node. */
-void gossip_send_pong(struct cluster *cluster, struct peer *peer);
 /* Answers a PING or MEET on the link that it came in on. */
 void gossip_answer(struct cluster *cluster, struct link *link, struct peer *sender,
                    const struct cluster_message *message);

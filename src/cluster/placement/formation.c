@@ -761,12 +761,6 @@ bool formation_looks_for_place(const struct cluster *cluster)
     return !formation->found_no_place && !cluster->facts.has_keys && spare_is_me(cluster);
 }
 
-bool formation_is_fresh(const struct cluster *cluster)
-{
-    ensure(!cluster->formation.is_fresh || cluster->shown.is_formation_done);
-    return cluster->formation.is_fresh;
-}
-
 /* --- nodes.conf --- */
 
 void formation_write_lock(const struct cluster *cluster, struct buffer *into)

@@ -101,8 +101,6 @@ bool formation_needs_new_id(const struct cluster *cluster);
 bool formation_serves(const struct cluster *cluster, const char **why_not);
 /* A member without a part that may be given one at any moment. */
 bool formation_looks_for_place(const struct cluster *cluster);
-/* True when this node was placed by a formation plan in this run: no start-up delays then. */
-bool formation_is_fresh(const struct cluster *cluster);
 
 /* nodes.conf; writing appends nothing when there is nothing to keep. */
 void formation_write_lock(const struct cluster *cluster, struct buffer *into);
