@@ -20,7 +20,7 @@
 /* A PING that is unanswered for so long is not merely on its way. */
 #define LATE_MS 1000
 
-/* A node that has reported. */
+/* Another node, and its last report. Until the first report has come, `report` is all zero. */
 struct reporter {
     struct list_link link;
     struct node_id id;
@@ -128,54 +128,60 @@ static void report_to_all(struct node *node)
 
 /* ---- receiving ---- */
 
-void proxy_reports_on_header(struct node *node, struct link *link)
-{
-    struct node_id id;
-    if (!sends_reports(node) || !cluster_link_peer(node->cluster, link->bus_link, &id)) return;
-    if (!link->is_of_member && !is_outbound(link) && !link->takes_additions)
-        note_gap(node, "a node of an earlier release has opened a new bus link");
-    link->is_of_member = true;
-    /* A node ignores the report of one that it does not know yet. So the report is repeated until
-     * that node has sent its own, and once more then (add_reporter). */
-    if (find_reporter(node, &id) == NULL) link->report_digest = 0;
-    report_if_changed(node, link, own_failover(node));
-}
-
-/* Adds the messages of the link on which it has last reported. */
+/* Adds the messages of the link on which the reporter has last reported. */
 static void leave_link(struct reporter *reporter, const struct link *link)
 {
     reporter->report.elsewhere_count += link->publication_count;
     reporter->connection = 0;
 }
 
-static struct reporter *add_reporter(struct node *node, const struct node_id *id)
+static struct reporter *find_or_add_reporter(struct node *node, const struct node_id *id)
 {
     struct proxy_reports *reports = node->proxy_reports;
-    for (uint32_t place = 0; place < node->links.count; place++)
-        node->links.items[place]->report_digest = 0;
-    struct reporter *reporter = memory_alloc(sizeof(*reporter));
-    *reporter = (struct reporter){ .id = *id, .report.is_last = true };
+    struct reporter *reporter = find_reporter(node, id);
+    if (reporter != NULL) return reporter;
+    reporter = memory_alloc(sizeof(*reporter));
+    *reporter = (struct reporter){ .id = *id };
     list_append(&reports->reporters, &reporter->link);
     number_map_put(&reports->by_id, key_of(id), reporter);
     return reporter;
 }
 
-void proxy_reports_receive(struct node *node, struct link *link, struct bytes message)
+/* A report waits on its link until the cluster core knows the sender, who does not repeat it. */
+static void take_pending_report(struct node *node, struct link *link)
 {
-    struct proxy_report report;
+    struct proxy_report report = link->pending_report;
     struct node_id id;
-    if (is_outbound(link) || proxy_report_read(message, &report)) return;
-    if (!cluster_link_peer(node->cluster, link->bus_link, &id)) return;
-    struct reporter *reporter = find_reporter(node, &id);
-    if (reporter == NULL) reporter = add_reporter(node, &id);
+    if (report.run == 0 || !cluster_link_peer(node->cluster, link->bus_link, &id)) return;
+    link->pending_report = (struct proxy_report){ 0 };
+    struct reporter *reporter = find_or_add_reporter(node, &id);
     if (reporter->connection != 0 && reporter->connection != link->number)
         leave_link(reporter, node_link_find(node, reporter->connection));
-    bool has_restarted = report.run != reporter->report.run;
+    bool has_restarted = reporter->report.run != 0 && report.run != reporter->report.run;
     if (has_restarted && !reporter->report.is_last) note_gap(node, "a node has crashed");
     if (report.elsewhere_count != (has_restarted ? 0 : reporter->report.elsewhere_count))
         note_gap(node, "a node has published while its bus link was down");
     reporter->report = report;
     reporter->connection = link->number;
+}
+
+void proxy_reports_receive(struct node *node, struct link *link, struct bytes message)
+{
+    struct proxy_report report;
+    if (is_outbound(link) || proxy_report_read(message, &report)) return;
+    link->pending_report = report;
+    take_pending_report(node, link);
+}
+
+void proxy_reports_on_header(struct node *node, struct link *link)
+{
+    take_pending_report(node, link);
+    struct node_id id;
+    if (!sends_reports(node) || !cluster_link_peer(node->cluster, link->bus_link, &id)) return;
+    if (!link->is_of_member && !is_outbound(link) && !link->takes_additions)
+        note_gap(node, "a node of an earlier release has opened a new bus link");
+    link->is_of_member = true;
+    report_if_changed(node, link, own_failover(node));
 }
 
 void proxy_reports_on_released(struct node *node, const struct link *link)
@@ -218,10 +224,22 @@ static void review_reporter(struct node *node, struct reporter *reporter)
     note_gap(node, "a node is silent on the bus");
 }
 
+/* A member may publish although none of its reports has come, as when this node has started behind
+ * a cut. So the silence or removal of such a member is a gap too. */
+static void expect_reports(struct node *node)
+{
+    for (size_t index = 1; index < cluster_peer_count(node->cluster); index++) {
+        uint16_t flags = cluster_peer_flags(node->cluster, index);
+        if (!(flags & (NODE_HANDSHAKE | NODE_NOADDR | NODE_FAIL)))
+            find_or_add_reporter(node, cluster_peer_id(node->cluster, index));
+    }
+}
+
 static void proxy_reports_cron(struct node *node)
 {
     if (!sends_reports(node)) return;
     report_to_all(node);
+    if (node->config->standalone.proxy_port != 0) expect_reports(node);
     LIST_EACH(&node->proxy_reports->reporters, struct reporter, reporter, link)
     review_reporter(node, reporter);
 }

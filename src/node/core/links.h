@@ -9,6 +9,7 @@
 #include "base/number_list.h"
 #include "base/output.h"
 #include "cluster/cluster.h"
+#include "cluster/codec/proxy_report.h"
 #include "node/core/shell.h"
 
 struct session;
@@ -76,6 +77,8 @@ struct link {
     uint32_t next_free;         /* while free */
 
     struct link_admission *admission; /* BUS: owned; NULL where there is nothing to decide */
+    /* BUS: a report from a node that the cluster core does not know yet; all zero: none. */
+    struct proxy_report pending_report;
 };
 
 struct links {

@@ -381,6 +381,16 @@ class Cut(Case):
             for _ in range(3):
                 self.assertEqual(self.subscribe().read_until_closed(), b"")
 
+    def test_a_subscriber_is_closed_if_its_node_has_started_behind_a_cut(self):
+        """The entry node has had no report from the other node, which may publish all the same."""
+        self.form_shards(2, wired=True, proxy_timeout=300)
+        other, = self.cluster.replicas_of(self.primary)
+        with between(self.entry, other):
+            self.entry.restart()
+            wait_until(lambda: ask_anew(self.entry, "SET", HEALTHY, 1) == "OK")
+            self.assertEqual(self.subscribe().read_until_closed(), b"")
+        self.assertIn("a node is silent on the bus", self.entry.log())
+
     def test_a_subscriber_is_closed_if_its_next_primary_has_missed_the_subscription(self):
         self.form_shards(2, wired=True, proxy_timeout=2000, node_timeout_ms=NEVER_MS)
         heir, = self.cluster.replicas_of(self.primary)
