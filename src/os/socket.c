@@ -264,10 +264,10 @@ void socket_reset_at_close(int fd)
     (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger));
 }
 
-void socket_watch_path(int fd, unsigned limit_ms)
+void socket_watch_path(int fd, unsigned limit_ms, int idle_s)
 {
     /* With both set, TCP_USER_TIMEOUT decides when unanswered keepalives end it (tcp(7)). */
-    socket_set_keepalive(fd, (int)(limit_ms / 3000));
+    socket_set_keepalive(fd, idle_s);
     (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, sizeof(limit_ms));
 }
 

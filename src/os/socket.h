@@ -31,8 +31,9 @@ void socket_set_keepalive(int fd, int seconds);
 void socket_limit_unsent(int fd, int size);
 /* Closing it sends a reset, and discards what has not been sent. */
 void socket_reset_at_close(int fd);
-/* It breaks when the other host has taken no waiting byte for so long, or answers no keepalive. */
-void socket_watch_path(int fd, unsigned limit_ms);
+/* The socket breaks when the other host has taken no waiting byte for `limit_ms`, or does not
+ * answer the keepalives that begin after `idle_s`. */
+void socket_watch_path(int fd, unsigned limit_ms, int idle_s);
 /* An idle socket outlasts a cut, and finds within 5 s afterwards whether its peer is gone. */
 void socket_probe_often(int fd);
 /* The peer reads an end of file behind what has been sent. */

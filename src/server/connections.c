@@ -380,7 +380,8 @@ static void connection_lost(struct server *server, struct connection *connection
 
 /* A firewall or NAT can forget one hop while the member answers on all others, and TCP would try
  * for a quarter of an hour. The voters wait as long as this for a primary that reads nothing. */
-#define HOP_LIMIT_MS 30000
+#define HOP_LIMIT_MS    30000
+#define HOP_KEEPALIVE_S 10
 /* A relay's idle hop may be a blocked worker's, whose job the primary has sent into the cut. So it
  * outlasts a cut of minutes, as a client's own connection does. */
 #define RELAY_KEEPALIVE_S 300
@@ -408,9 +409,8 @@ static void connection_made(struct server *server, struct connection *connection
         /* Short-lived clients would leave all local ports in TIME_WAIT. And after a cut the kernel
          * would deliver requests that were given up, behind the client's newer ones. */
         socket_reset_at_close(names->fd);
-        socket_watch_path(names->fd, HOP_LIMIT_MS);
-        if (connection->kind == CONNECTION_RELAY)
-            loop_set_keepalive(server->loop, event->handle, RELAY_KEEPALIVE_S);
+        int idle_s = connection->kind == CONNECTION_RELAY ? RELAY_KEEPALIVE_S : HOP_KEEPALIVE_S;
+        socket_watch_path(names->fd, HOP_LIMIT_MS, idle_s);
     }
     names->is_tls = connection->secure != NULL;
     if (names->is_tls)
