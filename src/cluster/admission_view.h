@@ -6,9 +6,9 @@
 
 struct acquaintance {
     bool is_known;      /* under this id, and not in a handshake. This node knows itself */
-    bool was_found;     /* it has answered at its address, or nodes.conf has named it */
-    bool runs_this_eir; /* it answers there now, as this release or a later one */
-    bool is_dialed;     /* this node has opened the link to it, or to whoever has the address */
+    bool was_found;     /* the node has answered at its address, or nodes.conf has named it */
+    bool runs_this_eir; /* the node answers at its address, as this release or a later one */
+    bool is_dialed; /* this node has opened the link to the node, or to whoever has its address */
 };
 struct acquaintance cluster_acquaintance(const struct cluster *cluster, link_number link,
                                          const struct node_id *id);
@@ -18,7 +18,7 @@ bool cluster_is_new(const struct cluster *cluster);
 /* The cluster is built by hand as Valkey's is, or has a member that needs classic mode. Valkey's
  * tools add a node to such a cluster by a MEET that the new node sends. */
 bool cluster_is_classic_for_good(const struct cluster *cluster);
-/* A known node has this address. */
+/* Whether any known node has the address `ip`. */
 bool cluster_has_host(const struct cluster *cluster, const char *ip);
 
 #endif

@@ -1,4 +1,5 @@
-/* The verdict on a primary, with how far the voters have come. Changes nothing. */
+/* Why a primary is or is not being replaced, including how far the voters have come. Changes
+ * nothing. */
 #include "cluster/failover_view.h"
 
 #include "cluster/liveness/rules.h"

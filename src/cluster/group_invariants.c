@@ -3,7 +3,7 @@
 #include "cluster/group/internal.h"
 #include "cluster/group_view.h"
 
-/* Nothing of a group outlives it. */
+/* A node without a consensus core keeps no state of a former group. */
 static void check_without_core(const struct group *group)
 {
     ensure(group->committed.value == NULL);

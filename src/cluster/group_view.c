@@ -26,8 +26,8 @@ static bool hears_leader(const struct cluster *cluster)
     return false;
 }
 
-/* If it were ready before the planner has placed it, a rolling restart would go on, and could stop
- * the shard's only copy. */
+/* Whether this node is a spare while a shard lacks a replica. If the spare were ready before the
+ * planner has placed it, a rolling restart would go on, and could stop the shard's only copy. */
 static bool is_missed_as_replica(const struct cluster *cluster)
 {
     const struct peer *me = cluster->me;

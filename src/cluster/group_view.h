@@ -8,13 +8,13 @@
 
 struct cluster;
 
-/* Everything is borrowed until the next step. */
+/* All pointers in a group view are borrowed until the next step. */
 struct group_view {
     enum cluster_mode mode;
-    const char *reason; /* why it is this mode: a clause in lower case, without ':' or line end */
-    bool is_applicant;  /* it waits to be admitted to a group, */
-    bool hears_leader;  /* one of whose voters trusts a leader */
-    /* The rest is zero in classic mode. */
+    const char *reason; /* why this mode applies: a clause in lower case, without ':' or line end */
+    bool is_applicant;  /* this node waits to be admitted to a group */
+    bool hears_leader;  /* this node is an applicant, and hears a voter that trusts a leader */
+    /* The remaining fields are zero in classic mode. */
     uint64_t group_number;
     bool is_member;         /* the metadata name this node and its store */
     bool has_quorum;        /* a leader works, as far as this node has heard */
@@ -30,8 +30,8 @@ struct group_view {
     } voters[VOTERS_MAX];
     uint64_t rescue_ballot; /* the highest that this node has voted for; 0: none */
     uint64_t recoveries;    /* promotions of this node by recovery, in this run */
-    /* The version of the tenure whose writes this node had all when it last asked to be promoted.
-     * 0: it was no planned failover. */
+    /* The version of the paused primary's tenure, if this node's last request for promotion was a
+     * planned failover; otherwise 0. The node then had all writes of that tenure. */
     uint64_t paused_tenure;
     const struct consensus_store *store; /* in memory */
     const struct metadata *metadata;     /* of store->committed; NULL: none */

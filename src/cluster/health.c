@@ -25,8 +25,8 @@ static const struct {
     enum weight weight;
     const char *reason; /* %n is the node, %a the awaited one, %t the text, %s the lost slots */
     const char *remedy;
-    const char *bounded_remedy; /* if the wait has a bound; NULL: the same */
-    const char *own_reason;     /* if the node is itself the awaited one; NULL: the same */
+    const char *bounded_remedy; /* if the wait has a bound; NULL: use `remedy` */
+    const char *own_reason;     /* if the node waits for itself; NULL: use `reason` */
 } rows[PROBLEM_KIND_COUNT] = {
     /* clang-format off */
     [PROBLEM_NOT_SERVING] = { "not-serving", WEIGHT_SYMPTOM, "Node %n says: %t", may_end },
@@ -174,7 +174,8 @@ bool problem_kind_is_of_shard(enum problem_kind kind)
     return kind >= PROBLEM_AWAITS_LOADING && kind <= PROBLEM_NOT_REPLACED;
 }
 
-/* Ties go by id, since each node lists the others in another order. */
+/* Ties between two nodes' reports are broken by node id, since each node lists the others in
+ * another order. */
 static bool explains_more(const struct health_node *node, const struct health_node *other)
 {
     const struct health_report *ours = node->report, *theirs = other->report;
@@ -186,14 +187,15 @@ static bool explains_more(const struct health_node *node, const struct health_no
     return memcmp(node->name.id, other->name.id, NODE_ID_SIZE) < 0;
 }
 
-/* PROBLEM_NONE if this primary serves. One that is heard speaks for itself: a replica that misses
- * it may only be cut off. */
+/* PROBLEM_NONE if this primary serves. A primary that is heard speaks for itself: a replica that
+ * misses the primary may only be cut off. */
 static struct health_problem judge_shard(const struct health_facts *facts, size_t index,
                                          bool is_all_down)
 {
     const struct health_node *primary = &facts->nodes[index];
     enum problem_kind told = kind_reported(primary);
-    /* Every primary says these when the whole cluster is down, and they would bury the cause. */
+    /* When the whole cluster is down, every primary reports that, or its lack of voters or of a
+     * lease. Such reports would bury the cause. */
     bool is_consequence =
         told == PROBLEM_SEES_DOWN
             ? is_all_down
@@ -377,7 +379,7 @@ static int compare_problems(const void *one, const void *other)
 {
     const struct health_problem *a = one, *b = other;
     if (a->refuses != b->refuses) return b->refuses - a->refuses;
-    /* What concerns no single node is first. */
+    /* Problems that concern no single node sort first. */
     if ((a->node.id == NULL) != (b->node.id == NULL)) return a->node.id == NULL ? -1 : 1;
     if (rows[a->kind].weight != rows[b->kind].weight)
         return (int)rows[b->kind].weight - (int)rows[a->kind].weight;
@@ -386,8 +388,8 @@ static int compare_problems(const void *one, const void *other)
     return memcmp(a->node.id, b->node.id, NODE_ID_SIZE);
 }
 
-/* The members tell such a node nothing, so its other findings would be wrong: it would miss a
- * quorum, and advise to recover a cluster that is well. */
+/* The members tell a node nothing once it is removed or not admitted, so its other findings would
+ * be wrong: it would miss a quorum, and advise to recover a cluster that is well. */
 static void judge_exclusion(const struct health_facts *facts, struct health *health)
 {
     ensure(facts->nodes->report != NULL);

@@ -6,39 +6,40 @@
 #include "base/event.h"
 #include "cluster/codec/health_report.h"
 
-/* In a remedy it stands for the address of any node, so that all nodes say the same. */
+/* In the text of a remedy, this placeholder stands for the address of any node, so that all nodes
+ * give the same text. */
 #define HEALTH_ANY_ADDRESS "HOST:PORT"
 
 enum health_contact {
     CONTACT_HEARD,
-    CONTACT_UNHEARD,   /* it has not answered since this node started */
-    CONTACT_SILENT,    /* for the heartbeat timeout. It may well serve others */
-    CONTACT_SUSPECTED, /* the same, and PFAIL */
+    CONTACT_UNHEARD,   /* the peer has not answered since this node started */
+    CONTACT_SILENT,    /* silent for the heartbeat timeout; the peer may well serve others */
+    CONTACT_SUSPECTED, /* silent, and marked PFAIL */
     CONTACT_CRASHED,   /* its links have closed, and its host refuses connections */
     CONTACT_FAILED,    /* FAIL */
 };
 
 struct health_node {
     struct event_node name;
-    ptrdiff_t primary; /* the index of a replica's; else -1 */
+    ptrdiff_t primary; /* the index of a replica's primary; otherwise -1 */
     unsigned slot_count;
     bool is_eir, is_connected, has_replica;
     bool is_report_due; /* the node's report, or the voters' FAIL, may still be on the way */
     enum health_contact contact;
-    time_ms contact_ms;                 /* since when it is not heard */
-    time_ms failed_ms;                  /* since when it is FAIL */
-    time_ms lacking_ms;                 /* since when it lacks a replica */
-    const struct health_report *report; /* NULL: it has told of no trouble */
+    time_ms contact_ms;                 /* since when the node is not heard */
+    time_ms failed_ms;                  /* since when the node is FAIL */
+    time_ms lacking_ms;                 /* since when the node lacks a replica */
+    const struct health_report *report; /* NULL: the node has reported no trouble */
 };
 
 /* A loss of data that nobody has acknowledged. */
 struct health_loss {
     const struct slot_set *slots;
-    struct event_node given_up; /* only it had the data; its id is NULL if no node has them */
+    struct event_node given_up; /* the only node with the data; its id is NULL if there is none */
     time_ms since_ms;
 };
 
-/* Times are monotonic. */
+/* The input of the health verdict. Its times are monotonic. */
 struct health_facts {
     time_ms now_ms;
     time_ms timeout_ms;        /* the heartbeat timeout */
@@ -52,15 +53,16 @@ struct health_facts {
     /* PROBLEM_REMOVED or PROBLEM_NOT_ADMITTED if the others shut this node out; else none. */
     enum problem_kind exclusion;
     bool lacks_quorum;
-    time_ms quorum_ms;   /* since when it lacks one */
-    time_ms assigned_ms; /* when all slots last had an owner, or it started */
+    time_ms quorum_ms;   /* since when this node lacks a quorum */
+    time_ms assigned_ms; /* when all slots last had an owner, or this node started */
     bool was_ok;         /* by the last verdict */
     bool has_been_ok;    /* by any verdict of this run */
 };
 
 enum health_state { HEALTH_SERVING, HEALTH_AT_RISK, HEALTH_PARTLY_DOWN, HEALTH_DOWN };
 
-/* In place of the index of an owner. */
+/* These values stand for slots of a problem that are not those of one owner, in place of the
+ * owner's index. */
 enum { SLOTS_UNASSIGNED = -1, SLOTS_NONE = -2, SLOTS_ALL = -3 };
 
 struct health_problem {
@@ -68,20 +70,22 @@ struct health_problem {
     bool refuses;
     ptrdiff_t slots;             /* those of the node with this index, or SLOTS_* */
     struct event_node node;      /* that has the problem; its id may be NULL */
-    struct event_node awaited;   /* likewise */
+    struct event_node awaited;   /* the node that is waited for; its id may be NULL */
     const struct slot_set *lost; /* of a loss, in place of `slots` */
     const char *text;
     time_ms since_ms, until_ms; /* TIME_NEVER: no bound */
 };
 
-/* It borrows the names and texts that the facts point to, but not the facts' arrays. */
+/* A health verdict borrows the names and texts that the facts point to, but not the facts'
+ * arrays. */
 struct health {
     enum health_state state;
     bool is_ok;             /* cluster_state */
     unsigned slots_refused; /* now */
-    time_ms since_ms;       /* since when that many are; without any, of the worst problem */
-    bool is_excluded;       /* this node knows nothing current of the cluster */
-    /* Of CLUSTER INFO. Refused slots count as failed after the heartbeat timeout. */
+    time_ms since_ms; /* since when so many slots are refused; if none is, of the worst problem */
+    bool is_excluded; /* this node knows nothing current of the cluster */
+    /* These counts are for CLUSTER INFO. Refused slots count as failed after the heartbeat
+     * timeout. */
     unsigned slots_assigned, slots_pfail, slots_fail;
     unsigned loss_count;
     struct health_problem *problems; /* owned; those that refuse come first */
@@ -91,25 +95,28 @@ struct health {
 void health_judge(const struct health_facts *facts, struct health *health);
 void health_fini(struct health *health);
 
-/* What the primary of this node reports of it; NULL: nothing. Such a replica is no copy. */
+/* Returns the entry in which a replica's primary reports that the replica acknowledges nothing, or
+ * NULL. Such a replica does not count as a copy of the data. */
 const struct unacked_replica *health_find_unacked(const struct health_facts *facts, size_t index);
-/* The problem that follows from that; PROBLEM_NONE also if the node has a graver one. */
+/* Returns the problem of a replica that acknowledges nothing to its primary. The result is
+ * PROBLEM_NONE for other nodes, and for a replica that is silent or down. */
 enum problem_kind health_judge_replica(const struct health_facts *facts, size_t index);
 
-/* It has slots and no replica at all, although the cluster wants some. */
+/* Whether the node has slots and no replica at all, although the cluster wants replicas. */
 bool health_lacks_replica(const struct health_facts *facts, size_t index);
 
 const char *health_state_name(enum health_state state);
 const char *problem_kind_name(enum problem_kind kind);
 /* Whether a primary with this problem refuses its slots. */
 bool problem_kind_refuses(enum problem_kind kind);
-/* Whether a replica that reports it speaks of its shard, and not of itself. */
+/* Whether a replica that reports this problem speaks of its shard, and not of itself. */
 bool problem_kind_is_of_shard(enum problem_kind kind);
 
-/* As "0-99,200". */
+/* Prints slots as ranges, such as "0-99,200". */
 void health_print_slots(const struct slot_set *slots, unsigned range_count_max,
                         struct buffer *into);
-/* Sentences without the last full stop. They hold no time, so all nodes say the same. */
+/* Reasons, remedies and summaries are sentences without the last full stop. They contain no times,
+ * so all nodes give the same text. */
 void problem_print_reason(const struct health_problem *problem, struct buffer *into);
 const char *problem_remedy(const struct health_problem *problem);
 void health_print_summary(const struct health *health, struct buffer *into);

@@ -42,7 +42,8 @@ unsigned cluster_in_sync_count(const struct cluster *cluster, const struct node_
     return shard != NULL ? in_sync_set_count(metadata, shard) : 0;
 }
 
-/* A shard with too few nodes gets no set, and must not keep the missing ones from being started. */
+/* A shard with too few nodes gets no in-sync set. Its nodes must be ready all the same, or they
+ * would keep the missing nodes from being started. */
 bool cluster_awaits_in_sync(const struct cluster *cluster)
 {
     const struct peer *primary = peer_shard_primary(cluster->me);

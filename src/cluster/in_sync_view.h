@@ -16,23 +16,24 @@
 
 struct cluster;
 
-/* It changes only in a step that has the effect CLUSTER_CHANGED. */
+/* The view of the in-sync set changes only in a step that has the effect CLUSTER_CHANGED. */
 struct in_sync_view {
     /* cluster-sync-copies as committed; it counts the primary. 0: off, or not in consensus mode. */
     unsigned copies;
     /* `copies` is not 0, and this process is the started primary. Its lease is another matter. */
     bool is_primary;
-    uint64_t tenure;  /* then: a barrier must complete under the number that it began with */
+    uint64_t tenure;  /* if is_primary: a barrier must complete in the tenure in which it began */
     bool is_changing; /* a change is in doubt, and another order would be refused */
-    /* No barrier completes while this has fewer than `copies` processes. */
+    /* No barrier completes while the committed set has fewer than `copies` processes. */
     struct processes committed;
-    /* Who must acknowledge a barrier: those, and the processes whose addition is in doubt. Both
-     * sets hold the primary too, unless they are empty. */
+    /* A barrier must be acknowledged by the committed set, and by the processes whose addition is
+     * in doubt. `committed` and `awaited` hold the primary too, unless they are empty. */
     struct processes awaited;
 };
 
 void cluster_in_sync_view(const struct cluster *cluster, struct in_sync_view *view);
-/* This process. A replica names it in the replication handshake. CLUSTER RESET changes it. */
+/* Returns the identity of this process. A replica names it in the replication handshake. CLUSTER
+ * RESET changes it. */
 struct process cluster_process(const struct cluster *cluster);
 /* False if an order that adds this process would be refused: it is no member of the shard, has
  * restarted, or is about to leave. This may change in any step. */
@@ -42,7 +43,8 @@ unsigned cluster_in_sync_count(const struct cluster *cluster, const struct node_
 /* nodes.conf may say that the AOF has all that this process acknowledges, whatever the options say
  * by now. This may change in any step. */
 bool cluster_vouches_for_aof(const struct cluster *cluster);
-/* For /ready: this node has a copy to keep, and is not in the set although there is room. */
+/* For /ready: this node has a copy to keep, and is not in the in-sync set although there is
+ * room. */
 bool cluster_awaits_in_sync(const struct cluster *cluster);
 
 #endif

@@ -8,7 +8,7 @@
 struct cluster;
 
 size_t cluster_loss_count(const struct cluster *cluster);
-/* Oldest first. Borrowed until the next step. */
+/* Losses are ordered oldest first. The record is borrowed until the next step. */
 const struct loss_record *cluster_loss_at(const struct cluster *cluster, size_t index);
 
 #endif

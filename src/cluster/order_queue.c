@@ -1,5 +1,5 @@
 /* The queue of orders that wait for a commit. An order that waits while the mode changes is carried
- * out by the rules of the new one. */
+ * out by the rules of the new mode. */
 #include "cluster/order_queue.h"
 
 #include "base/error_text.h"
@@ -83,7 +83,7 @@ void order_queue_on_deadline(struct cluster *cluster)
     struct order_queue *queue = cluster->orders;
     struct cluster_answer answer = { 0 };
     while (queue->first != NULL && step_first(cluster, &answer)) {
-        /* Behind the change of the view, so that the client's next command sees it. */
+        /* The answer follows CLUSTER_CHANGED, so that the client's next command sees the change. */
         if (cluster->changed) effects_add(cluster, CLUSTER_CHANGED);
         struct cluster_effect *effect = effects_add(cluster, CLUSTER_ANSWER);
         effect->needs_save = false;

@@ -5,10 +5,11 @@
 #include "cluster/cluster.h"
 #include "cluster/state/order.h"
 
-/* Carries it out on this node alone, as classic mode does with all. `answer` says OK so far. */
+/* Carries an order out on this node alone, as classic mode does with every order. The caller has
+ * set `answer` to OK. */
 void local_order(struct cluster *cluster, const struct cluster_order *order,
                  struct cluster_answer *answer);
-/* Its answer need not wait until nodes.conf is saved. */
+/* Whether the order may be answered before nodes.conf is saved. */
 bool order_is_mere_news(const struct cluster *cluster, const struct cluster_order *order);
 /* recover_order.c */
 void order_recover(struct cluster *cluster, const struct cluster_order *order,

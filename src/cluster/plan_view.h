@@ -7,13 +7,15 @@
 
 struct cluster;
 
-/* The caller destroys it. NULL in classic mode, and while this node has no metadata.
+/* Returns the current plan, which the caller destroys. The result is NULL in classic mode, and
+ * while this node has no metadata.
  *
- * It is made from the reports that this node has. ORDER_SURVEY fetches them from all members; that
- * is for CLUSTER PLAN. Without it `state`, `wanted` and the counts are still right, except that a
- * shape which waits for memory shows as changing. */
+ * The plan is made from the reports that this node has. ORDER_SURVEY fetches them from all members;
+ * that is for CLUSTER PLAN. Without a survey, `state`, `wanted` and the counts are still right,
+ * except that a shape which waits for memory shows as changing. */
 struct plan *cluster_plan(const struct cluster *cluster);
-/* Only the plan's `wanted`; all zero while this node has no metadata. */
+/* Returns the plan's `wanted` without making a plan. It is all zero while this node has no
+ * metadata. */
 struct shape_size cluster_wanted_size(const struct cluster *cluster);
 
 #endif

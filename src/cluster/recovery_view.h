@@ -8,9 +8,10 @@
 
 struct cluster;
 
-/* A change of it comes with CLUSTER_CHANGED. */
+/* A step that changes what the shard waits for has the effect CLUSTER_CHANGED. */
 struct recovery_wait cluster_recovery_wait(const struct cluster *cluster);
-/* Of this node's data, as a recovery compares them. False while it loads its files. */
+/* Gives the position of this node's data, as a recovery compares it. Returns false while the node
+ * loads its files. */
 bool cluster_own_position(const struct cluster *cluster, struct position *position);
 
 #endif

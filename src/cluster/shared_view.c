@@ -3,7 +3,8 @@
 
 #include "cluster/group/internal.h"
 
-/* Not group_metadata: after a restart even an older value is newer than a configuration file. */
+/* Unlike group_metadata, this also returns outdated metadata: after a restart even those are newer
+ * than a configuration file. */
 const struct metadata *cluster_shared_metadata(const struct cluster *cluster)
 {
     return cluster->group->standing == STANDING_IN ? cluster->group->committed.metadata : NULL;

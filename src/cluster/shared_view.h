@@ -9,11 +9,13 @@ struct cluster;
 /* The newest committed metadata that this node has; NULL if it has none, or is not in consensus
  * mode. Borrowed until the next step. */
 const struct metadata *cluster_shared_metadata(const struct cluster *cluster);
-/* Whether their cluster-share names a setting, such as SHARED_FUNCTIONS. `cluster` may be NULL. */
+/* Whether cluster-share in the metadata names a setting, such as SHARED_FUNCTIONS. `cluster` may be
+ * NULL. */
 bool cluster_shares(const struct cluster *cluster, const char *setting);
-/* This node has no such metadata, but is on its way into consensus mode. */
+/* Whether this node has no committed metadata yet, but is on its way into consensus mode. */
 bool cluster_awaits_metadata(const struct cluster *cluster);
-/* It has none, and has seeds that may yet lead it to a cluster in consensus mode. */
+/* Whether this node has no committed metadata, but has seeds that may yet lead it to a cluster in
+ * consensus mode. */
 bool cluster_may_find_metadata(const struct cluster *cluster);
 
 #endif

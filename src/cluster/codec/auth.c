@@ -1,4 +1,4 @@
-/* The rounds of auth.h. Their messages are light ones of the bus, which earlier releases skip:
+/* The authentication rounds of auth.h. They use light bus messages, which earlier releases skip:
  *
  *   0      4       8    10   12     14   16     17     20   60               92
  *   | RCmb | 92    | 1  | 0  | c571 | 0  | step | zero | id | nonce or proof |
@@ -149,7 +149,8 @@ static enum auth_result on_proof(struct auth *auth, const struct authenticator *
         sign(auth, authenticator->secrets[i], auth->is_caller ? BY_CALLED : BY_CALLER, digest);
         if (!digest_equal(digest, message + AT_VALUE, SHA256_SIZE)) continue;
         if (!auth->is_caller) {
-            /* A caller tries its keys one by one, and accepts only the one that it has tried. */
+            /* The end that opened the link tries its keys in turn, and accepts only a proof of the
+             * key that it has just tried. */
             say_proof(auth, authenticator->secrets[auth->kind == AUTH_BY_KEY ? i : 0], out);
             sign(auth, authenticator->secrets[i], AS_KEY, auth->key);
         }
@@ -218,7 +219,8 @@ bool auth_take_ticket(struct auth *auth, struct bytes ticket)
     return true;
 }
 
-/* A digest is longer than the digits of a ticket, so no signature is a ticket's. */
+/* The text's digest is signed. A digest is longer than the number in a ticket, so no signature can
+ * pass for a ticket's HMAC. */
 void auth_sign(const struct auth *auth, struct bytes text, uint8_t signature[SHA256_SIZE])
 {
     ensure(auth->is_proved);

@@ -22,7 +22,7 @@
 #include "cluster/codec/types.h"
 
 #define SECRETS_MAX      5
-#define PROOF_SIZE       92 /* of a message */
+#define PROOF_SIZE       92 /* the bytes of each authentication message */
 #define AUTH_TICKET_SIZE (16 + 2 * SHA256_SIZE)
 
 /* This node's credentials, shared by all its links. */
@@ -50,24 +50,25 @@ struct auth {
     bool is_caller;
     bool is_proved; /* by the last round that ended */
     bool wants_another;
-    uint8_t matched; /* which of the authenticator's secrets that round has proved */
+    uint8_t matched; /* the index of the secret that the last successful round has proved */
     enum auth_phase phase;
     struct auth_side caller, called; /* of the current round */
     struct node_id peer;             /* the authenticated node */
-    uint8_t key[SHA256_SIZE];        /* of that round; known to both, and never sent */
-    uint64_t ticket_count;           /* the highest number that was made, or taken */
-    uint64_t tickets_taken;          /* bit n: the number ticket_count - n */
+    uint8_t key[SHA256_SIZE]; /* derived in each round; both ends know it, and neither sends it */
+    uint64_t ticket_count;    /* the highest ticket number that was made or accepted */
+    uint64_t tickets_taken;   /* bit n: ticket number ticket_count - n was accepted */
 };
 
-/* Starts a round, after the current one if there is one. Appends the bytes to send to `out`. */
+/* Starts an authentication round, after the current one if there is one. Appends the bytes to send
+ * to `out`. */
 void auth_begin(struct auth *auth, struct authenticator *authenticator, struct buffer *out);
 /* Whether this complete bus message belongs to auth_receive. */
 bool auth_is_message(struct bytes message);
-/* What such a message is about. */
+/* Returns which credential an authentication message is about. */
 enum auth_kind auth_kind_of(struct bytes message);
-/* Whether it asks the caller for a round. */
+/* Whether an authentication message asks the end that opened the link to start a round. */
 bool auth_is_request(struct bytes message);
-/* The id that the other end claims in the round to which such a message belongs. */
+/* Returns the node id that the other end claims in the authentication round of `message`. */
 struct node_id auth_claimed_id(const struct auth *auth, struct bytes message);
 enum auth_result { AUTH_CONTINUES, AUTH_ACCEPTED, AUTH_WRONG, AUTH_REFUSED };
 enum auth_result auth_receive(struct auth *auth, struct authenticator *authenticator,

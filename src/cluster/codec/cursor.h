@@ -27,7 +27,7 @@ struct cursor {
     bool failed;
 };
 
-/* NULL, and the cursor fails, when fewer bytes are left. */
+/* Consumes `size` bytes. If fewer are left, the cursor fails and the result is NULL. */
 static inline const char *take(struct cursor *cursor, size_t size)
 {
     if (cursor->failed || cursor->left.size < size) {
@@ -62,7 +62,8 @@ static inline void take_id(struct cursor *cursor, struct node_id *id)
     if (!node_id_parse(bytes_of(data, NODE_ID_SIZE), id)) cursor->failed = true;
 }
 
-/* How many rows follow: never more than `max`, nor than the bytes that are left can hold. */
+/* Reads the number of rows that follow. The cursor fails if that exceeds `max`, or if the remaining
+ * bytes cannot hold so many rows. */
 static inline uint32_t take_count(struct cursor *cursor, size_t max, size_t row_size)
 {
     ensure(row_size > 0);

@@ -10,7 +10,7 @@
 #include "cluster/codec/cursor.h"
 
 #define HEADER_SIZE   16
-#define HEADER_TAIL   0x00010000c5740000 /* from the version on */
+#define HEADER_TAIL   0x00010000c5740000 /* the header's bytes from the version on */
 #define CANNOT_SAVE   0x80u              /* a bit of the kind's byte */
 #define DURATION_SIZE 6
 #define UNBOUNDED_MS  (((time_ms)1 << 8 * DURATION_SIZE) - 1)
@@ -20,7 +20,7 @@ static void put_duration(struct buffer *into, time_ms duration_ms)
     put_number(into, (uint64_t)MIN(MAX(duration_ms, 0), UNBOUNDED_MS), DURATION_SIZE);
 }
 
-/* The text ends up in a line of INFO, and on terminals. */
+/* A report's text must be printable, because it ends up in a line of INFO and on terminals. */
 static bool is_printable(char byte)
 {
     return byte >= ' ' && byte <= '~';

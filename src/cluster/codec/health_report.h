@@ -11,17 +11,17 @@
 #include "cluster/codec/types.h"
 
 #define HEALTH_TEXT_MAX 480 /* with the terminator */
-#define UNACKED_MAX     64  /* a primary watches no more replicas */
+#define UNACKED_MAX     64  /* the most replicas whose acknowledgements a primary watches */
 
-/* cluster/health.c has a row for each. */
+/* cluster/health.c has a row for each kind of problem. */
 enum problem_kind {
-    /* What a node reports. These numbers are on the wire. */
+    /* A node reports the following problems to its peers. Their numbers are on the wire. */
     PROBLEM_NONE,
-    PROBLEM_NOT_SERVING, /* for the reason in its text */
+    PROBLEM_NOT_SERVING, /* the report's text gives the reason */
     PROBLEM_LOADING,
     PROBLEM_CUT_OFF, /* from the voters */
     PROBLEM_NO_LEASE,
-    PROBLEM_SEES_DOWN, /* its own view of the cluster makes it refuse */
+    PROBLEM_SEES_DOWN, /* the node refuses requests because it sees the cluster as down */
     PROBLEM_AWAITS_LOADING,
     PROBLEM_AWAITS_NODE,
     PROBLEM_DATA_LOST,
@@ -31,7 +31,7 @@ enum problem_kind {
     PROBLEM_REFUSES_WRITES,
     PROBLEM_CANNOT_SAVE,
     PROBLEM_REPORTED_COUNT,
-    /* What each node sees for itself. */
+    /* The following problems are not sent: each node derives them from its own view. */
     PROBLEM_NO_CLUSTER = PROBLEM_REPORTED_COUNT,
     PROBLEM_REMOVED,
     PROBLEM_NOT_ADMITTED,
@@ -43,7 +43,7 @@ enum problem_kind {
     PROBLEM_GIVEN_UP,
     PROBLEM_NODE_DOWN,
     PROBLEM_NODE_SUSPECTED,
-    PROBLEM_NOT_REPLICATING, /* these two by the `unacked` of its primary's report */
+    PROBLEM_NOT_REPLICATING, /* this and the next come from `unacked` in the primary's report */
     PROBLEM_SYNCING,
     PROBLEM_NO_REPLICA,
     PROBLEM_KIND_COUNT
@@ -64,20 +64,21 @@ struct unacked_replicas {
 /* Times are on the monotonic clock of the node that holds the struct. */
 struct health_report {
     enum problem_kind kind;
-    struct node_id awaited; /* or none */
+    struct node_id awaited; /* the node that the sender waits for, or none */
     time_ms since_ms;
     time_ms until_ms; /* TIME_NEVER: no bound */
     char text[HEALTH_TEXT_MAX];
-    bool cannot_save; /* besides: that may be why a refusal lasts */
-    /* Besides, whatever the kind. Release 0.4 drops a report that has any. */
+    bool cannot_save; /* set with any kind, because it may explain why a refusal lasts */
+    /* A report of any kind may list replicas that acknowledge nothing. Release 0.4 drops a report
+     * that lists any. */
     struct unacked_replicas unacked;
 };
 
-/* NULL if the node with this id is not among them. */
+/* Returns the replica with this id, or NULL if the list lacks it. */
 const struct unacked_replica *unacked_replicas_find(const struct unacked_replicas *replicas,
                                                     const char id[NODE_ID_SIZE]);
 
-/* Whole messages, with the bus header. */
+/* Health reports are written and read as whole messages, including the bus header. */
 void health_report_write(const struct health_report *report, time_ms now_ms, struct buffer *into);
 NODISCARD enum err health_report_read(struct bytes message, time_ms now_ms,
                                       struct health_report *report);

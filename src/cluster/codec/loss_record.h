@@ -10,7 +10,7 @@
 #define LOSS_RECORDS_MAX 64
 
 struct loss_record {
-    /* These two identify it. */
+    /* The shard id and the time together identify a record. */
     struct node_id shard_id;
     time_ms wall_ms; /* when the shard served again, by its primary's clock */
 
@@ -18,11 +18,12 @@ struct loss_record {
     /* Writes that only these nodes have may be lost. Without any, data are known to be lost. */
     struct node_id given_up[LOSS_NODES_MAX];
     uint32_t given_up_count;
-    /* Where the data ended that the shard went on with. No replication id: it had none. */
+    /* The replication id and offset of the data with which the shard resumed. There is no id if
+     * those data had none. */
     struct node_id history_id;
     uint64_t offset;
 
-    /* Only these change, and only from 0 to 1. */
+    /* Only `is_acknowledged` and the bits of `returned` ever change, and only from 0 to 1. */
     bool is_acknowledged;
     uint16_t returned; /* a bit for each of `given_up` that has nothing left to save */
 };
@@ -33,7 +34,7 @@ struct loss_records {
 };
 
 void loss_records_write(const struct loss_records *records, struct buffer *into);
-/* On success the items are the caller's. */
+/* On success the caller owns `records->items`. */
 NODISCARD enum err loss_records_read(struct bytes bytes, struct loss_records *records);
 
 #endif

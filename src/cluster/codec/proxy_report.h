@@ -8,17 +8,17 @@
 
 /* The versions of two tenures of a shard, of which the later has all writes of the earlier. */
 struct planned_failover {
-    uint64_t from, to; /* both 0: there was none */
+    uint64_t from, to; /* both 0: there was no planned failover */
 };
 
 struct proxy_report {
-    uint64_t run;                     /* names the sender's process; never 0 */
-    uint64_t elsewhere_count;         /* its PUBLISH messages that were not put on this link */
-    struct planned_failover failover; /* that has made it the primary */
+    uint64_t run;             /* names the sender's process; never 0 */
+    uint64_t elsewhere_count; /* the sender's PUBLISH messages that were not put on this link */
+    struct planned_failover failover; /* the failover that has made the sender the primary */
     bool is_last;                     /* the process ends, and has published all that it will */
 };
 
-/* Whole messages, with the bus header. */
+/* Proxy reports are written and read as whole messages, including the bus header. */
 void proxy_report_write(const struct proxy_report *report, struct buffer *into);
 NODISCARD enum err proxy_report_read(struct bytes message, struct proxy_report *report);
 

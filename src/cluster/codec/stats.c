@@ -15,8 +15,8 @@
 #include "cluster/codec/cursor.h"
 
 #define HEADER_SIZE 16
-#define HEADER_TAIL 0x00010000c5730000 /* from the version on */
-/* No count is higher, and JavaScript represents all up to here exactly. */
+#define HEADER_TAIL 0x00010000c5730000 /* the header's bytes from the version on */
+/* Counts are capped at 2^53, up to which JavaScript represents every integer exactly. */
 #define COUNT_MAX ((uint64_t)1 << 53)
 
 void move_stats_add_slots(struct move_stats *move, unsigned first, unsigned last)
@@ -143,7 +143,7 @@ static uint64_t take_amount(struct cursor *cursor)
     return take_up_to(cursor, 8, COUNT_MAX);
 }
 
-/* `into` is all zero. */
+/* The caller must have zeroed `into`, because no terminator is written. */
 static void take_text(struct cursor *cursor, char *into, size_t capacity)
 {
     size_t size = take_count(cursor, capacity - 1, 1);

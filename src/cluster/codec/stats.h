@@ -9,16 +9,16 @@
 #include "base/err.h"
 #include "cluster/codec/types.h"
 
-/* What exceeds these is left out. */
+/* Lists and texts in the statistics are truncated to these limits. */
 #define STATS_REPLICAS_MAX 8
 #define STATS_MOVES_MAX    4
 #define STATS_RANGES_MAX   8
 #define STATS_TEXT_MAX     160 /* with the terminator */
-#define STATS_VERSION_MAX  32  /* likewise */
+#define STATS_VERSION_MAX  32  /* with the terminator */
 
 /* The numbers of these enums are on the wire. */
 enum stream_phase {
-    STREAM_NONE, /* it is no replica */
+    STREAM_NONE, /* the node is not a replica */
     STREAM_DOWN,
     STREAM_SYNCING, /* a full sync */
     STREAM_UP,
@@ -37,8 +37,8 @@ enum move_phase {
 /* An online replica, as its primary sees it. */
 struct replica_stats {
     struct node_id id;
-    uint64_t lag_bytes;  /* that it has not acknowledged */
-    uint32_t ack_age_ms; /* it acknowledges once a second */
+    uint64_t lag_bytes;  /* what the replica has not acknowledged */
+    uint32_t ack_age_ms; /* a replica acknowledges once a second */
 };
 
 /* Slots that leave the node. */
@@ -57,7 +57,7 @@ struct move_stats {
 struct node_details {
     char version[STATS_VERSION_MAX];
     uint64_t errors_per_s;
-    uint64_t command_ns;    /* the mean of the commands of the last moments; 0: there were none */
+    uint64_t command_ns;    /* the mean duration of recent commands; 0: there were none */
     uint64_t last_backup_s; /* Unix time; 0: none is known */
     bool has_aof, has_save_points;
     uint16_t page_port; /* of its status page; 0: none. Release 0.4 drops an answer that has one */
@@ -75,11 +75,11 @@ struct node_stats {
     uint64_t commands_per_s; /* of clients; release 0.3 counts all */
     uint32_t client_count;
     uint32_t uptime_s;
-    bool evicts; /* so it is normal that its memory is full */
+    bool evicts; /* the node evicts keys, so full memory is normal */
     bool is_loading;
     enum stream_phase stream;
     uint64_t synced_key_count;    /* STREAM_SYNCING: received so far */
-    char problem[STATS_TEXT_MAX]; /* why it refuses keys or writes; empty: it does not */
+    char problem[STATS_TEXT_MAX]; /* why the node refuses keys or writes; empty: it does not */
     uint8_t replica_count, move_count;
     struct replica_stats replicas[STATS_REPLICAS_MAX];
     struct move_stats moves[STATS_MOVES_MAX];
@@ -89,8 +89,8 @@ struct node_stats {
 
 void move_stats_add_slots(struct move_stats *move, unsigned first, unsigned last);
 
-/* Whole messages, with the bus header. `events` go only with details, and are opaque here; those
- * that are read are a part of the message. */
+/* Statistics are written and read as whole messages, including the bus header. `events` are opaque
+ * here and are sent only with details. After a read they point into the message. */
 void stats_write_question(const struct stats_question *question, struct buffer *into);
 void stats_write_answer(const struct node_stats *stats, struct bytes events, struct buffer *into);
 NODISCARD enum err stats_read_question(struct bytes message, struct stats_question *question);

@@ -44,9 +44,10 @@ static bool is_saving_vote(const struct consensus *consensus)
     return consensus->saving.saved_change < consensus->saving.vote_change;
 }
 
-/* The request or the vote leaves only now, and other voters may need as long as this one, after a
- * save that they have under way. The spread keeps two candidates from splitting the votes again.
- * One long save after quick ones was a stall, which is over: it must not delay the next attempt. */
+/* Postpones the next election once a vote is saved. The vote or the request for votes leaves only
+ * now, and other voters may need as long for their save, after finishing one that is under way. The
+ * random spread keeps two candidates from splitting the votes again. One long save after quick
+ * saves was a stall, which is over: it must not delay the next attempt. */
 void candidate_on_saved(struct consensus *consensus)
 {
     if (!is_saving_vote(consensus)) return;
@@ -183,7 +184,7 @@ void candidate_review(struct consensus *consensus)
         consensus->election_ms =
             consensus->now_ms + (time_ms)rank(consensus, (unsigned)my_index) * STAGGER_MS;
     if (consensus->now_ms >= consensus->election_ms) {
-        /* An attempt that waits for this node's own disk has not begun yet. */
+        /* An election attempt that waits for this node's own disk has not begun yet. */
         if (consensus_is_saved(consensus) ||
             (consensus->role == ROLE_FOLLOWER && !is_saving_vote(consensus)))
             start_prevote(consensus, false);

@@ -31,9 +31,9 @@ struct consensus_options {
 
 enum consensus_event_type {
     CONSENSUS_TIMEOUT,     /* the time that consensus_deadline named */
-    CONSENSUS_RECEIVED,    /* message */
+    CONSENSUS_RECEIVED,    /* `message` has arrived */
     CONSENSUS_SAVED,       /* the last CONSENSUS_SAVE is durable */
-    CONSENSUS_SAVE_FAILED, /* it may or may not be; the core asks again */
+    CONSENSUS_SAVE_FAILED, /* the file may or may not be durable; the core asks again */
     CONSENSUS_SUSPECTS,    /* suspects: all voters of the accepted value that seem to have failed */
 };
 
@@ -87,11 +87,11 @@ time_ms consensus_deadline(const struct consensus *consensus);
 
 struct consensus_view {
     const struct consensus_store *store; /* borrowed until the next step */
-    const struct voter_identity *leader; /* the same; NULL: none is known */
+    const struct voter_identity *leader; /* borrowed until the next step; NULL: none is known */
     struct stamp saved;                  /* of the accepted value that a restart would find */
     bool is_leader;
-    bool may_propose;  /* it leads, and its last proposal is committed */
-    bool must_propose; /* it has just been elected: nothing commits until it proposes */
+    bool may_propose;  /* this node leads, and its last proposal is committed */
+    bool must_propose; /* this node has just been elected: nothing commits until it proposes */
     bool has_stopped;
 };
 
@@ -114,7 +114,7 @@ enum proposal_verdict {
     PROPOSAL_LAST_UNCOMMITTED,
     PROPOSAL_CHANGE_TOO_EARLY, /* the first proposal of a term keeps the configuration */
     PROPOSAL_CHANGE_TOO_LARGE, /* with three or more voters, one is added or removed at a time */
-    PROPOSAL_REMOVES_LEADER,   /* with three or more voters; see consensus_hand_over */
+    PROPOSAL_REMOVES_LEADER,   /* refused with three or more voters; see consensus_hand_over */
 };
 
 /* Proposes `data`, which the caller has derived from the accepted value. `config` is the new
@@ -123,8 +123,9 @@ NODISCARD enum proposal_verdict consensus_propose(struct consensus *consensus, s
                                                   const struct voter_config *config, time_ms now_ms,
                                                   struct consensus_effects *effects);
 
-/* The leader asks a voter that has its last proposal to replace it, `preferred` if that one has
- * (it may be NULL). False: there is none. The caller repeats this until the node leads no more. */
+/* The leader asks a voter that has accepted its last proposal to take over, if possible `preferred`
+ * (which may be NULL). Returns false if there is no such voter. The caller repeats the call until
+ * the node no longer leads. */
 bool consensus_hand_over(struct consensus *consensus, const struct voter_identity *preferred,
                          time_ms now_ms, struct consensus_effects *effects);
 

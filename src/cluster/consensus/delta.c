@@ -11,8 +11,9 @@
 #include "base/hash.h"
 #include "base/memory.h"
 
-/* The shortest copy. It saves more than the 12 bytes of its instruction, so no delta is longer than
- * its value's encoding by more than a header and one instruction. */
+/* A delta copies at least one block from its base. A block saves more than the 12 bytes of its
+ * instruction, so no delta is longer than its value's encoding by more than a header and one
+ * instruction. */
 #define BLOCK_SIZE 16
 /* Stamps and the largest configuration take 430 bytes before the data. */
 #define ENCODING_MAX (CONSENSUS_DATA_MAX + 512)
@@ -50,7 +51,8 @@ static bool has_block_at(struct bytes base, size_t offset, const char *block)
     return offset + BLOCK_SIZE <= base.size && memcmp(base.data + offset, block, BLOCK_SIZE) == 0;
 }
 
-/* `expected` is tried first: a field that was overwritten leaves what follows in its place. */
+/* Finds a block in the base. The offset `expected` is tried first, because overwriting a field does
+ * not move what follows it. */
 static bool index_find(const struct block_index *index, const char *block, size_t expected,
                        size_t *offset)
 {
@@ -128,7 +130,7 @@ static struct instruction take_instruction(struct cursor *cursor)
     return instruction;
 }
 
-/* Whether the instructions are whole and make `size` bytes. */
+/* Whether a delta's instructions are complete and produce exactly `size` bytes. */
 static bool instructions_make(struct cursor cursor, size_t size)
 {
     while (cursor.left.size > 0) {

@@ -6,12 +6,12 @@
 #include "base/err.h"
 #include "cluster/consensus/value.h"
 
-/* Takes time in proportion to the size of the two values. */
+/* Computing a delta takes time in proportion to the size of the two values. */
 void delta_write(const struct consensus_value *base, const struct consensus_value *value,
                  struct buffer *into);
 
-/* ERR_STALE: it was made from another base; `base` may be NULL. A checksum of the result guards
- * against a base with the right stamp and other bytes (ERR_CHECKSUM). */
+/* Returns ERR_STALE if the delta was made from another base; `base` may be NULL. A checksum of the
+ * result guards against a base with the right stamp and other bytes (ERR_CHECKSUM). */
 NODISCARD enum err delta_read(const struct consensus_value *base, struct bytes delta,
                               struct consensus_value **value);
 

@@ -19,7 +19,8 @@ static void learn_if_accepted(struct consensus *consensus, struct stamp committe
 void follower_on_proposal(struct consensus *consensus, const struct consensus_message *message)
 {
     ensure(message->term == consensus->store.term);
-    /* An acknowledgement is sent only after its save, so a store cannot lack one of its own. */
+    /* An acknowledgement is sent only after its save, so a store that lacks a value which it has
+     * acknowledged must be an old copy. */
     if (message->acknowledged_store_id == consensus->store.me.store_id &&
         is_above_accepted(consensus, message->acknowledged)) {
         consensus_stop(consensus, CONSENSUS_STORE_IS_STALE, NULL);
@@ -27,7 +28,7 @@ void follower_on_proposal(struct consensus *consensus, const struct consensus_me
     }
     consensus_become(consensus, ROLE_FOLLOWER);
     consensus->leader = message->sender;
-    learn_if_accepted(consensus, message->committed); /* before the next one replaces it */
+    learn_if_accepted(consensus, message->committed); /* before a new value is accepted */
     if (message->value != NULL && is_above_accepted(consensus, message->value->stamp))
         consensus_accept(consensus, message->value);
     learn_if_accepted(consensus, message->committed);

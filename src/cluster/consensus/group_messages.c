@@ -7,13 +7,13 @@
 
 #define CRC_SIZE 4
 
-/* In their order on the wire. */
+/* The optional fields of a group message, in their order on the wire. Sizes are in bytes. */
 enum field {
     FIELD_STATUS = 1 << 0, /* store id 8, answered 8, digest 8, flags 2, standing 1, bits 1 */
     FIELD_NODE = 1 << 1,   /* an optional id */
     FIELD_SHARD = 1 << 2,  /* an optional id, revision 8 */
-    FIELD_TOKEN = 1 << 3,  /* 8 */
-    FIELD_OFFSET = 1 << 4, /* 8 */
+    FIELD_TOKEN = 1 << 3,  /* 8 bytes */
+    FIELD_OFFSET = 1 << 4, /* 8 bytes */
     FIELD_TIMES = 1 << 5,  /* asked 8, length 4 */
     FIELD_SLOTS = 1 << 6,
     FIELD_REQUEST = 1 << 7,
@@ -22,7 +22,8 @@ enum field {
     FIELD_NAME = 1 << 15, /* a name, hash 8; or nothing */
 };
 
-/* The last byte of a status. Release 0.4 knows only its lowest bit, and its flags were full. */
+/* These bits are in the last byte of a group status, because the 16 bits of the flags are all used.
+ * Release 0.4 knows only the lowest bit. */
 #define WANTS_REPLY      1
 #define HAS_CRASHED_LOAD 2
 

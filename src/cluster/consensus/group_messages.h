@@ -20,64 +20,67 @@ enum group_message_type {
     GROUP_RELEASE,     /* shard, slots, node: an operator wants them to go to that node */
     GROUP_RELEASE_REFUSED, /* slots: their owner has keys in them */
     GROUP_RESCUE_ASK,      /* token: the ballot; stamp: of the sender's accepted value */
-    GROUP_RESCUE_VOTE,     /* token: the highest ballot that it has voted for; node: whose */
+    GROUP_RESCUE_VOTE,     /* token: the highest ballot voted for; node: that ballot's candidate */
     GROUP_REPORT_ASK,      /* token: 1 if the load is wanted too */
     GROUP_REPORT,          /* body: a member's report (planner/messages.h) */
     GROUP_STEP,            /* body: a step of the planner, for the node that carries it out */
     GROUP_RESCUE_REFUSAL,  /* token: the version of a commit that the candidate lacks */
     GROUP_COPY,            /* shard; body: the sender's position; token: group/recovery.c */
-    /* Between nodes with EIR_CAN_AGE: group/voter_answers.c. */
+    /* The messages about tenures pass only between nodes with EIR_CAN_AGE
+     * (group/voter_answers.c). */
     GROUP_TENURE_ASK,    /* shard.id, the version of its last tenure in shard.revision */
-    GROUP_TENURE_ANSWER, /* the same; body */
+    GROUP_TENURE_ANSWER, /* the fields of GROUP_TENURE_ASK, and body */
     GROUP_MESSAGE_END
 };
 
-/* How a node stands to the group whose number it shows. In nodes.conf and on the wire. */
+/* A node's relation to the group whose number it announces. These values are in nodes.conf and on
+ * the wire. */
 enum group_standing {
-    STANDING_NONE,      /* it was never in one */
-    STANDING_PREPARED,  /* it waits for the decision whether the group begins */
+    STANDING_NONE,      /* the node was never in a group */
+    STANDING_PREPARED,  /* the node waits for the decision whether the group begins */
     STANDING_IN,        /* consensus mode */
     STANDING_OFF,       /* the group has ended by a commit */
-    STANDING_CANCELLED, /* it never began */
-    STANDING_ABANDONED, /* it has ended without a commit */
+    STANDING_CANCELLED, /* the group never began */
+    STANDING_ABANDONED, /* the group has ended without a commit */
     STANDING_COUNT
 };
 
 enum group_flag {
-    GROUP_SAYS_YES = 1 << 0, /* cluster-consensus */
+    GROUP_SAYS_YES = 1 << 0, /* the node has cluster-consensus yes */
     GROUP_SAYS_NO = 1 << 1,
     GROUP_IS_WITNESS = 1 << 2,
     GROUP_IS_SELF_FORMED = 1 << 3,
     GROUP_IS_STOPPING = 1 << 4,
-    GROUP_IS_QUIET = 1 << 5,     /* in no group: nothing keeps it from preparing */
-    GROUP_IS_READY = 1 << 6,     /* prepared: its yes */
-    GROUP_IS_APPLICANT = 1 << 7, /* it keeps its role until a commit admits it */
+    GROUP_IS_QUIET = 1 << 5,     /* the node is in no group, and free to prepare for one */
+    GROUP_IS_READY = 1 << 6,     /* the node is prepared, and agrees that the group begins */
+    GROUP_IS_APPLICANT = 1 << 7, /* the node keeps its role until a commit admits it */
     GROUP_IS_REPLICA = 1 << 8,
-    GROUP_HAS_LEADER = 1 << 9,       /* it is a voter, and trusts a leader */
-    GROUP_KNOWS_INCAPABLE = 1 << 10, /* a Valkey or an older Eir node answers it */
-    GROUP_IS_RESETTING = 1 << 11,    /* CLUSTER RESET waits until it votes no more */
+    GROUP_HAS_LEADER = 1 << 9,       /* the node is a voter, and trusts a leader */
+    GROUP_KNOWS_INCAPABLE = 1 << 10, /* a Valkey or an older Eir node answers the node */
+    GROUP_IS_RESETTING = 1 << 11,    /* CLUSTER RESET waits until the node votes no more */
     GROUP_IS_UNSYNCED = 1 << 12,    /* a replica whose data are of unknown age, or being replaced */
     GROUP_IS_IN_MINORITY = 1 << 13, /* a primary with slots that hears no majority of voters */
     GROUP_HEARS_ALL = 1 << 14,      /* a voter to which no voter is silent */
     GROUP_IS_FRESH = 1 << 15,       /* a named node that is no member, and has no data to lose */
-    /* To nodes with EIR_CAN_AGE. It loads its files, and its last process has crashed over that. */
+    /* The node is loading its files, and its last process crashed while loading. Only nodes with
+     * EIR_CAN_AGE get this flag. */
     GROUP_HAS_CRASHED_LOAD = 1 << 16,
 };
 
 struct group_status {
     uint64_t store_id;
-    uint64_t answered; /* the highest number of a group that it has prepared for or refused */
-    uint64_t digest;   /* in no group: of its view of members, roles, epochs and slots */
+    uint64_t answered; /* the highest group number that the node has prepared for or refused */
+    uint64_t digest;   /* outside a group: of the node's view of members, roles, epochs and slots */
     uint32_t flags;    /* enum group_flag; others are ignored */
     uint8_t standing;  /* enum group_standing */
 };
 
 struct group_message {
     enum group_message_type type;
-    /* Of the sender, in every message. */
+    /* Every message carries the sender's incarnation, group number and version. */
     uint64_t incarnation;
-    uint64_t group_number; /* of its present or last group; 0: none */
-    uint64_t version;      /* of the committed value that it can pass on; 0: none */
+    uint64_t group_number; /* of the sender's present or last group; 0: none */
+    uint64_t version;      /* of the committed value that the sender can pass on; 0: none */
 
     struct group_status status;
     bool wants_reply;

@@ -71,8 +71,8 @@ bool in_sync_set_can_spare(const struct metadata *metadata, const struct node_id
            in_sync_set_count(metadata, shard) > metadata_sync_copies(metadata);
 }
 
-/* A source without a set has acknowledged no synchronous write. The slots of a vacant one are taken
- * by an operator, without their keys. */
+/* A source shard without an in-sync set has acknowledged no synchronous write. The slots of a
+ * vacant shard are taken by an operator, without their keys. */
 bool in_sync_set_allows_move(const struct metadata *metadata, const struct metadata_shard *source,
                              const struct metadata_shard *target)
 {
@@ -99,7 +99,8 @@ const char *in_sync_set_obstacle(const struct metadata *metadata,
             return "a node is not in the shard";
     }
     if (wanted->count >= copies) return NULL;
-    /* A set that a recovery or a higher setting has left too small may still grow. */
+    /* An in-sync set that a recovery or a higher cluster-sync-copies has left too small may still
+     * grow. */
     struct processes old;
     in_sync_set_read(metadata, shard, &old);
     bool only_grows = shard->has_in_sync_set;
@@ -123,7 +124,8 @@ void in_sync_set_write(struct metadata *metadata, struct metadata_shard *shard,
     }
 }
 
-/* An outsider's data define the shard from now on, and no other process is known to have them. */
+/* A primary from outside the in-sync set becomes the set's only member: its data define the shard
+ * from now on, and no other process is known to have them. */
 void in_sync_set_on_promotion(struct metadata *metadata, struct metadata_shard *shard,
                               const struct node_id *former)
 {
@@ -187,7 +189,7 @@ void put_in_sync_sets(struct buffer *into, const struct metadata *metadata)
     }
 }
 
-/* False if the cursor has failed. */
+/* Reads the next index of an ascending list. Returns false if the cursor has failed. */
 static bool take_index(struct cursor *cursor, size_t count, size_t *lowest, size_t *index)
 {
     *index = take_number(cursor, 2);
@@ -210,7 +212,8 @@ static void take_members(struct cursor *cursor, struct metadata *metadata, uint8
     }
 }
 
-/* The shared settings have been read before. */
+/* The shared settings must have been read first: in-sync sets are valid only with
+ * cluster-sync-copies. */
 void take_in_sync_sets(struct cursor *cursor, struct metadata *metadata)
 {
     size_t lowest = 0, index;

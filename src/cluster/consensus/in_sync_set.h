@@ -22,29 +22,34 @@ void in_sync_set_read(const struct metadata *metadata, const struct metadata_sha
                       struct processes *set);
 unsigned in_sync_set_count(const struct metadata *metadata, const struct metadata_shard *shard);
 bool in_sync_set_has(const struct metadata *metadata, const struct process *process);
-/* The shard has a set and slots, so only a process of the set may be promoted. */
+/* Whether the shard has both an in-sync set and slots. Then only a process of the set may be
+ * promoted. */
 bool in_sync_set_binds(const struct metadata *metadata, const struct metadata_shard *shard);
-/* Whether that member can leave its shard's set without bringing it below the wanted copies. */
+/* Whether `node` can leave its shard's in-sync set without bringing the set below
+ * cluster-sync-copies. */
 bool in_sync_set_can_spare(const struct metadata *metadata, const struct node_id *node);
 /* Whether slots of `source` may go to `target`. Either may be NULL. */
 bool in_sync_set_allows_move(const struct metadata *metadata, const struct metadata_shard *source,
                              const struct metadata_shard *target);
-/* Why the shard's primary may not replace the set by `wanted`, as a clause; NULL: it may. */
+/* Why the shard's primary may not replace the in-sync set by `wanted`, as a clause; NULL: it
+ * may. */
 const char *in_sync_set_obstacle(const struct metadata *metadata,
                                  const struct metadata_shard *shard,
                                  const struct processes *wanted);
 
-/* None of these changes a revision. Each process of `set` must be a member of the shard. */
+/* The functions that change an in-sync set leave revisions alone. Each process of `set` must be a
+ * member of the shard. */
 void in_sync_set_write(struct metadata *metadata, struct metadata_shard *shard,
                        const struct processes *set);
-/* The shard's primary has just replaced the one of the node `former`. */
+/* Updates the in-sync set after the shard's new primary has replaced the node `former`. */
 void in_sync_set_on_promotion(struct metadata *metadata, struct metadata_shard *shard,
                               const struct node_id *former);
 void in_sync_sets_clear(struct metadata *metadata);
 
 void put_processes(struct buffer *into, const struct processes *set);
 void take_processes(struct cursor *cursor, struct processes *set);
-/* Their section of the metadata. Nothing is written if no shard has a set. */
+/* The in-sync sets have their own section of the metadata. Nothing is written if no shard has a
+ * set. */
 void put_in_sync_sets(struct buffer *into, const struct metadata *metadata);
 void take_in_sync_sets(struct cursor *cursor, struct metadata *metadata);
 

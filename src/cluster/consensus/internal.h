@@ -36,7 +36,7 @@ struct voter_progress {
 struct unsent_message {
     struct node_id receiver;
     struct consensus_message message;
-    uint64_t change; /* it is sent when this one is saved */
+    uint64_t change; /* the message is sent when the change with this number is saved */
 };
 
 #define UNSENT_MAX (4 * VOTERS_MAX)
@@ -44,13 +44,15 @@ struct unsent_message {
 /* Changes of the term, the vote and the accepted value are numbered. */
 struct saving {
     uint64_t last_change;
-    uint64_t saving_change; /* the last one in the save that is under way */
+    uint64_t saving_change; /* the last change in the save that is under way */
     uint64_t saved_change;
-    uint64_t vote_change;      /* the last one that was a vote */
-    struct stamp saving_stamp; /* of the accepted value, likewise */
+    uint64_t vote_change;      /* the last change that was a vote */
+    struct stamp saving_stamp; /* of the accepted value in the save that is under way */
     struct stamp saved_stamp;
-    bool is_needed;   /* the file differs from the store, if only in the committed value */
-    time_ms began_ms; /* of the save under way, or of the first of failed ones; else TIME_NEVER */
+    bool is_needed; /* the file differs from the store, if only in the committed value */
+    /* When the running save began, or the first of a series of failed saves. TIME_NEVER: no save
+     * runs or has to be repeated. */
+    time_ms began_ms;
     bool is_running;
     time_ms retry_ms; /* no save begins before this */
     time_ms takes_ms; /* the longest of the recent saves; older ones count less */
@@ -76,13 +78,13 @@ struct consensus {
     struct voter_identity suspects[VOTERS_MAX];
     unsigned suspect_count;
 
-    /* Elections. */
+    /* The following fields track elections. */
     time_ms election_ms; /* of the next attempt; TIME_NEVER while the leader is trusted */
     unsigned attempts;   /* since a leader was last trusted */
     unsigned prevotes;   /* of this attempt: a bit for each voter of the accepted value */
-    unsigned votes;      /* of this term, likewise */
+    unsigned votes;      /* of this term: a bit for each voter of the accepted value */
 
-    /* Leading. */
+    /* Only the leader uses the following fields. */
     struct voter_progress progress[VOTERS_MAX]; /* in the order of the accepted value's voters */
     time_ms resend_ms;                          /* TIME_NEVER: nothing is outstanding */
     time_ms minority_ms; /* since when most voters are suspected; TIME_NEVER: they are not */
@@ -109,13 +111,14 @@ void consensus_stop(struct consensus *consensus, enum consensus_effect_type why,
                     struct consensus_value *value);
 void consensus_vote(struct consensus *consensus, const struct voter_identity *candidate);
 void consensus_accept(struct consensus *consensus, struct consensus_value *value);
-/* The value is committed; it is accepted here, or older than the accepted one. */
+/* Records that `value` is committed. It must not be newer than this node's accepted value. */
 void consensus_learn(struct consensus *consensus, struct consensus_value *value);
 
 /* A message that shows this node's term and stamps. */
 struct consensus_message consensus_message_of(const struct consensus *consensus,
                                               enum consensus_message_type type);
-/* Both adopt the message. The second sends it once all that it shows is durable. */
+/* Both sending functions adopt the message. consensus_send_saved holds it back until all state that
+ * it reveals is durable. */
 void consensus_send_now(struct consensus *consensus, const struct node_id *receiver,
                         struct consensus_message message);
 void consensus_send_saved(struct consensus *consensus, const struct node_id *receiver,
@@ -143,9 +146,9 @@ void leader_propose(struct consensus *consensus, struct bytes data,
                     const struct voter_config *config);
 bool leader_hand_over(struct consensus *consensus, const struct voter_identity *preferred);
 void leader_on_status(struct consensus *consensus, const struct consensus_message *message);
-/* The voter knows no leader, or not that it is this node. False: nothing was sent to it. */
+/* Makes this leader known to a voter that is unaware of it. Returns false if nothing was sent. */
 bool leader_announce(struct consensus *consensus, const struct voter_identity *voter);
-/* At the end of every step: commits, repeats, resigns. */
+/* Runs at the end of every step. The leader commits, resends proposals or resigns, as needed. */
 void leader_review(struct consensus *consensus);
 time_ms leader_deadline(const struct consensus *consensus);
 
@@ -155,7 +158,7 @@ void candidate_on_prevote(struct consensus *consensus, const struct consensus_me
 void candidate_on_vote(struct consensus *consensus, const struct consensus_message *message);
 void candidate_on_grant(struct consensus *consensus, const struct consensus_message *message);
 void candidate_on_handover(struct consensus *consensus, const struct consensus_message *message);
-/* Before consensus_on_save_ended, for a save that has succeeded. */
+/* Call this after a successful save, before consensus_on_save_ended. */
 void candidate_on_saved(struct consensus *consensus);
 /* At the end of every step: starts, continues and wins elections. */
 void candidate_review(struct consensus *consensus);

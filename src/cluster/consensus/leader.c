@@ -30,7 +30,8 @@ static bool is_all_committed(const struct consensus *consensus)
     return stamp_compare(store->accepted->stamp, consensus_value_stamp(store->committed)) == 0;
 }
 
-/* Voters that remain keep what is known of them. */
+/* Rebuilds the leader's progress table for the accepted configuration. Voters that remain keep
+ * their entries. */
 static void align_progress(struct consensus *consensus)
 {
     const struct voter_config *config = accepted_config(consensus);
@@ -85,8 +86,8 @@ static bool may_send(const struct consensus *consensus)
     return leader_has_proposed(consensus) && consensus->commits_when_saved == NULL;
 }
 
-/* It need not wait for the leader's own save: the term was saved before the election, and the
- * leader counts itself only when the value is saved too. */
+/* A proposal need not wait for the leader's own save: the term was saved before the election, and
+ * the leader counts itself only when the value is saved too. */
 static void send_proposal(struct consensus *consensus, const struct voter_progress *progress)
 {
     ensure(may_send(consensus));
@@ -98,8 +99,8 @@ static void send_proposal(struct consensus *consensus, const struct voter_progre
     consensus_send_now(consensus, &progress->voter.node, message);
 }
 
-/* A voter that the proposal removes does not get it. If it accepted it and the leader failed, it
- * would refuse its vote to all others, and could not be elected itself. */
+/* A proposal is not sent to a voter that it removes. If that voter accepted the proposal and the
+ * leader failed, the voter would refuse its vote to all others, and could not be elected itself. */
 static void send_to_voters(struct consensus *consensus, bool skips_suspects)
 {
     for (unsigned i = 0; i < accepted_config(consensus)->count; i++) {
@@ -225,7 +226,8 @@ static void leave_to_others(struct consensus *consensus)
         consensus_send_committed(consensus, &config->voters[i].node);
 }
 
-/* This holds even if the node has stopped leading meanwhile: the file says that it is committed. */
+/* Commits a value that needs only this node's save, even if the node has stopped leading meanwhile:
+ * the file already says that the value is committed. */
 static void commit_by_own_save(struct consensus *consensus)
 {
     struct consensus_value *value = consensus->commits_when_saved;
@@ -241,7 +243,8 @@ static void commit_by_own_save(struct consensus *consensus)
 
 /* --- resigning --- */
 
-/* Voters are suspected after half of the heartbeat timeout, so this is a whole one of silence. */
+/* The leader resigns half a heartbeat timeout after it began to suspect most voters. Suspicion
+ * takes the other half, so those voters have been silent for a whole timeout. */
 static time_ms resignation_ms(const struct consensus *consensus)
 {
     if (consensus->minority_ms == TIME_NEVER) return TIME_NEVER;
@@ -254,7 +257,8 @@ static void watch_majority(struct consensus *consensus)
     unsigned heard = 0;
     for (unsigned i = 0; i < config->count; i++)
         heard += !consensus_suspects(consensus, &config->voters[i]);
-    /* One of two voters goes on leading: only a leader can remove the other one. */
+    /* With two voters the leader never resigns, because only a leader can remove the other
+     * voter. */
     if (heard >= voter_config_majority(config) || config->count <= 2)
         consensus->minority_ms = TIME_NEVER;
     else

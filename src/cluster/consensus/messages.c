@@ -18,7 +18,7 @@ void consensus_message_fini(struct consensus_message *message)
     consensus_value_assign(&message->value, NULL);
 }
 
-/* What the core relies on, beyond the syntax. */
+/* Checks the properties of a message on which the core relies, beyond its syntax. */
 static bool is_consistent(const struct consensus_message *message)
 {
     if (message->type < CONSENSUS_PREVOTE || message->type >= CONSENSUS_MESSAGE_END) return false;

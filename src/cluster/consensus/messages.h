@@ -7,7 +7,7 @@
 
 enum consensus_message_type {
     CONSENSUS_PREVOTE = 1,   /* would the receiver vote for the sender in the next term? */
-    CONSENSUS_PREVOTE_GRANT, /* yes; `asked_term` repeats the term of the question */
+    CONSENSUS_PREVOTE_GRANT, /* grants a pre-vote; `asked_term` repeats the question's term */
     CONSENSUS_VOTE,          /* a candidate asks for the vote of this term */
     CONSENSUS_VOTE_GRANT,
     CONSENSUS_PROPOSAL, /* from the leader; without `value` if the receiver has accepted it */
@@ -20,7 +20,7 @@ enum consensus_message_type {
 struct consensus_message {
     enum consensus_message_type type;
     struct voter_identity sender;
-    uint64_t term;          /* the sender's; 0 in a relay, which shows nothing else of it */
+    uint64_t term;          /* the sender's; 0 in a CONSENSUS_RELAY, whose stamps are zero too */
     struct stamp accepted;  /* the sender's */
     struct stamp committed; /* the sender's */
     uint64_t asked_term;

@@ -36,7 +36,7 @@ void metadata_destroy(struct metadata *metadata)
 
 /* --- members and shards --- */
 
-/* The index of the first member whose id is not below this one. */
+/* The index of the first member whose id is not below `node`. */
 static size_t member_place(const struct metadata *metadata, const struct node_id *node)
 {
     size_t low = 0, high = metadata->member_count;

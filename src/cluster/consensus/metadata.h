@@ -25,7 +25,7 @@ struct metadata_group {
     uint64_t number; /* above that of every earlier group */
     struct node_id founder;
     enum group_phase phase;
-    bool is_self_formed; /* so its members want consensus without being told */
+    bool is_self_formed; /* the cluster formed itself, so its members want consensus by default */
 };
 
 struct metadata_member {
@@ -34,21 +34,21 @@ struct metadata_member {
     bool is_witness;
     bool is_draining;               /* CLUSTER DRAIN: it gives up its data and its vote */
     char name[MEMBER_NAME_MAX + 1]; /* cluster-member-name; empty: it has none */
-    bool is_succeeded;              /* another member has its name now; it waits to be removed */
-    uint64_t in_sync_incarnation;   /* of its process in the shard's in-sync set; 0: none is */
+    bool is_succeeded; /* a successor has taken the name; this member waits to be removed */
+    uint64_t in_sync_incarnation; /* of the member's process in the in-sync set; 0: none is */
 };
 
 /* One period in which one process is the primary of a shard. */
 struct tenure {
     struct node_id node;  /* none: there is no such tenure */
     uint64_t incarnation; /* of the process */
-    uint64_t version;     /* of the metadata that promoted it */
+    uint64_t version;     /* of the metadata that promoted the process */
 };
 
 enum shard_state {
     SHARD_SERVING, /* voters grant leases to the primary's tenure */
-    SHARD_FENCING, /* that tenure has ended, but a lease of it may still run */
-    SHARD_VACANT,  /* none runs any more, and no node has asked to be promoted */
+    SHARD_FENCING, /* the primary's tenure has ended, but its lease may still run */
+    SHARD_VACANT,  /* no lease runs any more, and no node has asked to be promoted */
     SHARD_STATE_COUNT
 };
 
@@ -65,14 +65,16 @@ struct metadata_shard {
     enum shard_state state;
     /* The last tenure that started; never none. Its node is a member unless the shard is vacant. */
     struct tenure primary;
-    /* SHARD_FENCING: the one that starts when the fence is complete, or none. It has never served,
-     * so another can replace it without a fence. */
+    /* In SHARD_FENCING, the tenure that starts when the fence is complete, or none. The successor
+     * has never served, so another can replace it without a further fence. */
     struct tenure successor;
-    /* Data below this lack keys that were moved here: no automatic failover goes to them. */
+    /* Data below the minimum position lack keys that were moved to this shard, so no automatic
+     * failover promotes a node with such data. */
     struct shard_position minimum;
     enum shard_mark mark;
-    bool has_in_sync_set; /* in_sync_set.h: from when it is first filled until no copies are wanted
-                           */
+    /* A shard has an in-sync set from when the set is first filled until cluster-sync-copies
+     * becomes 0 (in_sync_set.h). */
+    bool has_in_sync_set;
 };
 
 struct metadata {
@@ -89,17 +91,18 @@ struct metadata {
     struct metadata_shared shared;
 };
 
-/* Without members, and with all slots unassigned. */
+/* Creates metadata without members, and with all slots unassigned. */
 struct metadata *metadata_create(const struct metadata_group *group);
 struct metadata *metadata_clone(const struct metadata *metadata);
 void metadata_destroy(struct metadata *metadata);
 
-/* NULL if there is none. Borrowed until members or shards are added or removed. */
+/* These lookups return NULL for an unknown id. The result is borrowed until members or shards are
+ * added or removed. */
 struct metadata_member *metadata_find_member(const struct metadata *metadata,
                                              const struct node_id *node);
 struct metadata_shard *metadata_find_shard(const struct metadata *metadata,
                                            const struct node_id *id);
-/* In no shard yet. There must be room, and no member with that node id. */
+/* Adds a member that is in no shard yet. There must be room, and no member with that node id. */
 struct metadata_member *metadata_add_member(struct metadata *metadata,
                                             const struct voter_identity *identity);
 void metadata_remove_member(struct metadata *metadata, struct metadata_member *member);
@@ -127,7 +130,7 @@ void take_names(struct cursor *cursor, struct metadata *metadata);
 
 /* metadata_codec.c */
 void metadata_write(const struct metadata *metadata, struct buffer *into);
-/* ERR_UNSUPPORTED: of a later format. */
+/* Returns ERR_UNSUPPORTED if the metadata have a later format. */
 NODISCARD enum err metadata_read(struct bytes bytes, struct metadata **metadata);
 
 #endif

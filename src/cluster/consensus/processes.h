@@ -13,7 +13,7 @@ struct process {
     uint64_t incarnation; /* not 0 */
 };
 
-/* In no order. All zero is the empty set. */
+/* An unordered set of processes. All zero is the empty set. */
 struct processes {
     unsigned count;
     struct process items[2 * IN_SYNC_MAX]; /* room for the union of two in-sync sets */

@@ -69,7 +69,7 @@ static void leave_shard(const struct metadata_change *change)
         change->shard->successor = (struct tenure){ 0 };
 }
 
-/* --- the types: each returns false, and has changed nothing, if it is impossible --- */
+/* --- one function for each type: if the request is impossible, it changes nothing and fails --- */
 
 static bool apply_cancel(const struct metadata_change *change)
 {
@@ -98,7 +98,7 @@ static bool apply_promote(const struct metadata_change *change)
     if (request->promotion == PROMOTION_FAILURE) {
         if (!position_reaches(request->position, shard->minimum)) return false;
     } else if (!is_planned) {
-        shard->minimum = (struct shard_position){ 0 }; /* these data are the best there are */
+        shard->minimum = (struct shard_position){ 0 }; /* no better data are left */
     }
     bool needs_fence = shard->state != SHARD_VACANT && !is_planned;
     shard->state = SHARD_FENCING;
@@ -122,9 +122,10 @@ static bool apply_raise_epoch(const struct metadata_change *change)
     return true;
 }
 
-/* Slots that move between shards without a mark are an operator's, or move for balance. They rest,
- * and if a shard is added or emptied that way, the planner must not undo it. Call it before the
- * move. */
+/* Adapts the shape to a move of slots; call it before the move. Slots that move while no shard is
+ * filling or leaving are moved by an operator or for balance, and do not move again for balance for
+ * a while. If such a move adds or empties a shard, the wanted number of shards follows, so that the
+ * planner does not undo the move. */
 static void keep_shape(const struct metadata_change *change)
 {
     struct metadata *metadata = change->metadata;
@@ -147,8 +148,8 @@ static void keep_shape(const struct metadata_change *change)
     shape->resting_version = change->context->version;
 }
 
-/* A serving source holds the slots at the revision that is named; a vacant one cannot write. The
- * primary of one that is being fenced knows of neither. */
+/* Slots may leave a serving shard, whose primary holds them at the named revision, or a vacant
+ * shard, which cannot write. Neither is certain while a shard is being fenced. */
 static bool apply_move_slots(const struct metadata_change *change)
 {
     const struct metadata_request *request = change->request;
@@ -270,7 +271,8 @@ bool reshape_holds(const struct metadata *metadata, const struct metadata_reques
     return true;
 }
 
-/* Requests of every shard were judged by the former number of copies. */
+/* A change of cluster-sync-copies gives every shard a new revision, because pending requests were
+ * judged by the former number of copies. */
 static bool apply_share(const struct metadata_change *change)
 {
     const struct metadata_request *request = change->request;

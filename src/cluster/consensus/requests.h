@@ -15,30 +15,31 @@ enum metadata_request_type {
     REQUEST_PROMOTE,     /* shard, node, incarnation, promotion, position */
     REQUEST_END_TENURE,  /* shard: it is fenced, although there is no successor */
     REQUEST_RAISE_EPOCH, /* shard */
-    /* slots, from `shard` (none: they are unassigned) to `target` (none: they become unassigned);
-     * position, if it is not zero, becomes the target's minimum */
+    /* Moves `slots` from `shard` (none: they are unassigned) to `target` (none: they become
+     * unassigned). A `position` other than zero becomes the target's minimum position. */
     REQUEST_MOVE_SLOTS,
-    REQUEST_JOIN_SHARD,    /* shard, node, target. The primary of an empty shard takes all along */
-    REQUEST_NEW_SHARD,     /* shard, node, incarnation, new_shard: a replica leaves for that */
+    REQUEST_JOIN_SHARD, /* shard, node, target. A primary without slots takes its replicas along */
+    REQUEST_NEW_SHARD,  /* shard, node, incarnation, new_shard: a replica founds a new shard */
     REQUEST_REMOVE_MEMBER, /* members_revision, node, and shard if it is in one */
     REQUEST_RESHAPE,       /* members_revision, which covers the shape too; reshape, node, slots */
-    REQUEST_SHARE,         /* shared_base: their revision; change_id; change: encoded items */
-    REQUEST_NOTE_FILES,    /* node; shared_base: the digest of its note; change: the new note */
-    REQUEST_SET_IN_SYNC,   /* shard, in_sync: by its primary */
+    REQUEST_SHARE,       /* shared_base: the settings' revision; change_id; change: encoded items */
+    REQUEST_NOTE_FILES,  /* node; shared_base: the digest of its note; change: the new note */
+    REQUEST_SET_IN_SYNC, /* shard, in_sync: by its primary */
     REQUEST_LEAVE_IN_SYNC, /* shard, node: by a replica that stops */
     REQUEST_TYPE_END
 };
 
 enum promotion_kind {
     PROMOTION_FAILURE, /* the primary has failed */
-    /* The primary has paused at this revision, and the node has all its writes. It starts at once:
-     * the primary writes nothing until it knows the outcome. */
+    /* The primary has paused at this revision, and the node has all its writes. The new tenure
+     * starts at once: the primary writes nothing until it knows the outcome. */
     PROMOTION_PLANNED,
     PROMOTION_FORCED,  /* by an operator, or by a primary that has lost data */
     PROMOTION_RESTART, /* of the last primary itself */
-    /* Only these two promote a process outside an in-sync set. It becomes the set alone. */
-    PROMOTION_RECOVERY, /* no process of the set can lead, and this lacks no acknowledged write */
-    PROMOTION_TAKEOVER, /* an operator accepts that such writes are lost */
+    /* Only a recovery or a takeover promotes a process outside the in-sync set. That process then
+     * becomes the set's only member. */
+    PROMOTION_RECOVERY, /* no in-sync process can lead, and the node has all acknowledged writes */
+    PROMOTION_TAKEOVER, /* an operator accepts that acknowledged writes are lost */
     PROMOTION_KIND_COUNT
 };
 
@@ -64,7 +65,7 @@ struct metadata_request {
     struct processes in_sync;
 };
 
-/* What the leader adds. */
+/* The facts that the leader supplies when it applies a request. */
 struct request_context {
     uint64_t version;       /* of the proposal that is being prepared */
     uint64_t current_epoch; /* the highest that the leader has seen on the bus */
@@ -73,18 +74,19 @@ struct request_context {
 enum request_verdict {
     REQUEST_APPLIED,
     REQUEST_OUTDATED,   /* a revision differs, or the group is another or has ended */
-    REQUEST_IMPOSSIBLE, /* it contradicts the revisions that it names, or exceeds a limit */
+    REQUEST_IMPOSSIBLE, /* the request contradicts the state that it names, or exceeds a limit */
 };
 
-/* Changes nothing unless it is applied. Several requests may go into one proposal. Whether the
- * sender is entitled to ask, for example because the primary has failed, is the caller's to judge.
- */
+/* The metadata change only if the result is REQUEST_APPLIED. Several requests may go into one
+ * proposal. Whether the sender is entitled to ask, for example because the primary has failed, is
+ * the caller's to judge. */
 enum request_verdict request_apply(struct metadata *metadata,
                                    const struct metadata_request *request,
                                    const struct request_context *context);
 
-/* Whether these committed metadata, at least as new as those that the request was made from, end
- * the doubt about it. They then show its outcome, and no copy of it can be applied any more. */
+/* Whether the committed metadata show the request's outcome, so that no copy of the request can be
+ * applied any more. They must be at least as new as the metadata from which the request was
+ * made. */
 bool request_is_settled(const struct metadata *committed, const struct metadata_request *request);
 
 /* Whether the metadata show the effect of a REQUEST_RESHAPE that was made after this version. */

@@ -11,8 +11,8 @@
 
 enum shard_mark {
     MARK_NONE,
-    MARK_FILLING, /* it is new, and has not got its share of the slots yet */
-    MARK_LEAVING, /* it gives its slots away, and its nodes become spares */
+    MARK_FILLING, /* the shard is new, and has not got its share of the slots yet */
+    MARK_LEAVING, /* the shard gives its slots away, and its nodes become spares */
     SHARD_MARK_COUNT
 };
 
@@ -27,13 +27,14 @@ static inline bool shape_size_equal(struct shape_size a, struct shape_size b)
 }
 
 struct metadata_shape {
-    /* No shards: none is declared, and the planner does nothing. */
+    /* If zero shards are wanted, no shape is declared, and the planner does nothing. */
     struct shape_size wanted;
-    /* Members' options up to these have had their effect. They do not undo a later CLUSTER SCALE.
-     */
+    /* Members' options that ask for up to this many shards and replicas have had their effect, and
+     * do not undo a later CLUSTER SCALE. */
     struct shape_size spent_options;
     bool rebalances; /* most members have cluster-rebalance yes */
-    /* Clocks differ, so each node measures both periods from when it first saw that version. */
+    /* Clocks differ, so each node measures the planner's pause, and the rest of moved slots, from
+     * when it first saw the version that began the period. */
     uint32_t pause_s; /* CLUSTER PAUSE-PLAN; 0: not paused */
     uint64_t pause_version;
     uint64_t resting_version; /* that last added to `resting` */
@@ -41,10 +42,11 @@ struct metadata_shape {
     struct slot_set pinned;   /* never moved by the planner */
 };
 
-/* An operator's change. The comments name the fields that each uses, here or in the request. */
+/* An operator's change of the shape. The comments name the fields that each kind uses, in struct
+ * reshape or in the request. */
 enum reshape_kind {
     RESHAPE_SCALE,   /* size */
-    RESHAPE_DRAIN,   /* node; size, which is declared if none is */
+    RESHAPE_DRAIN,   /* node; size, which becomes the shape if none is declared */
     RESHAPE_UNDRAIN, /* node */
     RESHAPE_PAUSE,   /* pause_s */
     RESHAPE_PIN,     /* slots */
@@ -60,7 +62,8 @@ struct reshape {
 
 struct metadata;
 
-/* Their section of the metadata. Nothing is written if they have no shape and no mark. */
+/* The shape has its own section of the metadata. Nothing is written if the shape is blank, no shard
+ * is marked and no member is draining. */
 void put_shape(struct buffer *into, const struct metadata *metadata);
 void take_shape(struct cursor *cursor, struct metadata *metadata);
 

@@ -6,7 +6,8 @@
 
 #include "cluster/consensus/metadata.h"
 
-/* Of the kind SHARED_AGREED, for the longest list with the longest names. */
+/* The size limit for all SHARED_AGREED items. It allows for the longest cluster-share list with the
+ * longest names. */
 #define AGREED_BYTES_MAX (16 * KIB)
 
 const struct shared_guarantee shared_guarantees[] = {

@@ -9,33 +9,35 @@
 #include "base/units.h"
 #include "cluster/consensus/shared_items.h"
 
-/* Of options, users and libraries together. Each commit writes them to every node's disk, also that
- * of a failover. */
+/* The size limit for shared options, users and libraries together. Every commit, even that of a
+ * failover, writes them to each node's disk. */
 #define SHARED_BYTES_MAX (512 * KIB)
-/* A change may remove all that there is, and put as much in its place. */
+/* One change may remove all shared settings, and put as many bytes in their place. */
 #define SHARED_CHANGE_MAX (2 * SHARED_BYTES_MAX + 64 * KIB)
 #define SHARED_HISTORY    64
 
-/* Names of settings. The first four options are always shared; the list names the others. */
+/* Names of settings. The first four options are always shared; cluster-share names the others. */
 #define SHARED_LIST         "cluster-share"
 #define SHARED_ACCEPT_LOSS  "cluster-accept-loss"
 #define SHARED_SYNC_COPIES  "cluster-sync-copies"
 #define SHARED_SYNC_DEFAULT "cluster-sync-default"
 #define SHARED_USERS        "users"
 #define SHARED_FUNCTIONS    "functions"
-/* Always shared, from a group's first value on. Eir 0.3 wrote none, and prefers replicas. */
+/* The voter preference is always shared, from a group's first value on. Eir 0.3 did not store it,
+ * and prefers replicas. */
 #define SHARED_VOTER_PREFERENCE "cluster-voter-preference"
-/* Kept like an option that is always shared, but no file has it: see node/repl/source.h. */
+/* The cluster's replication source is kept like an option that is always shared, but no
+ * configuration file has it: see node/repl/source.h. */
 #define SHARED_SOURCE "cluster-source"
 
 /* An option that says what the cluster survives or may lose. These are always shared, on an open
  * bus too. The founder's values are the first; commands and most members' files change them. */
 struct shared_guarantee {
     const char *name;
-    const char *preset; /* of a file that does not name it */
+    const char *preset; /* the value for a file that does not name the option */
     const char *absent; /* the value in force while the metadata have none */
-    bool omits_absent;  /* that value is never stored, because an earlier release refuses it */
-    bool ignores_files; /* it is in the first metadata, and only a command changes it */
+    bool omits_absent;  /* `absent` is never stored, because an earlier release refuses it */
+    bool ignores_files; /* the option is in the first metadata, and only a command changes it */
 };
 extern const struct shared_guarantee shared_guarantees[];
 extern const size_t shared_guarantee_count;
@@ -52,7 +54,7 @@ struct metadata_shared {
 enum shared_outcome {
     SHARED_OPEN,
     SHARED_APPLIED,
-    SHARED_OVERTAKEN, /* by another change: it can never be applied */
+    SHARED_OVERTAKEN, /* another change came first, so this change can never be applied */
     SHARED_UNKNOWN,   /* too many changes have followed */
 };
 
@@ -64,13 +66,15 @@ bool shared_list_has(struct bytes list, struct bytes name);
 bool metadata_accepts_loss(const struct metadata *metadata);
 
 bool shared_items_fit(const struct shared_items *items);
-/* `change` is encoded. False, and nothing has changed, if it is malformed or does not fit. */
+/* Applies an encoded change to the shared settings. Returns false and changes nothing if the change
+ * is malformed, or if the result would be too large. */
 bool shared_apply(struct metadata_shared *shared, struct bytes change, uint64_t change_id);
 void shared_advance(struct metadata_shared *shared, uint64_t change_id);
 enum shared_outcome shared_outcome(const struct metadata_shared *shared, uint64_t revision,
                                    uint64_t change_id);
 
-/* Their section of the metadata. Nothing is written if nothing was ever shared or noted. */
+/* The shared settings have their own section of the metadata. Nothing is written if nothing was
+ * ever shared or noted. */
 void put_shared(struct buffer *into, const struct metadata *metadata);
 void take_shared(struct cursor *cursor, struct metadata *metadata);
 

@@ -7,7 +7,8 @@
 
 #include "base/crc32c.h"
 
-/* With this the metadata of 16,000 nodes stay below CONSENSUS_DATA_MAX. */
+/* With this limit on all members' notes, the metadata of 16,000 nodes stay below
+ * CONSENSUS_DATA_MAX. */
 #define NOTES_BYTES_MAX (6 * MIB)
 
 uint32_t shared_digest(struct bytes value)
@@ -26,7 +27,7 @@ void put_note_entry(struct buffer *into, const struct note_entry *entry)
     put_number(into, entry->is_written, 1);
 }
 
-/* False at the end, and if the cursor fails. */
+/* Reads the next entry of a note. Returns false at the end, and if the cursor fails. */
 static bool take_entry(struct cursor *cursor, struct note_entry *entry)
 {
     if (cursor->left.size == 0) return false;
@@ -121,8 +122,8 @@ static bool do_most_say(const struct metadata *metadata, const struct note_entry
     return count > metadata->member_count / 2;
 }
 
-/* The digest of the default, for the settings that files can change although no list names them.
- * False for all others. */
+/* The digest of the default, for the settings that files can change although cluster-share does not
+ * name them. Returns false for all other settings. */
 static bool find_preset(struct bytes setting, uint32_t *digest)
 {
     const struct shared_guarantee *guarantee = shared_guarantee_find(setting);
@@ -142,7 +143,8 @@ static bool has_changed(const struct shared_items *items, struct bytes before,
            shared_items_find(items, SHARED_OPTION, entry->setting) == NULL;
 }
 
-/* True if the setting has become due, or was due and has another digest now. */
+/* Checks whether most members' files now agree on a setting. Returns true if an update from the
+ * files has become due, or was due and has another digest now. */
 static bool review_setting(struct metadata *metadata, struct bytes before,
                            const struct note_entry *entry)
 {
@@ -182,7 +184,7 @@ bool shared_apply_note(struct metadata *metadata, const struct node_id *node, st
     for (cursor.left = note; take_entry(&cursor, &entry);)
         is_news |= review_setting(metadata, buffer_bytes(&before), &entry);
     buffer_fini(&before);
-    /* A change that was computed from what was due before must not apply any more. */
+    /* A new revision rejects changes that were computed from what the files agreed on before. */
     if (is_news) shared_advance(shared, 0);
     return true;
 }

@@ -15,25 +15,28 @@
 
 #define NOTE_BYTES_MAX (4 * KIB)
 
-/* A note is a sequence of these. */
+/* What a member's files say of one shared setting. The member's note is a sequence of such
+ * entries. */
 struct note_entry {
     struct bytes setting; /* up to 255 bytes */
     uint32_t digest;      /* shared_digest of the value */
-    bool is_written;      /* from the shared value, by CONFIG REWRITE or ACL SAVE: it is no wish */
+    bool is_written; /* CONFIG REWRITE or ACL SAVE wrote the shared value; nobody asks for it */
 };
 
-uint32_t shared_digest(struct bytes value); /* 0 for the empty one */
+uint32_t shared_digest(struct bytes value); /* 0 for an empty value */
 void put_note_entry(struct buffer *into, const struct note_entry *entry);
 
-/* Empty if the node has none, or is no member. */
+/* Returns the note of what a node's files say. It is empty if the node has no note or is no
+ * member. */
 struct bytes shared_note_of(const struct metadata *metadata, const struct node_id *node);
-/* Replaces a member's note. False, and nothing has changed, if it is malformed or does not fit. */
+/* Replaces the note of what a member's files say. False, and nothing has changed, if the note is
+ * malformed or does not fit. */
 bool shared_apply_note(struct metadata *metadata, const struct node_id *node, struct bytes note);
 
-/* Of an item of the kind SHARED_AGREED, whose name is a setting. */
+/* These two functions read an item of the kind SHARED_AGREED, whose name is that of a setting. */
 bool shared_is_due(const struct shared_item *agreed);
 uint32_t shared_agreed_digest(const struct shared_item *agreed);
-/* Adds to a change that the setting is no longer due. */
+/* Records in `change` that the setting no longer has to be updated from the members' files. */
 void shared_change_settle(struct shared_items *change, struct bytes setting, uint32_t digest);
 
 #endif

@@ -15,7 +15,7 @@ static int compare(const struct shared_item *item, enum shared_kind kind, struct
     return bytes_compare(item->name, name);
 }
 
-/* The index of the first item that is not below this one. */
+/* The index of the first item that does not sort before `kind` and `name`. */
 static size_t place_of(const struct shared_items *items, enum shared_kind kind, struct bytes name)
 {
     size_t low = 0, high = items->count;
@@ -156,7 +156,7 @@ void shared_change_reduce(struct shared_items *change, const struct shared_items
     change->count = kept;
 }
 
-/* A merge, so that every item is appended. */
+/* The two sorted sets are merged, so each item is appended to the result and none is shifted. */
 struct shared_items shared_change_apply(const struct shared_items *change,
                                         const struct shared_items *items)
 {

@@ -5,7 +5,7 @@
 
 #include "cluster/codec/cursor.h"
 
-/* The numbers are in the metadata. */
+/* The numbers of these kinds are stored in the metadata. */
 enum shared_kind {
     SHARED_OPTION,  /* its value as CONFIG GET prints it */
     SHARED_USER,    /* its line of ACL LIST, which has digests in place of passwords */
@@ -27,7 +27,7 @@ struct shared_items {
     size_t count, capacity;
 };
 
-/* for SHARED_EACH(items, kind, item). The set must not change meanwhile. */
+/* Iterates over the items of one kind. The set must not change meanwhile. */
 #define SHARED_EACH(items, of_kind, item)                                                          \
     for (const struct shared_item *item = shared_items_first(items, of_kind); item != NULL;        \
          item = shared_items_next(items, item))
@@ -35,7 +35,8 @@ struct shared_items {
 void shared_items_fini(struct shared_items *items);
 struct shared_items shared_items_clone(const struct shared_items *items);
 
-/* NULL if there is none. Borrowed until the set changes. */
+/* These lookups return NULL if there is no such item. The result is borrowed until the set
+ * changes. */
 const struct shared_item *shared_items_find(const struct shared_items *items, enum shared_kind kind,
                                             struct bytes name);
 const struct shared_item *shared_items_first(const struct shared_items *items,
@@ -47,12 +48,13 @@ bool shared_items_have(const struct shared_items *items, enum shared_kind kind, 
 /* The bytes that the items of a kind take in the encoding. */
 size_t shared_items_size(const struct shared_items *items, enum shared_kind kind);
 
-/* Copies both, and replaces an item of that kind and name. */
+/* Copies the name and the value into the set, replacing any item of that kind and name. */
 void shared_items_put(struct shared_items *items, enum shared_kind kind, struct bytes name,
                       struct bytes value);
 void shared_items_delete(struct shared_items *items, enum shared_kind kind, struct bytes name);
 
-/* In a change: the item is to be removed; every item that `items` have of that kind is. */
+/* shared_change_remove makes a change remove one item. shared_change_clear makes it remove every
+ * item that `items` has of one kind. */
 void shared_change_remove(struct shared_items *change, enum shared_kind kind, struct bytes name);
 void shared_change_clear(struct shared_items *change, const struct shared_items *items,
                          enum shared_kind kind);
@@ -63,7 +65,7 @@ struct shared_items shared_change_apply(const struct shared_items *change,
                                         const struct shared_items *items);
 
 void put_shared_items(struct buffer *into, const struct shared_items *items);
-/* `items` must be empty, and finished also if the cursor fails. */
+/* `items` must be empty. The caller must call shared_items_fini even if the cursor fails. */
 void take_shared_items(struct cursor *cursor, bool is_change, struct shared_items *items);
 
 #endif

@@ -7,7 +7,7 @@
 #include "cluster/consensus/internal.h"
 
 #define SAVE_RETRY_MS 100
-/* A save that took longer has hung, which says nothing about the next one. */
+/* A save that took longer than this has hung, which says nothing about the next save. */
 #define SAVE_AGE_MAX_MS 10000
 
 /* --- effects --- */
@@ -175,7 +175,7 @@ void consensus_send_saved(struct consensus *consensus, const struct node_id *rec
         consensus_send_now(consensus, receiver, message);
         return;
     }
-    /* While a disk hangs the oldest are dropped, as the network might drop them. */
+    /* While a disk hangs the oldest unsent messages are dropped, as the network might drop them. */
     if (saving->unsent_count == UNSENT_MAX)
         memmove(saving->unsent, saving->unsent + 1,
                 --saving->unsent_count * sizeof(*saving->unsent));
@@ -198,8 +198,8 @@ void consensus_save_if_needed(struct consensus *consensus)
 {
     struct saving *saving = &consensus->saving;
     if (!saving->is_needed || saving->is_running || consensus->now_ms < saving->retry_ms) return;
-    /* Such a value is saved as committed. If it names other voters, this node could not get it
-     * committed after a restart, and they would never hear of it. */
+    /* A value that needs no other voter is saved as committed. If it names other voters, this node
+     * could not get it committed after a restart, and they would never hear of it. */
     struct consensus_store saved = consensus->store;
     struct stamp committed = consensus_value_stamp(saved.committed);
     if (stamp_compare(consensus_value_stamp(consensus->commits_when_saved), committed) > 0)

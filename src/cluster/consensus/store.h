@@ -5,19 +5,19 @@
 #include "base/err.h"
 #include "cluster/consensus/value.h"
 
-/* Of the file: an accepted and a committed value, and their headers. */
+/* The store's file holds at most an accepted and a committed value, and their headers. */
 #define CONSENSUS_STORE_SIZE_MAX (2 * (size_t)CONSENSUS_DATA_MAX + 65536)
 
 struct consensus_store {
     struct voter_identity me;
     uint64_t term;                     /* never falls */
-    struct voter_identity vote;        /* in that term; no identity: none yet */
+    struct voter_identity vote;        /* in `term`; no identity: the node has not voted yet */
     struct consensus_value *accepted;  /* owned; NULL: none yet */
-    struct consensus_value *committed; /* owned; the newest known to be; never above `accepted` */
+    struct consensus_value *committed; /* owned; the newest known commit; never above `accepted` */
 };
 
 void consensus_store_fini(struct consensus_store *store);
-/* Appends the whole file. */
+/* Appends the whole content of the store's file to `into`. */
 void consensus_store_write(const struct consensus_store *store, struct buffer *into);
 NODISCARD enum err consensus_store_read(struct bytes file, struct consensus_store *store);
 

@@ -38,17 +38,18 @@ struct voter_config {
 
 /* The index of a voter, or -1. */
 int voter_config_find(const struct voter_config *config, const struct voter_identity *voter);
-/* False, and nothing changes, if it is full or has a voter with that node id. */
+/* Returns false and changes nothing if the configuration is full or has a voter with that node
+ * id. */
 bool voter_config_add(struct voter_config *config, const struct voter_identity *voter);
 void voter_config_remove(struct voter_config *config, unsigned index);
 unsigned voter_config_majority(const struct voter_config *config);
-/* How many voters are in one of the two only. */
+/* Counts the voters that are in only one of the two configurations. */
 unsigned voter_config_distance(const struct voter_config *a, const struct voter_config *b);
-/* The same voters and timeouts, whatever the ids are. */
+/* Whether two configurations have equal voters and timeouts. Their ids are ignored. */
 bool voter_config_equal(const struct voter_config *a, const struct voter_config *b);
 bool voter_config_is_valid(const struct voter_config *config);
 
-/* Immutable, and shared by reference count. */
+/* A consensus value is immutable, and shared by reference count. */
 struct consensus_value {
     unsigned references;
     struct stamp stamp;

@@ -11,7 +11,7 @@
  * Healthy voters are removed only after their replacement was added. */
 #include "cluster/consensus/voter_choice.h"
 
-/* The criteria in their order of importance. Lower is better in each. */
+/* The criteria for choosing voters, in their order of importance. Lower is better in each. */
 enum cost_part {
     COST_ABSENT,
     COST_SPARES,
@@ -67,9 +67,9 @@ static struct cost cost_of(const struct voter_choice *choice, const struct selec
         cost.parts[COST_NEW] += voter_config_find(choice->config, &member->identity) < 0;
     }
     cost.parts[COST_SPARES] = spares - MIN(spares, wanted / 2);
-    /* Only one of the two roles can be a majority that outlives the other. A sole voter is always a
-     * primary: it can then go on writing whichever other node fails. It is no witness, whose
-     * machine is the one that nobody looks after. */
+    /* Either primaries or replicas can be a majority of the voters that outlives the other role,
+     * but not both. A sole voter is always a primary: it can then go on writing whichever other
+     * node fails. It is no witness, whose machine is the one that nobody looks after. */
     cost.parts[COST_ROLE] = choice->prefers_replicas && wanted > 1
                                 ? primaries - MIN(primaries, wanted / 2)
                                 : selection->count - primaries;
@@ -98,11 +98,13 @@ static bool has_running_majority(const struct voter_choice *choice)
     return running >= voter_config_majority(choice->config);
 }
 
-/* Whether there are to be three voters even if fewer members are healthy. That needs two that
- * answer. One that stops is among those, unless its vote lets the last node serve alone.
+/* Whether there are to be three voters even if fewer members are healthy. That needs two members
+ * that answer. A stopping member counts as answering, unless its vote lets the last node serve
+ * alone.
  *
- * A sole voter makes the second member indispensable by that. So it waits for one that is there to
- * stay: no spare, and no replica that may yet fail in its load or its first sync. */
+ * By growing to three, a sole voter makes the second member indispensable. So it waits for a member
+ * that is there to stay: no spare, and no replica that may yet fail in its load or its first
+ * sync. */
 static bool keeps_floor(const struct voter_choice *choice)
 {
     unsigned members = 0, spares = 0, answering = 0, steady = 0;
@@ -118,7 +120,8 @@ static bool keeps_floor(const struct voter_choice *choice)
     return members >= VOTERS_FLOOR && MIN(members - spares, answering) > VOTERS_FLOOR / 2;
 }
 
-/* Adds the member that costs least: an absent one only if there is no other. */
+/* Adds the member that makes the best voter to the selection. An absent member is added only if
+ * there is no other. */
 static void add_best(const struct voter_choice *choice, struct selection *selection,
                      unsigned wanted)
 {
@@ -142,7 +145,7 @@ static void add_best(const struct voter_choice *choice, struct selection *select
     selection->members[selection->count++] = best;
 }
 
-/* Removes the member without which the others cost least, and returns it. */
+/* Removes the member whose removal leaves the best selection of voters, and returns it. */
 static const struct voter_prospect *remove_worst(const struct voter_choice *choice,
                                                  struct selection *selection, unsigned wanted)
 {
@@ -212,8 +215,8 @@ static struct voter_prospect prospect_of(const struct voter_choice *choice,
     return (struct voter_prospect){ .health = MEMBER_REMOVED, .is_silent = true };
 }
 
-/* Which of several voters that must go is removed first: the higher. One that still answers is
- * needed to commit the removal of those that do not. */
+/* Among voters that must go, the most urgent is removed first. Silent voters are the most urgent,
+ * because those that still answer are needed to commit the removals. */
 static unsigned removal_urgency(const struct voter_choice *choice,
                                 const struct voter_identity *voter)
 {
@@ -246,7 +249,8 @@ static struct voter_step next_single_change(const struct voter_choice *choice,
         const struct voter_prospect *worst = remove_worst(choice, &current, wanted);
         return remove_voter(choice, &worst->identity, &current);
     }
-    /* One more than an odd number raises the majority, which must not then hang on the new one. */
+    /* Adding a voter to an odd number raises the majority, which must not then depend on the new
+     * voter. */
     bool may_add = do_all_run || current.count % 2 == 0;
     if (may_add && (current.count < wanted || can_improve(choice, &current)))
         add_best(choice, &current, wanted);
@@ -280,7 +284,8 @@ struct voter_step voter_choice_next(const struct voter_choice *choice)
     if (keeps_floor(choice)) wanted = MAX(wanted, VOTERS_FLOOR);
     if (config->count > 2) return next_single_change(choice, current, available, wanted);
 
-    /* The leader alone commits any change. Three voters are enough for the first step. */
+    /* With one or two voters, the leader alone commits any change. Three voters are enough for the
+     * first step. */
     struct selection chosen = { 0 };
     wanted = MIN(wanted, VOTERS_FLOOR);
     while (chosen.count < wanted) add_best(choice, &chosen, wanted);

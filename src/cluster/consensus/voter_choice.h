@@ -10,7 +10,7 @@
 /* The fewest voters of which none is indispensable. */
 #define VOTERS_FLOOR 3u
 
-/* From the best voter to the worst. */
+/* The states of health are ordered from the best voter to the worst. */
 enum member_health {
     MEMBER_HEALTHY,
     MEMBER_STOPPING, /* shutting down, and still voting */
@@ -36,7 +36,7 @@ struct voter_choice {
     const struct voter_prospect *members;
     size_t member_count;
     time_ms stable_for_ms; /* since members, their health or the leader last changed */
-    bool has_one_owner;    /* of all slots, so that one node could serve alone */
+    bool has_one_owner;    /* one shard owns all slots, so one node could serve alone */
     bool prefers_replicas; /* cluster-voter-preference */
     bool TEST_FIELD(sole_voter_stays);
 };
@@ -53,9 +53,9 @@ struct voter_step {
     struct voter_identity successor; /* no identity: any voter */
 };
 
-/* Takes time in proportion to the number of members. */
+/* Choosing the next change of voters takes time in proportion to the number of members. */
 struct voter_step voter_choice_next(const struct voter_choice *choice);
-/* All voters of a new group at once. `config` has the leader, who stays. */
+/* Chooses all voters of a new group at once. `config` has the leader, which stays a voter. */
 struct voter_config voter_choice_first(const struct voter_choice *choice);
 
 #endif

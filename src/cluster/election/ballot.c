@@ -43,7 +43,7 @@ static bool has_vote_outstanding(const struct cluster *cluster, const struct pee
         const struct peer *candidate = peers_find(cluster, &cast->candidate);
         if (candidate == NULL) continue;
         if (peer_is_primary(candidate) && candidate->config_epoch >= cast->epoch)
-            continue; /* that election was won */
+            continue; /* the candidate has won its election */
         if (node_id_equal(&cast->primary, &end->id) || peers_share_shard(candidate, end))
             return true;
     }
@@ -95,7 +95,8 @@ static bool owns_all(const struct cluster *cluster, const struct peer *asker,
     return asker->config_epoch == ballot->epoch;
 }
 
-/* Tracked per shard, because the successors of source and target may continue the transfer. */
+/* The highest ballot is tracked per shard, because the successors of source and target may continue
+ * the transfer. */
 static uint64_t highest_ballot(const struct cluster *cluster, const struct peer *target)
 {
     uint64_t highest = MAX(target->transfer.ballot_epoch, cluster->transfer.ballot_floor);

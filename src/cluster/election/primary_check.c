@@ -44,8 +44,8 @@ bool cluster_primary_is_checked(const struct cluster *cluster, uint64_t connecti
     ensure(connection != 0);
     if (cluster->terms.may_be_promoted || cluster->terms.may_be_removed) return false;
     if (cluster->losses.is_given_up) return false;
-    /* Only the started primary is known to have all that the set has acknowledged. One that was
-     * downgraded would feed this replica whatever it has loaded. */
+    /* Only the started primary is known to have all that the in-sync set has acknowledged. A
+     * primary that was downgraded would feed this replica whatever it has loaded. */
     const struct peer *primary = cluster->me->primary;
     if (primary != NULL && peer_is_outside_in_sync(cluster, primary)) return false;
     return cluster->primary_check.connection == connection && cluster->primary_check.has_passed;

@@ -6,9 +6,10 @@
 
 struct peer;
 
-/* Before every step ends: sends the PING if one is needed and can be sent. */
+/* Runs before every step ends. Sends the PING that checks the primary's identity, if it is needed
+ * and can be sent. */
 void primary_check_review(struct cluster *cluster);
-/* A PONG on the outbound link of `sender`, with its id. */
+/* Handles a PONG that has arrived on the outbound link to `sender` and carries the sender's id. */
 void primary_check_on_answer(struct cluster *cluster, const struct peer *sender,
                              const struct cluster_message *message);
 

@@ -26,7 +26,7 @@
  * neither. */
 #define VOTES_AWAITED_MS 2000
 #define CLAIM_AWAITED_MS 2500
-/* Between two attempts at one request. */
+/* These limits bound the pause between two attempts at one request. */
 #define PAUSE_MIN_MS 10
 #define PAUSE_MAX_MS 500
 
@@ -138,7 +138,7 @@ static void claim(struct cluster *cluster)
     (void)ballot_record_vote(cluster, &ballot); /* saved below */
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (slot_set_has(&transfer->slots, slot)) slot_bind(cluster, slot, cluster->me);
-    /* An operator may have raised it further meanwhile. */
+    /* An operator may have raised this node's config epoch further meanwhile. */
     cluster->me->config_epoch = MAX(cluster->me->config_epoch, transfer->epoch);
     transfer->is_in_doubt = transfer->role != TRANSFER_NONE;
     transfer->wants_epoch = false;
@@ -186,7 +186,7 @@ static enum transfer_phase phase_in_doubt(const struct cluster *cluster, const s
     bool is_new = owner->config_epoch > transfer->source_epoch;
     if (owner != cluster->me && peers_share_shard(owner, cluster->me) &&
         peer_is_replaced(cluster, owner))
-        return TRANSFER_VOTING; /* the previous primary had begun to take them back */
+        return TRANSFER_VOTING; /* the previous primary had begun to take the slots back */
     /* A third node was elected with these slots, or has got them from a confirmed owner. */
     if (owner != cluster->me) return is_new ? TRANSFER_IDLE : TRANSFER_VOTING;
     if (is_new) return transfer->wants_epoch ? TRANSFER_VOTING : TRANSFER_CONFIRMING;
@@ -201,8 +201,9 @@ static enum transfer_phase phase_of_replica(const struct cluster *cluster,
     return owner == NULL || owner == partner ? TRANSFER_INQUIRING : TRANSFER_IDLE;
 }
 
-/* A successor takes the slots back, but a primary without slots gets none. So its replica returns
- * them to it once the claimer is replaced without them. The voters judge that in the election. */
+/* The successor of a transfer's source takes the slots back, but a primary without slots gets no
+ * successor. So its replica assigns the slots to that primary again, once the claimer is replaced
+ * without them. The voters judge the assignment in the election. */
 static void return_last_slots(struct cluster *cluster)
 {
     const struct transfer *transfer = &cluster->transfer;
@@ -295,7 +296,7 @@ void transfer_on_deadline(struct cluster *cluster)
 static void on_question(struct cluster *cluster, struct peer *sender,
                         const struct cluster_message *message, const struct eir_ballot *ballot)
 {
-    /* the sender's own header contradicts that epoch */
+    /* A ballot above the current epoch contradicts the sender's own header. */
     if (ballot->epoch > cluster->current_epoch) return;
     struct eir_verdict answer = { .round = ballot->round };
     answer.verdict = (uint8_t)ballot_judge(cluster, sender, slot_map_set(message->slots), ballot);
@@ -304,7 +305,7 @@ static void on_question(struct cluster *cluster, struct peer *sender,
         if (ballot->kind == BALLOT_CONFIRM || ballot_record_vote(cluster, ballot))
             cluster_save_first(cluster);
     } else if (answer.verdict == BALLOT_REFUSED) {
-        /* One of the two may have missed a claim. */
+        /* This node or the sender may have missed a slot claim. */
         slots_correct_sender(cluster, sender, message);
         if (peer_is_connected(sender) && sender->ping_sent_ms == 0) peer_ping_soon(cluster, sender);
     }
@@ -335,7 +336,8 @@ static void on_settled(struct cluster *cluster, struct peer *sender,
      * its epoch, and answers only when it has left the group too. */
     bool is_abandoned =
         transfer->role == TRANSFER_TARGET && ballot->epoch == transfer->source_epoch;
-    /* Otherwise, with an older epoch it is about an earlier move of the same slots. */
+    /* Unless the move was abandoned, an answer whose epoch is not above the source's is about an
+     * earlier move of the same slots. */
     if (ballot->epoch <= transfer->source_epoch && !is_abandoned) return;
     if (owner_of(cluster, &transfer->slots) == sender) settle(cluster);
 }
@@ -402,7 +404,8 @@ void transfer_on_role_changed(struct cluster *cluster)
     /* A successor inherits the undecided transfer. A node that becomes a replica leaves it to its
      * new primary. */
     if (!peer_has_slots(cluster->me) || !cluster->transfer.is_in_doubt) transfer_forget(cluster);
-    /* Also in a shard that imports its first slot, or it would yield to its predecessor. */
+    /* Even a primary whose shard is importing its first slot records the epoch of its promotion.
+     * Without that it would yield to its predecessor. */
     if (peer_is_primary(cluster->me)) cluster->transfer.promoted_epoch = cluster->me->config_epoch;
     if (!peer_has_slots(cluster->me)) return;
     cluster->transfer.ballot_floor = cluster->me->config_epoch; /* its predecessor's votes */

@@ -19,16 +19,17 @@ struct transfer_peer {
 };
 
 void transfer_init(struct cluster *cluster);
-/* ORDER_GRANT_SLOTS and ORDER_CLAIM_SLOTS. */
+/* Handles ORDER_GRANT_SLOTS and ORDER_CLAIM_SLOTS. */
 void transfer_on_order(struct cluster *cluster, const struct cluster_order *order);
 void transfer_on_eir(struct cluster *cluster, struct peer *sender,
                      const struct cluster_message *message);
-/* DEADLINE_TRANSFER is due. Rules below this one set it when they have changed something. */
+/* Runs when DEADLINE_TRANSFER is due. Lower layers set that deadline when they have changed
+ * something. */
 void transfer_on_deadline(struct cluster *cluster);
 void transfer_forget(struct cluster *cluster);
 void transfer_on_role_changed(struct cluster *cluster);
 
-/* nodes.conf: "source|target:epoch:partner:first-last,..." */
+/* In nodes.conf, a transfer in doubt has the form "source|target:epoch:partner:first-last,..." */
 void transfer_write_record(const struct cluster *cluster, struct buffer *into);
 NODISCARD bool transfer_read_record(struct cluster *cluster, struct bytes text);
 

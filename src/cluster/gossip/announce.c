@@ -6,8 +6,9 @@
 
 #include "cluster/gossip/rules.h"
 
-/* Whoever sets an option in a loop causes ten rounds a second. In a large cluster the pause is a
- * millisecond for each peer, so no more than a thousand peers are told in a second. */
+/* Whoever sets an option in a loop causes at most ten rounds of announcements a second. In a large
+ * cluster the pause is a millisecond for each peer, so no more than a thousand peers are told in a
+ * second. */
 #define PAUSE_MIN_MS 100
 
 static bool has_client_address(const struct cluster_options *options)
@@ -54,8 +55,8 @@ void announce_on_deadline(struct cluster *cluster)
         /* A peer without a link gets a PING as soon as it has one. */
         if (peer == cluster->me || !peer_is_connected(peer)) continue;
         peer_ping_soon(cluster, peer);
-        /* A PONG with the old values may be under way on the peer's own link, and arrive after
-         * the PING. So the last message on that link must have the new ones too. */
+        /* A PONG with the old addresses may be under way on the peer's own link, and arrive after
+         * the PING. So the last message on that link must have the new addresses too. */
         if (peer->is_eir && peer->inbound != NULL && peer_is_healthy(peer))
             peer->wants_inbound_ping = true;
     }

@@ -13,9 +13,10 @@ struct announcement {
     bool concerns_clients;
 };
 
-/* Call both before the options replace what the node has announced so far. */
+/* Call announce_on_start and announce_on_configure before the options replace what the node has
+ * announced so far. */
 void announce_on_start(struct cluster *cluster);
-/* Returns whether they announce something else. */
+/* Returns whether the new options change what the node announces. */
 bool announce_on_configure(struct cluster *cluster, const struct cluster_options *options);
 void announce_on_deadline(struct cluster *cluster);
 

@@ -1,6 +1,6 @@
-/* Two primaries with one config epoch. In Valkey the one with the smaller id takes the next epoch.
- * That claims all its slots again, also those that a successor serves by now; so a primary that can
- * have one asks the voters for the epoch (transfer.c). */
+/* Two primaries with one config epoch. In Valkey the primary with the smaller id takes the next
+ * epoch. That claims all its slots again, also those that a successor serves by now; so a primary
+ * that can have a successor asks the voters for the epoch (transfer.c). */
 #include "cluster/gossip/rules.h"
 
 static bool claims_slots_of_mine(struct cluster *cluster, const struct cluster_message *message)
@@ -32,7 +32,8 @@ void epochs_on_collision(struct cluster *cluster, struct peer *sender,
         slots_claim(cluster, sender, sender->config_epoch, slot_map_set(message->slots));
         return;
     }
-    /* A rival with the smaller id cannot rise if it has restarted, and this node has the lease. */
+    /* Another primary of this shard cannot raise its epoch if it has restarted, even with the
+     * smaller id. So this node ends the collision if it has the lease. */
     bool is_first = node_id_compare(&sender->id, &me->id) > 0;
     if (!is_first && !(is_rival && lease_holds(cluster))) return;
     COVERAGE_MARK("rival-with-lease-ends-collision", !is_first);

@@ -25,7 +25,8 @@ static bool is_first(const struct cluster *cluster, const struct peer *peer,
     return link->incarnation == peer->incarnation && silent_ms <= cluster->options.node_timeout_ms;
 }
 
-/* An open link of the known process; NULL if it is gone, or silent for too long. */
+/* Returns an open link of the process that first used the peer's id, or NULL if that process is
+ * gone or has been silent for too long. */
 static struct link *link_of_first(const struct cluster *cluster, const struct peer *peer)
 {
     if (peer->incarnation == 0) return NULL; /* no process is known, or it is a Valkey server now */
@@ -50,7 +51,8 @@ static void refuse(struct cluster *cluster, const struct peer *peer, struct link
     buffer_fini(&payload);
 }
 
-/* The first process has answered a PING sent after the second one's first message. */
+/* Refuses the second process with the peer's id. The first process has answered a PING that was
+ * sent after the second appeared. */
 static void decide(struct cluster *cluster, struct peer *peer)
 {
     struct contest *contest = peer->contest;
@@ -96,7 +98,8 @@ bool duplicate_id_on_message(struct cluster *cluster, struct link *link, struct 
         *sender->contest = (struct contest){ .incarnation = incarnation };
         ask_first(cluster, sender->contest, first);
     }
-    /* The second process waits for an answer on the link that it has opened, so that one counts. */
+    /* The second process with this id waits for an answer on the link that it has opened, so an
+     * inbound link is preferred. */
     bool is_first_link = sender->contest->link == 0;
     COVERAGE_MARK("second-process-speaks-on-both-links",
                   !link->is_inbound && !is_first_link && sender->contest->link != link->number);
@@ -123,7 +126,7 @@ void duplicate_id_on_link_lost(struct cluster *cluster, struct peer *peer)
     if (peer_is_connected(peer)) peer_ping_soon(cluster, peer); /* its PONG was ignored too */
 }
 
-/* --- the other side: I may be the second one --- */
+/* --- the other side: this process may be the duplicate --- */
 
 static void isolate_self(struct cluster *cluster, const struct eir_duplicate_id *duplicate_id)
 {

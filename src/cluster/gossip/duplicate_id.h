@@ -13,7 +13,8 @@ struct peer;
  * id that it uses. */
 bool duplicate_id_on_message(struct cluster *cluster, struct link *link, struct peer *sender,
                              const struct cluster_message *message);
-/* A link with the peer closed. It may have been the last one of the first process. */
+/* A link with the peer has closed. If two processes use the peer's id, the first may now have no
+ * link left. */
 void duplicate_id_on_link_lost(struct cluster *cluster, struct peer *peer);
 /* EIR_DUPLICATE_ID: the sender knows another process under this node's id. */
 void duplicate_id_on_eir(struct cluster *cluster, struct peer *sender,

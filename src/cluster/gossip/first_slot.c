@@ -28,7 +28,8 @@ void first_slot_review(struct cluster *cluster)
 static bool has_replaced(const struct peer *successor, const struct peer *former)
 {
     ensure(peer_is_primary(successor));
-    /* The former one may have taken its first slot, and failed before the successor heard of it. */
+    /* The former primary may have taken its first slot, and failed before the successor heard of
+     * that slot. */
     bool is_first = former->slot_count == 0 || successor->eir_flags & EIR_IMPORTS;
     return successor != former && is_first && peers_share_shard(successor, former) &&
            successor->config_epoch > former->config_epoch;
@@ -38,13 +39,15 @@ void first_slot_on_header(struct cluster *cluster, struct peer *sender)
 {
     ensure(sender != cluster->me);
     if (IS_CLASSIC(cluster) || !peer_is_primary(sender)) return;
-    /* ASK must name the successor. Once it has slots, slots.c does that. */
+    /* ASK must name the successor of a slot move's target. Once the successor has slots, slots.c
+     * updates the move. */
     for (uint32_t i = 0; sender->slot_count == 0 && i < cluster->move_count; i++) {
         const struct slot_move *move = &cluster->moves[i];
         if (has_replaced(sender, move->partner)) move_set(cluster, move->slot, move->state, sender);
     }
     const struct peer *mine = peer_shard_primary(cluster->me);
-    /* A replica shows the epoch of its primary, which stays with it for a while after that. */
+    /* Only a primary can have been replaced. A replica shows the epoch of its primary, and that
+     * epoch stays with it for a while. */
     if (!peer_is_primary(mine) || !has_replaced(sender, mine)) return;
     /* The import may have ended with the election. Only in other servers does a node that has left
      * a shard keep its id. */

@@ -21,7 +21,8 @@ bool losses_is_shown(const struct cluster *cluster, const struct loss_record *re
     return !record->is_acknowledged && cluster->wall_ms - record->wall_ms < SHOWN_MS;
 }
 
-/* The node's bit for `returned`; 0 if the record does not name it. */
+/* Returns the node's bit in a loss record's `returned`, or 0 if the record does not name the
+ * node. */
 static uint16_t bit_of(const struct loss_record *record, const struct node_id *node)
 {
     for (uint32_t i = 0; i < record->given_up_count; i++)
@@ -47,9 +48,9 @@ static bool names_my_shard(const struct cluster *cluster, const struct loss_reco
     return record->given_up_count > 0 && node_id_equal(&record->shard_id, &cluster->me->shard_id);
 }
 
-/* The oldest record goes, but half of the room is reserved for those that a returning node of this
- * shard needs. The flags do not count: a record that went because of one would come back from a
- * node that lacks it. Returns the index that it had. */
+/* Evicts the oldest loss record, and returns its index. Half of the room is reserved for records
+ * that a returning node of this shard needs. Flags play no part: a record evicted because of a flag
+ * would come back from a node that lacks the flag. */
 static uint32_t evict(struct cluster *cluster)
 {
     struct loss_records *records = &cluster->losses.records;
@@ -107,7 +108,7 @@ void losses_clear(struct cluster *cluster)
 
 /* --- on the bus --- */
 
-/* Without `records` it is a confirmation. */
+/* A message without `records` confirms that the loss records of `version` have arrived. */
 static void send_message(struct cluster *cluster, struct link *link, uint32_t version,
                          const struct loss_records *records)
 {
@@ -126,7 +127,8 @@ static void send_records(struct cluster *cluster, struct link *link, uint32_t ca
     send_message(cluster, link, losses->version, &losses->records);
 }
 
-/* A node that was removed while it was away is unknown here, and may sync all the same. */
+/* A node that was removed while it was away is unknown here, and may sync all the same. So an
+ * unknown node gets the loss records too, if they name it. */
 void losses_on_ping(struct cluster *cluster, struct link *link, const struct peer *sender,
                     const struct cluster_message *ping)
 {
@@ -144,7 +146,8 @@ static void note_change(struct cluster *cluster)
     cluster_changed(cluster);
 }
 
-/* Only the node that makes a change tells it at once. The others pass it on with their PONGs. */
+/* Only the node that changes a loss record broadcasts it. The others pass it on with their
+ * PONGs. */
 static void broadcast(struct cluster *cluster)
 {
     PEERS_EACH(cluster, peer)
@@ -197,8 +200,8 @@ void losses_record_shard(struct cluster *cluster, struct peer *primary,
     merge(cluster, &record);
     if (!is_acknowledged) emit(cluster, &record);
     note_change(cluster);
-    /* After a crash the new writes would make this node's data the newest, and nobody would know
-     * that another node has something to save. */
+    /* The loss record is saved first. Otherwise, after a crash the new writes would make this
+     * node's data the newest, and nobody would know that another node has something to save. */
     if (count > 0) cluster_save_first(cluster);
     broadcast(cluster);
 }
@@ -218,8 +221,8 @@ void losses_acknowledge(struct cluster *cluster)
     broadcast(cluster);
 }
 
-/* Offsets compare within one history only. Any other may hold writes that the shard lacks, even if
- * its epoch is older. */
+/* Offsets compare within one history only. Data of any other history may hold writes that the shard
+ * lacks, even if their epoch is older. */
 static bool may_have_more(const struct cluster_facts *facts, const struct loss_record *record)
 {
     bool is_same_history = !node_id_is_none(&record->history_id) &&

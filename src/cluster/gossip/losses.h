@@ -12,33 +12,35 @@ struct peer;
 
 struct losses {
     struct loss_records records; /* oldest first */
-    uint32_t version;            /* counts their changes in this process */
-    bool is_given_up;            /* one names this node, which must not sync yet */
-    unsigned set_aside_awaited;  /* the count that its CLUSTER_SET_ASIDE leads to; 0: none */
+    uint32_t version;            /* counts the changes of the records in this process */
+    bool is_given_up;            /* a record names this node, which must not sync yet */
+    unsigned set_aside_awaited;  /* set_aside_count once the data are set aside; 0: not asked for */
 };
 
-/* For the step in which this node begins to serve as primary. Writes that only the nodes
- * `given_up` have may be lost, of which there are at most LOSS_NODES_MAX. With a count of 0, data
- * are known to be lost. */
+/* Records a loss. Call it in the step in which this node begins to serve as primary. Writes that
+ * only the nodes `given_up` (at most LOSS_NODES_MAX) have may be lost. With a count of 0, data are
+ * known to be lost. */
 void losses_record(struct cluster *cluster, const struct node_id *given_up, size_t count);
-/* The same for the shard of `primary`, whose slots this node is about to serve. */
+/* Like losses_record, but for the shard of `primary`, whose slots this node is about to serve. */
 void losses_record_shard(struct cluster *cluster, struct peer *primary,
                          const struct node_id *given_up, size_t count, bool is_acknowledged);
-/* For all nodes: an operator has seen the losses that this one knows. */
+/* Marks the losses that this node knows as seen by an operator, and tells all nodes. */
 void losses_acknowledge(struct cluster *cluster);
-/* Nobody has acknowledged it, and it is less than a day old. */
+/* A loss is shown while nobody has acknowledged it and it is less than a day old. */
 bool losses_is_shown(const struct cluster *cluster, const struct loss_record *record);
 
-/* Before the PONG: sends the records, unless they are confirmed there. `sender` may be NULL. */
+/* Sends the loss records in front of the PONG, unless the other end of the link has confirmed them.
+ * `sender` may be NULL. */
 void losses_on_ping(struct cluster *cluster, struct link *link, const struct peer *sender,
                     const struct cluster_message *ping);
 void losses_on_eir(struct cluster *cluster, struct link *link,
                    const struct cluster_message *message);
-/* Before every step ends: has the data set aside, if a record names this node. */
+/* Runs before every step ends. If a loss record names this node, it asks the shell to set the
+ * node's data aside. */
 void losses_review(struct cluster *cluster);
 void losses_clear(struct cluster *cluster);
 
-/* nodes.conf: the encoded records in hex; nothing when there is none. */
+/* In nodes.conf, loss records are encoded in hex. Nothing is written if there are none. */
 void losses_write(const struct cluster *cluster, struct buffer *into);
 NODISCARD bool losses_read(struct cluster *cluster, struct bytes text);
 

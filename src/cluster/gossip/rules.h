@@ -11,18 +11,19 @@ void gossip_send_ping(struct cluster *cluster, struct peer *peer);
 /* Answers a PING or MEET on the link that it came in on. */
 void gossip_answer(struct cluster *cluster, struct link *link, struct peer *sender,
                    const struct cluster_message *message);
-/* At the start of a step, when the outcome of the last save is known. */
+/* Call this at the start of a step, when the outcome of the last save of nodes.conf is known. */
 void gossip_after_save(struct cluster *cluster);
 void gossip_on_entries(struct cluster *cluster, struct peer *sender,
                        const struct cluster_message *message);
-/* A PING on the link that this Eir node has opened to me. */
+/* Sends a PING on the link that an Eir peer has opened to this node. */
 void gossip_ping_inbound(struct cluster *cluster, struct peer *peer);
 /* Sends a PONG to all nodes, or only to the group for which one is due. */
 void gossip_broadcast_pong(struct cluster *cluster);
 
 /* --- collision.c --- */
 
-/* Two primaries have one config epoch: the one with the smaller id takes a new one. */
+/* When two primaries have the same config epoch, the primary with the smaller id takes a new
+ * epoch. */
 void epochs_on_collision(struct cluster *cluster, struct peer *sender,
                          const struct cluster_message *message, bool was_my_replica);
 
@@ -37,14 +38,15 @@ void slots_claim(struct cluster *cluster, struct peer *claimer, uint64_t epoch,
 /* A transfer of these slots has ended in favour of `owner`: their keys are deleted here. */
 void slots_release(struct cluster *cluster, const struct slot_set *slots, struct peer *owner,
                    bool was_source);
-/* The claims in a PING, PONG or MEET; answers with an UPDATE where the sender is behind. */
+/* Applies the slot claims in a PING, PONG or MEET, and answers with an UPDATE if the sender is
+ * behind. */
 void slots_on_header(struct cluster *cluster, struct peer *sender,
                      const struct cluster_message *message);
 void slots_on_update(struct cluster *cluster, const struct cluster_message *message);
 /* A node that owns, with a greater epoch, a slot that the message claims; NULL if none. */
 struct peer *slots_newer_owner(const struct cluster *cluster, const struct peer *sender,
                                const struct cluster_message *message);
-/* Tells the sender of that owner, by an UPDATE. */
+/* Sends an UPDATE to a node that claims a slot whose owner has a greater epoch. */
 void slots_correct_sender(struct cluster *cluster, struct peer *sender,
                           const struct cluster_message *message);
 
@@ -55,7 +57,7 @@ struct extensions *extensions_for_packet(struct cluster *cluster); /* shared: ad
 bool extensions_are_read(const struct cluster *cluster, const struct peer *receiver);
 /* After a restart: may the first packet to this peer carry the addresses for clients? */
 bool extensions_fit_greeting(const struct cluster *cluster, const struct peer *receiver);
-/* without Eir's own extensions */
+/* Returns the extensions for a packet to any receiver, which excludes Eir's own. */
 struct extensions *extensions_for_any(const struct cluster *cluster);
 /* Whether this node announces anything by an extension that only Valkey defines. */
 bool extensions_harm_redis(const struct cluster *cluster);

@@ -14,7 +14,7 @@ struct banned {
     time_ms until_ms;
 };
 
-/* The latest FORGET or MEET of each such node, newest last. */
+/* The latest FORGET or MEET of each node that was ever forgotten, newest last. */
 struct tombstones {
     struct eir_tombstone *items; /* owned */
     uint32_t count;
@@ -30,7 +30,7 @@ bool tombstone_exists(const struct cluster *cluster, const struct node_id *id);
 void tombstones_send(struct cluster *cluster, struct peer *peer);
 void tombstone_on_eir(struct cluster *cluster, const struct link *link, struct peer *sender,
                       const struct cluster_message *message);
-/* A PING or MEET of an unknown node: tells it if it was removed. */
+/* Handles a PING or MEET of an unknown node. If that node was removed, it gets its tombstone. */
 void tombstone_on_stranger(struct cluster *cluster, struct link *link,
                            const struct cluster_message *message);
 /* A known node has opened a link, which is about to be bound to it. */
@@ -40,7 +40,8 @@ bool tombstone_serves(const struct cluster *cluster, const char **why_not);
 /* Drops all tombstones when this node leaves the cluster. */
 void tombstones_clear(struct cluster *cluster);
 
-/* nodes.conf: "id:count" for each, with commas between; nothing when there is none. */
+/* In nodes.conf, each tombstone is "id:count", with commas between. Nothing is written if there are
+ * none. */
 void tombstone_write(const struct cluster *cluster, struct buffer *into);
 NODISCARD bool tombstone_read(struct cluster *cluster, struct bytes text);
 

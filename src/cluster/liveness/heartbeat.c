@@ -51,7 +51,8 @@ static time_ms waited_ms(const struct cluster *cluster, const struct peer *peer)
     return peer->heartbeat.waiting_ms == 0 ? 0 : cluster->now_ms - peer->heartbeat.waiting_ms;
 }
 
-/* An answer on the ordinary link counts too. */
+/* Returns how long the peer has left a heartbeat unanswered. An answer on the ordinary bus link
+ * counts too. */
 static time_ms unheard_ms(const struct cluster *cluster, const struct peer *peer)
 {
     return MIN(waited_ms(cluster, peer), cluster->now_ms - peer->answered_ms);
@@ -273,7 +274,8 @@ static time_ms next_round_ms(const struct cluster *cluster)
     if (peer->lease.usual_ms > 0) window_ms = MIN(window_ms, peer->lease.usual_ms);
     time_ms period_ms = MAX(window_ms / HEARTBEAT_ROUNDS, CHECK_MIN_MS);
     time_ms wait_ms = period_ms - MAX(cluster->wall_ms, 0) % period_ms;
-    /* A timer that fires a little early by that clock must not make two rounds of one. */
+    /* A timer that fires a little early by the wall clock must not cause a second round of
+     * heartbeats. */
     return cluster->now_ms + (wait_ms < period_ms / 8 ? wait_ms + period_ms : wait_ms);
 }
 
@@ -297,8 +299,9 @@ void heartbeats_on_deadline(struct cluster *cluster)
     struct heartbeats *heartbeats = &cluster->heartbeats;
     promises_review(cluster);
     discount_own_stall(cluster);
-    /* At every check, not only at the timeout. If the network returns just then, voters answer one
-     * by one, and this node would otherwise suspect the last of them. */
+    /* An unheard majority is noted at every check, not only at the timeout. If the network returns
+     * just at the timeout, voters answer one by one, and this node would otherwise suspect the last
+     * of them. */
     if (!failure_hears_majority(cluster, late_ms(cluster))) heartbeats->deaf_ms = cluster->now_ms;
     /* Voters are told at once when this primary gains or loses its successor. */
     bool is_round = successor_review(cluster) || cluster->now_ms >= heartbeats->round_ms;
@@ -328,7 +331,7 @@ void heartbeats_tell_last_offset(struct cluster *cluster)
     ensure(cluster->facts.is_stopping && peer_is_owner(cluster->me));
     if (!cluster_has_heartbeats(cluster)) return;
     successor_review(cluster);
-    if (cluster_lacks_successor(cluster)) cluster->pong_to_voters = true; /* for those of 0.3 */
+    if (cluster_lacks_successor(cluster)) cluster->pong_to_voters = true; /* for voters of 0.3 */
     PEERS_EACH(cluster, peer)
     if (is_asked(cluster, peer) && peer->heartbeat.link != NULL) ask(cluster, peer);
 }

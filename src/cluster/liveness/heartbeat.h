@@ -23,13 +23,14 @@ struct heartbeats {
  * the primaries. */
 bool heartbeats_link_primaries(const struct cluster *cluster, const struct peer *peer);
 bool heartbeats_link_voters(const struct cluster *cluster, const struct peer *peer);
-/* A primary that stops may exit before its next round, so it sends one within this step. */
+/* A primary that stops may exit before its next round of heartbeats, so it sends a round within
+ * this step. */
 void heartbeats_tell_last_offset(struct cluster *cluster);
-/* Options, roles or health have changed. */
+/* Schedules a check of the heartbeats. Call it when options, roles or health have changed. */
 void heartbeats_review_soon(struct cluster *cluster);
 void heartbeats_on_deadline(struct cluster *cluster);
 void heartbeats_on_link_up(struct cluster *cluster, struct link *link);
-/* A message on a heartbeat link. */
+/* Handles a message that has arrived on a heartbeat link. */
 void heartbeats_on_message(struct cluster *cluster, struct link *link,
                            const struct cluster_message *message);
 /* EIR_HEARTBEATS: hands the link to the responder, or closes it. `sender` is NULL if unknown. */

@@ -17,8 +17,9 @@
 #include "cluster/state/lease_grant.h"
 #include "cluster/state/rules.h"
 
-/* Longer than a forced candidate's gap between two requests: an attempt of 200 ms, half a second in
- * which a voter holds the request, and a pause of at most a second (election.c, vote.c). */
+/* Lease grants are withheld for longer than a forced candidate's gap between two requests: an
+ * attempt of 200 ms, half a second in which a voter holds the request, and a pause of at most a
+ * second (election.c, vote.c). */
 #define WITHHELD_MS 2000
 
 /* --- lengths --- */
@@ -159,8 +160,8 @@ time_ms promise_give(struct cluster *cluster, struct peer *peer)
     time_ms length_ms = length_for_ms(cluster, peer);
     record_at_least(cluster, length_ms);
     promise_note(cluster, length_ms);
-    /* The end never moves back: the timeout may have been lowered, and the primary relies on the
-     * older answer until this one arrives. */
+    /* The end of a lease grant never moves back: the timeout may have been lowered, and the primary
+     * relies on the older answer until this one arrives. */
     peer->lease.promised_until_ms = MAX(peer->lease.promised_until_ms, cluster->now_ms + length_ms);
     return length_ms;
 }

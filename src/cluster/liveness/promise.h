@@ -15,11 +15,11 @@ struct promises {
     time_ms silence_ms;       /* the silence timeout in force; 0: only the node timeout applies */
     time_ms long_until_ms;    /* a longer promise, given or received, may last until then */
     time_ms past_until_ms;    /* promises of an earlier run or the predecessor last until then */
-    time_ms past_ms;          /* when that run ended or this node was promoted; 0: neither */
-    time_ms long_ms;          /* the longest long promise that may still run, */
-    time_ms lowered_until_ms; /* and until when, if it is more than the node timeout */
+    time_ms past_ms;          /* when the earlier run ended or this node was promoted; 0: neither */
+    time_ms long_ms;          /* the longest long promise that may still run */
+    time_ms lowered_until_ms; /* until when long_ms holds, if it is more than the node timeout */
     time_ms recorded_ms;      /* for nodes.conf: the bound on promises; 0: the node timeout */
-    time_ms durable_ms;       /* that bound, as far as it is known to be on disk */
+    time_ms durable_ms;       /* the bound on promises that is known to be on disk */
     uint32_t grant_count;
 };
 
@@ -32,7 +32,8 @@ void promises_review(struct cluster *cluster);
 
 /* Whether the silence timeout applies between this node and the peer. */
 bool promise_is_short(const struct cluster *cluster, const struct peer *peer);
-/* Makes the promise for an answer to `peer`, and returns its length; 0: none. */
+/* Makes the lease grant that goes with an answer to `peer`, and returns its length; 0: none is
+ * made. */
 time_ms promise_give(struct cluster *cluster, struct peer *peer);
 /* Whether a question that names the peer's `tenure_token` gets a grant (group/tenure.c). */
 bool promise_may_grant_tenure(const struct peer *peer);
@@ -46,7 +47,7 @@ time_ms promise_end_ms(const struct peer *peer);
 bool promise_can_be_long(const struct peer *peer);
 /* When the responder last made a promise to the peer; 0: never. */
 time_ms promise_granted_ms(const struct peer *peer);
-/* The same, and what its last heartbeat has named. */
+/* Like promise_granted_ms, but also stores the offsets of the peer's last heartbeat in `named`. */
 time_ms promise_last_grant(const struct peer *peer, struct heartbeat_offsets *named);
 /* Whether a long promise forbids a vote for the peer's replica at this offset. Call promise_binds
  * first. */
@@ -56,7 +57,7 @@ bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, 
 bool promise_binds(const struct cluster *cluster, const struct peer *peer);
 
 struct lease_grant *promise_open_grant(struct cluster *cluster, struct peer *peer); /* borrowed */
-void promise_close_grant(struct cluster *cluster, struct peer *peer); /* if it has one */
+void promise_close_grant(struct cluster *cluster, struct peer *peer); /* if the peer has one */
 
 /* The longest promise known to be in use among voters. It is sent with each vote. */
 time_ms promises_longest_ms(const struct cluster *cluster);

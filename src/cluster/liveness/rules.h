@@ -7,23 +7,25 @@
 
 /* --- failure.c --- */
 
-/* Whether a majority of the voters has left no question unanswered for that long. */
+/* Whether a majority of the voters has left no question unanswered for `within_ms`. */
 bool failure_hears_majority(const struct cluster *cluster, time_ms within_ms);
 /* The peer is marked FAIL but has answered since: only the timer keeps the mark. */
 bool failure_is_answered(const struct peer *peer);
 bool failure_is_news(const struct cluster *cluster, const struct peer *peer); /* of a failed peer */
-/* Before the time moves on to `now_ms`: a deadline that is long overdue shows a pause. */
+/* Call this before the core's time moves on to `now_ms`. A deadline that is long overdue shows that
+ * the process was paused. */
 void failure_notice_pause(struct cluster *cluster, time_ms now_ms);
-/* False for a message that was read before this node's last pause, or just after it: that one has
- * waited in a socket. */
+/* False for a message that was read before this node's last pause, or just after it: such a message
+ * has waited in a socket. */
 bool failure_input_is_fresh(const struct cluster *cluster, time_ms read_ms);
-/* How long such a message may have waited; 0 for a fresh one. */
+/* Returns how long a message may have waited in a socket while this process was paused, or 0 for a
+ * fresh message. */
 time_ms failure_input_delay_ms(const struct cluster *cluster, time_ms read_ms);
 /* The peer was marked FAIL just after a pause of a node timeout or more. */
 bool failure_is_late(const struct cluster *cluster, const struct peer *peer);
 /* A voter reports `subject` as failing. */
 void failure_on_report(struct cluster *cluster, struct peer *subject, struct peer *reporter);
-/* A node withdraws that report. */
+/* `reporter` withdraws its report that `subject` is failing. */
 void failure_on_acquittal(struct cluster *cluster, struct peer *subject, struct peer *reporter);
 /* The peer's flags for gossip: a node that answers is not reported as failed, even while the local
  * mark has to stay. */
@@ -34,12 +36,13 @@ void failure_on_silence(struct cluster *cluster, struct peer *peer);
 void failure_on_answer(struct cluster *cluster, struct peer *peer);
 /* Broadcasts a failure that other nodes should have broadcast by now. */
 void failure_tell(struct cluster *cluster, struct peer *peer);
-time_ms failure_tell_ms(const struct peer *peer); /* when that is due */
+time_ms failure_tell_ms(const struct peer *peer); /* when failure_tell is due */
 /* Sends FAIL to a replica whose header flags show that it has missed the failure of its primary. */
 void failure_tell_replica(struct cluster *cluster, struct peer *replica, uint16_t its_flags);
 /* Sends this voter's report to a node whose gossip shows that it only suspects a failed node. */
 void failure_repeat_report(struct cluster *cluster, struct peer *to, const struct peer *subject);
-/* A leader that does not hear a candidate has also missed the FAIL before its request. */
+/* Passes the FAIL of a candidate's primary on to the leader. A leader that does not hear the
+ * candidate has also missed the FAIL that preceded the candidate's request. */
 void failure_pass_on(struct cluster *cluster, struct peer *leader, const struct peer *candidate);
 /* Reports may have expired, votes may have run out: FAIL may be cleared now. */
 void failure_review(struct cluster *cluster, struct peer *peer);
@@ -52,12 +55,12 @@ void failure_on_suspect_message(struct cluster *cluster, struct peer *sender,
 void failure_suspect(struct cluster *cluster, struct peer *peer);
 /* The voters have changed: repeats this node's suspicions of primaries, and counts again. */
 void failure_on_new_voters(struct cluster *cluster);
-/* The voters have fenced it: it is FAIL here too. */
+/* Marks a peer as FAIL because the voters have fenced it. */
 void failure_declare(struct cluster *cluster, struct peer *peer);
 /* The peer sent something: discards the evidence of a crash. */
 void failure_on_life(struct cluster *cluster, struct peer *peer);
 
-/* For reports only: its process has crashed, or has most likely done so. */
+/* Whether the peer's process has crashed, or most likely has. Only reports may use this. */
 bool failure_is_down(const struct cluster *cluster, const struct peer *peer);
 
 /* --- evidence.c --- */
@@ -93,7 +96,7 @@ enum heartbeat_due {
 };
 bool heartbeat_is_due(const struct cluster *cluster, const struct peer *peer,
                       enum heartbeat_due due);
-/* Call after any change that affects one of these deadlines. */
+/* Call this after any change that affects one of the peer's deadlines (enum heartbeat_due). */
 void heartbeat_schedule(struct cluster *cluster, struct peer *peer);
 /* When the peer is suspected if it stays silent; TIME_NEVER if it is not silent, or suspected. */
 time_ms node_timeout_due_ms(const struct cluster *cluster, const struct peer *peer);

@@ -1,7 +1,8 @@
 /* The offsets that a primary names in its heartbeats, by which voters judge its replicas.
  *
- * It has a successor if a replica that could take over has acknowledged its offset of two seconds
- * ago. Otherwise the node timeout holds, for its silence (verdict.c) and its lease (promise.c). */
+ * A primary has a successor if a replica that could take over has acknowledged its offset of two
+ * seconds ago. Otherwise the node timeout holds, for its silence (verdict.c) and its lease
+ * (promise.c). */
 #include "cluster/liveness/rules.h"
 
 /* A replica acknowledges once a second, and may lag by another. */
@@ -13,7 +14,8 @@ void successor_init(struct cluster *cluster)
     cluster->successor = (struct successor){ .offset = HEARTBEAT_NO_SUCCESSOR };
 }
 
-/* Keeps the newest sample that is old enough, and all younger ones. */
+/* Samples the replication offset. The newest sample that is at least CURRENT_MS old is kept, and so
+ * are all younger samples. */
 static void take_sample(struct cluster *cluster)
 {
     struct successor *successor = &cluster->successor;
@@ -40,7 +42,7 @@ bool successor_review(struct cluster *cluster)
     bool has_one = facts->has_successor && facts->successor_offset >= offset;
     /* Naming a successor ends the long lease, and is useless while the voters are unreachable. */
     if (!had_one && cluster->heartbeats.deaf_ms == cluster->now_ms) has_one = false;
-    /* After a stop its files may have every write, so a successor needs them all too. */
+    /* After a stop the primary's files may have every write, so a successor needs them all too. */
     if (facts->is_stopping) offset = facts->offset;
     ensure(offset != HEARTBEAT_NO_SUCCESSOR);
     successor->offset = has_one ? offset : HEARTBEAT_NO_SUCCESSOR;
@@ -56,7 +58,8 @@ bool cluster_lacks_successor(const struct cluster *cluster)
 
 uint64_t successor_present_offset(const struct cluster *cluster)
 {
-    /* A process that has not served must not replace what the voters know of the last that has. */
+    /* A process that has not served must not replace what the voters know of the last process that
+     * has served. */
     bool serves = cluster->shown.is_data_checked && !cluster->shown.is_data_lost;
     bool is_needed = cluster->options.has_aof || cluster_lacks_successor(cluster);
     return peer_is_owner(cluster->me) && serves && is_needed ? cluster->facts.offset : 0;

@@ -22,7 +22,8 @@ struct successor {
 void successor_init(struct cluster *cluster); /* also after a change of role */
 /* Updates what heartbeats carry. True if this primary has gained or lost its successor. */
 bool successor_review(struct cluster *cluster);
-/* What a replica needs after a crash, where the offset of two seconds ago will not do; else 0. */
+/* Returns this primary's present offset if a replica must have reached it to take over after a
+ * crash. Returns 0 where the offset of two seconds ago will do. */
 uint64_t successor_present_offset(const struct cluster *cluster);
 
 #endif

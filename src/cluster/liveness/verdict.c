@@ -39,7 +39,8 @@ struct failover_verdict failover_decide(const struct failover_facts *facts)
     uint64_t needed = facts->has_crashed ? failover_offset_needed(facts) : facts->named.successor;
     if (needed == HEARTBEAT_NO_SUCCESSOR) return verdict(FAILOVER_NO_SUCCESSOR, due_ms);
     if (facts->replica_offset < needed) return verdict(FAILOVER_REPLICA_BEHIND, due_ms);
-    /* The close follows the writes since the last heartbeat, so a stalled link holds back both. */
+    /* The replication link closes only after the writes since the last heartbeat have arrived.
+     * While the link is open, those writes may still be missing. */
     if (facts->has_crashed && facts->named.present != 0 && facts->is_link_open)
         return verdict(FAILOVER_LINK_OPEN, due_ms);
     if (!facts->has_crashed && facts->now_ms <= facts->silence_due_ms)
@@ -63,12 +64,14 @@ static void add_replica(const struct cluster *cluster, const struct peer *replic
                         struct failover_facts *facts)
 {
     bool is_me = replica == cluster->me;
-    /* It may be on the machine that has fallen silent: then only a fresh answer counts. */
+    /* The replica may share the machine of a silent primary, so it then counts only if it has
+     * answered recently. */
     bool is_fresh = cluster->now_ms - replica->answered_ms <= cluster->promises.silence_ms / 2;
     if (!is_eligible(cluster, replica) || (facts->is_silent && !is_me && !is_fresh)) return;
     uint64_t offset = is_me ? position_offset_shown(cluster) : replica->offset;
     bool is_open = is_me ? cluster->facts.link_is_up : (replica->eir_flags & EIR_LINK_UP) != 0;
-    if (facts->has_replica && offset < facts->replica_offset + is_open) return; /* ties: closed */
+    /* Between equal offsets, a replica whose link has closed is preferred. */
+    if (facts->has_replica && offset < facts->replica_offset + is_open) return;
     facts->has_replica = true;
     facts->replica_offset = offset;
     facts->is_link_open = is_open;
@@ -96,7 +99,8 @@ struct failover_facts failover_facts_of(const struct cluster *cluster, const str
                                     .known_offset = primary->former_offset };
     facts.is_silent = !facts.has_crashed && peer_is_healthy(primary) &&
                       cluster->now_ms > since_ms + silence_ms / 2;
-    /* Release 0.2 names no offset, so any replica will do. 0.3 names the present one in PINGs. */
+    /* Release 0.2 names no offset, so any replica will do. Release 0.3 names its present offset in
+     * PINGs. */
     bool is_told = promise_can_be_long(primary) && promise_last_grant(primary, &facts.named) != 0;
     if (is_told && !(primary->eir_capabilities & EIR_CAN_RECOVERY))
         facts.known_offset = MAX(facts.known_offset, primary->offset);

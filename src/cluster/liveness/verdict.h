@@ -8,25 +8,27 @@
 struct failover_facts {
     bool has_crashed;
     bool is_silent;               /* for half the heartbeat timeout */
-    bool is_suspected, is_failed; /* both false asks whether this node shall suspect it */
+    bool is_suspected, is_failed; /* both false asks whether this node shall suspect the primary */
     time_ms now_ms, silence_due_ms, timeout_due_ms; /* when heartbeat and node timeout end */
-    struct heartbeat_offsets named;                 /* by its last heartbeat */
-    uint64_t known_offset;                          /* in case that has named none */
+    struct heartbeat_offsets named;                 /* by the primary's last heartbeat */
+    uint64_t known_offset; /* used if the last heartbeat has named no offset */
     /* The best replica that is eligible and heard. */
     bool has_replica, is_link_open;
     uint64_t replica_offset;
 };
 
 struct failover_verdict failover_decide(const struct failover_facts *facts);
-/* What a replica needs to be up to date with a process that has ended. */
+/* Returns the offset that a replica needs to be up to date with a primary whose process has
+ * ended. */
 uint64_t failover_offset_needed(const struct failover_facts *facts);
 /* The candidate lacks the successor's offset, a sibling has more, and the node timeout has not
  * passed since the primary's last heartbeat. */
 bool failover_awaits_sibling(const struct cluster *cluster, const struct peer *primary,
                              const struct node_id *candidate, uint64_t offset);
-/* All but is_suspected and is_failed. */
+/* Gathers all facts for the failover decision, except is_suspected and is_failed. */
 struct failover_facts failover_facts_of(const struct cluster *cluster, const struct peer *primary);
-/* Decides, and while there is an obstacle asks the replicas for fresh facts. */
+/* Decides whether the primary is to be replaced. While there is an obstacle, it asks the replicas
+ * for fresh facts. */
 struct failover_verdict failover_review(struct cluster *cluster, const struct peer *primary,
                                         const struct failover_facts *facts);
 

@@ -16,9 +16,9 @@
 #define FANOUT    5 /* among six nodes every message has the lists */
 #define ROUND_MS  200
 #define SILENT_MS 3000
-/* Both times are multiplied for each so many members, so that what a waiting node sends in a second
- * has a bound. Otherwise nodes that share a machine fall behind, take each other for silent, and
- * never settle on a set. */
+/* ROUND_MS and SILENT_MS are added once more for every MEMBERS_PER_STEP members, so that what a
+ * waiting node sends in a second has a bound. Otherwise nodes that share a machine fall behind,
+ * take each other for silent, and never settle on a set. */
 #define MEMBERS_PER_STEP 16
 
 static time_ms scaled_ms(time_ms ms, uint32_t member_count)
@@ -26,20 +26,21 @@ static time_ms scaled_ms(time_ms ms, uint32_t member_count)
     return ms * (1 + member_count / MEMBERS_PER_STEP);
 }
 
-/* By the shape, on which all agree. */
+/* The timeout scales with the wanted shape, because all nodes agree on that. */
 time_ms formation_silent_ms(const struct cluster *cluster)
 {
     return scaled_ms(SILENT_MS, plan_size(&cluster->formation.agreement.shape));
 }
 
-/* Its times do not scale, and it expects the lists in every message. */
+/* An earlier release does not scale its formation timeouts, and expects the lists of nodes in every
+ * message. */
 static bool is_earlier_release(const struct peer *peer)
 {
     return (peer->eir_capabilities & EIR_CAN_RECOVERY) == 0;
 }
 
-/* Twice in the time after which that peer takes this node for silent. Also on each new link, since
- * the last message may have been lost with the old one. */
+/* A formation message is repeated twice in the time after which the peer would take this node for
+ * silent. It is also repeated on each new link, since it may have been lost with the old link. */
 static bool is_repeat_due(const struct cluster *cluster, const struct peer *peer)
 {
     if (peer->outbound->number != peer->formation.told_link) return true;
@@ -194,7 +195,8 @@ void formation_send_answer(struct cluster *cluster, struct peer *sender,
 {
     bool has_lists = heard->heard_count > 0 || heard->member_count > 0;
     if (!formation_is_open(cluster)) {
-        /* Not to brief messages: each member gets all the others' last ones when it is formed. */
+        /* Brief messages get no answer with the list of members: a member that has just formed
+         * still receives the last brief message of every other. */
         bool is_short = find_first_member(cluster) == NULL;
         if (heard->phase < FORMATION_FORMED && (has_lists || is_short))
             send_to_one(cluster, sender, true);
@@ -204,7 +206,8 @@ void formation_send_answer(struct cluster *cluster, struct peer *sender,
     link_number link = sender->inbound != NULL ? sender->inbound->number : 0;
     is_new |= link != sender->formation.heard_link;
     sender->formation.heard_link = link;
-    /* That is how a new node learns of all others from its seed. */
+    /* A sender that knows few nodes gets this node's lists. That is how a new node learns of all
+     * others from its seed. */
     uint32_t count = count_reached(cluster);
     bool knows_few = heard->heard_count > 0 && heard->heard_count + FANOUT < count;
     if (knows_few || is_new) send_to_one(cluster, sender, knows_few || count <= FANOUT);

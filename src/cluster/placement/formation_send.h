@@ -6,15 +6,15 @@
 
 /* Whether a formation message can be sent to this peer now. */
 bool formation_reaches(const struct cluster *cluster, const struct peer *peer);
-/* A peer that has sent none for so long takes no part. */
+/* A peer that has sent no formation message for this long takes no part in the formation. */
 time_ms formation_silent_ms(const struct cluster *cluster);
-/* This node's phase, set or refusals have changed. */
+/* Tells the peers that this node's formation phase, set of members or refusals have changed. */
 void formation_send_change(struct cluster *cluster);
 /* Repeats what may have been lost. Called at each tick while the formation is open. */
 void formation_send_due(struct cluster *cluster);
-/* To a peer that has just become known, or has restarted. */
+/* Sends a formation message to a peer that has just become known, or has restarted. */
 void formation_send_greeting(struct cluster *cluster, struct peer *peer);
-/* Answers `heard` if its sender lacks something. `is_new`: it was not heard before. */
+/* Answers `heard` if its sender lacks something. `is_new`: the sender was not heard before. */
 void formation_send_answer(struct cluster *cluster, struct peer *sender,
                            const struct formation_message *heard, bool is_new);
 

@@ -52,7 +52,8 @@ static bool is_needed(const struct cluster *cluster, const struct peer *sender,
     ensure(ping->type == MESSAGE_PING || ping->type == MESSAGE_MEET);
     if (IS_CLASSIC(cluster) || !ping->eir.is_present) return false;
     if (!(ping->eir.capabilities & EIR_CAN_INTRODUCTION)) return false;
-    /* Nodes that it knows hear the same from its formation messages. */
+    /* Known nodes need no introduction, because this node's formation messages carry the same
+     * facts. */
     if (formation_is_open(cluster)) return sender == NULL;
     if (cluster->formation.membership == MEMBERSHIP_REMOVED) return true;
     if (!introduction_shows_past(ping)) return true;

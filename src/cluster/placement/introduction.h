@@ -8,7 +8,7 @@ struct cluster;
 struct link;
 struct peer;
 
-/* What a peer has said last; all zero while it has said nothing. */
+/* A peer's last introduction. It is all zero while the peer has sent none. */
 struct introduction {
     uint32_t shards;
     uint32_t replicas_per_shard;
@@ -23,7 +23,7 @@ void introduction_send(struct cluster *cluster, struct link *link, const struct 
                        const struct cluster_message *ping);
 /* Tells a node that is still forming, unasked, that this one has found a cluster. */
 void introduction_announce(struct cluster *cluster, struct peer *peer);
-/* EIR_INTRODUCTION; the sender need not be known. */
+/* Handles EIR_INTRODUCTION. The sender need not be known. */
 void introduction_on_message(struct cluster *cluster, struct link *link,
                              const struct cluster_message *message);
 /* Whether this header shows slots, an epoch or a cluster id. */

@@ -4,7 +4,8 @@
 
 #include "cluster/gossip/rules.h"
 
-/* Whether this node is a witness that waits for its cluster: open, but of no set. */
+/* Whether this node is a witness that waits for its cluster: its formation is open, but it belongs
+ * to no set of founding members. */
 static inline bool formation_only_waits(const struct cluster *cluster)
 {
     return formation_is_open(cluster) && cluster->formation.agreement.shape.shards == 0;
@@ -14,7 +15,7 @@ static inline bool formation_only_waits(const struct cluster *cluster)
 
 /* Rebuilds formation.report. */
 void formation_report_update(struct cluster *cluster);
-/* Logs it once, when it has stayed the same for a moment. */
+/* Logs the formation report once, when it has stayed the same for a moment. */
 void formation_report_log(struct cluster *cluster);
 
 /* --- spare.c --- */
@@ -29,7 +30,8 @@ void spare_watch_slots(struct cluster *cluster);
 struct peer *spare_find_place(struct cluster *cluster);
 /* Asks the primaries whose imports would make this node wait. True: an answer is due. */
 bool spare_ask_about_imports(struct cluster *cluster, const struct peer *primary);
-/* Whether an operator is filling that shard with slots, or may be: it must not be followed yet. */
+/* Whether an operator is or may be filling the shard of `primary` with slots. A spare must not
+ * follow that primary yet. */
 bool spare_must_wait(struct cluster *cluster, const struct peer *primary);
 /* Whether a replica may soon be marked FAIL, which would leave a vacancy. */
 bool spare_may_place_open(const struct cluster *cluster);

@@ -61,7 +61,8 @@ static void check_client_port(struct cluster *cluster, struct seed_probe *probe)
     probe->check_link = link_check_client_port(cluster, &probe->address);
 }
 
-/* By the links, because a check may outlive its probe. */
+/* Overdue checks of client ports are found through the links, because a check may outlive its
+ * probe. */
 static void close_overdue_checks(struct cluster *cluster)
 {
     for (uint32_t i = 0; i < cluster->links.capacity; i++) {
@@ -92,7 +93,8 @@ static bool has_client_address(const struct address *node, const struct address 
     return is_same_port && strcmp(node->ip, seed->ip) == 0;
 }
 
-/* Its bus has been found at another port: by a guess, or because that node has called this one. */
+/* Whether the seed's bus has been found at another port: by a guess, or because that node has
+ * called this one. */
 static bool is_found_elsewhere(const struct cluster *cluster, const struct seed_probe *probe)
 {
     const struct seeds *seeds = &cluster->formation.seeds;
@@ -194,9 +196,9 @@ static bool is_among(const struct cluster_event *event, const char *ip)
     return false;
 }
 
-/* Only other addresses replace those that are known. The probe without an address goes in any case,
- * because it shows the outcome of the last look-up. Returns whether the seed has an address left.
- */
+/* A seed's known addresses are dropped only if the look-up has returned others. The probe without
+ * an address goes in any case, because it shows the outcome of the last look-up. Returns whether
+ * the seed has an address left. */
 static bool drop_old_probes(struct seeds *seeds, const struct cluster_event *event)
 {
     size_t kept = 0;
@@ -215,7 +217,7 @@ static bool drop_old_probes(struct seeds *seeds, const struct cluster_event *eve
     return has_address;
 }
 
-/* A failure counts also for a seed with known addresses, since its node may have moved. */
+/* A failed look-up counts also for a seed with known addresses, since its node may have moved. */
 static void record_outcome(struct cluster *cluster, const struct cluster_event *event)
 {
     ensure(!event->has_failed || event->address_count == 0);
@@ -264,13 +266,13 @@ static bool may_share_bus_port(const struct cluster *cluster, const struct clust
 void seeds_on_resolved(struct cluster *cluster, const struct cluster_event *event)
 {
     ensure(event->seed_index < cluster->options.seed_count);
-    if (cluster->formation.membership == MEMBERSHIP_REMOVED) return; /* since it asked */
+    if (cluster->formation.membership == MEMBERSHIP_REMOVED) return; /* since the look-up began */
     const struct cluster_seed *seed = &cluster->options.seeds[event->seed_index];
     record_outcome(cluster, event);
     for (size_t i = 0; i < event->address_count; i++) {
         struct address address = { .port = seed->port, .bus_port = seed->bus_port };
         if (address.bus_port == 0) address.bus_port = (uint16_t)(seed->port + BUS_PORT_OFFSET);
-        /* Zero-padded, because addresses are compared as whole arrays. */
+        /* The IP address is zero-padded, because addresses are compared as whole arrays. */
         bool is_whole = bytes_to_text(bytes_text(event->addresses[i]), address.ip, ADDRESS_IP_SIZE);
         if (!is_whole || address.ip[0] == 0) continue;
         try_address(cluster, event->seed_index, &address, false);
@@ -302,7 +304,7 @@ static void probe_refused(struct cluster *cluster, struct seed_probe *probe, enu
         /* Only a refusal proves that a silent process is gone. */
         probe->state = SEED_UNREACHABLE;
     }
-    if (probe->check_link == 0) check_client_port(cluster, probe); /* later ones: at each try */
+    if (probe->check_link == 0) check_client_port(cluster, probe); /* repeated at each try */
 }
 
 void seeds_on_link_event(struct cluster *cluster, const struct cluster_event *event)

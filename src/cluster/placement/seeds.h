@@ -11,14 +11,14 @@ struct peer;
 enum seed_state {
     SEED_RESOLVING,
     SEED_UNRESOLVED,    /* the name server has answered that there is no such name */
-    SEED_LOOKUP_FAILED, /* it has not answered, or with an error */
+    SEED_LOOKUP_FAILED, /* the name server has not answered, or has answered with an error */
     SEED_CONNECTING,
     SEED_UNREACHABLE,
     SEED_REFUSES,
-    SEED_NO_BUS,       /* only its client port accepts connections; derived by seeds_state */
-    SEED_SILENT,       /* it has accepted a connection and has not answered */
-    SEED_OTHER_SECRET, /* ... because the password or cluster secret was not proved */
-    /* From here on it has answered. */
+    SEED_NO_BUS,       /* only the seed's client port accepts connections; derived by seeds_state */
+    SEED_SILENT,       /* the seed has accepted a connection and has not answered */
+    SEED_OTHER_SECRET, /* silent because the password or cluster secret was not proved */
+    /* In the remaining states, the seed has answered. */
     SEED_OTHER_NAME,
     SEED_REMOVED,
     SEED_NOT_EIR,
@@ -32,11 +32,11 @@ struct seed_probe {
     size_t seed_index;
     struct address address;
     enum seed_state state;
-    const char *unproved; /* SEED_OTHER_SECRET: which of the two; static */
+    const char *unproved; /* SEED_OTHER_SECRET: names the password or the secret; static */
     time_ms created_ms;
     time_ms accepted_ms; /* of the first connection since its last answer; 0: none */
     bool is_guess;       /* at this node's own bus port, beside the probe at the default one */
-    /* Its client port, while its bus port accepts no connection. */
+    /* The seed's client port is checked while its bus port accepts no connection. */
     link_number check_link; /* the latest check; it may have ended */
     bool is_checked;        /* a check has had a result */
     time_ms listens_ms;     /* since when the checks succeed; 0: they do not */
@@ -49,8 +49,8 @@ struct seeds {
     unsigned tries;
     unsigned addressless_count; /* known nodes without an address, at the last look */
     time_ms search_until_ms;    /* a member tries its seeds until then, even if it has peers */
-    char unproved_ip[ADDRESS_IP_SIZE]; /* of the last caller that was not admitted, */
-    const char *unproved;              /* and what it did not prove; static */
+    char unproved_ip[ADDRESS_IP_SIZE]; /* of the last caller that was not admitted */
+    const char *unproved; /* the credential that the last refused caller did not prove; static */
     time_ms unproved_ms;
 };
 
@@ -63,7 +63,8 @@ void seeds_try(struct cluster *cluster);
 void seeds_on_resolved(struct cluster *cluster, const struct cluster_event *event);
 /* Probes this address, unless a known node has it. */
 void seeds_probe(struct cluster *cluster, const struct address *address);
-/* CLUSTER_LINK_UP, CLUSTER_LINK_DOWN or CLUSTER_LINK_REFUSED, while the link is still known. */
+/* Handles CLUSTER_LINK_UP, CLUSTER_LINK_DOWN or CLUSTER_LINK_REFUSED. Call it while the link is
+ * still known. */
 void seeds_on_link_event(struct cluster *cluster, const struct cluster_event *event);
 /* A PONG on the outbound link of `peer`. False: `peer` is a placeholder, and the node that has
  * answered must not become known. */
@@ -71,7 +72,7 @@ bool seeds_on_answer(struct cluster *cluster, const struct peer *peer,
                      const struct cluster_message *message);
 /* The state of a probe, with the time that it has had to answer taken into account. */
 enum seed_state seeds_state(const struct cluster *cluster, const struct seed_probe *probe);
-/* Whether its seed has answered at an address of the other IP version. */
+/* Whether the probe's seed has answered at an address of the other IP version. */
 bool seeds_is_other_family(const struct cluster *cluster, const struct seed_probe *probe);
 /* Whether this node has a cluster-member-name, and an address of a seed has not answered. */
 bool seeds_hold_named_node(const struct cluster *cluster);

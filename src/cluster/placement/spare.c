@@ -5,15 +5,16 @@
  * one primary. That works only if each knows the roles of all running nodes. */
 #include "cluster/placement/rules.h"
 
-/* A Valkey node names three others in a packet, so one round of answers misses a given replica with
- * a chance of up to e^-3. Two further rounds make that negligible. */
+/* A Valkey node names three other nodes in a packet, so one round of answers misses a given replica
+ * with a chance of up to e^-3. Two further rounds make that negligible. */
 #define GOSSIP_ROUNDS_MS 3000
 /* A spare earlier in the order that has not moved for this long never will: it may be an empty
  * primary that was added by hand. */
 #define TURN_MS 5000
-/* The pause between two moves of a tool is far shorter. */
+/* A shard counts as being filled for this long after it gained a slot. The pause between two moves
+ * of a resharding tool is far shorter. */
 #define FILLING_MS 10000
-/* An older answer says too little about imports. */
+/* A peer's answer that is older than this says too little about its slot imports. */
 #define RECENT_MS 1500
 
 static bool is_spare(const struct cluster *cluster, const struct peer *peer)
@@ -154,7 +155,7 @@ void spare_watch_slots(struct cluster *cluster)
 
 /* A tool that fills empty primaries has listed them all before its first move, this node among
  * them, and fails if one turns into a replica. So a shard that never had a replica waits while
- * slots move anywhere. One that has lost a replica waits only while it is filled itself. */
+ * slots move anywhere. A shard that has lost a replica waits only while it is filled itself. */
 static bool concerns(const struct peer *primary, const struct peer *peer)
 {
     if (peer == primary) return true;

@@ -15,7 +15,8 @@ struct totals {
     uint64_t bytes, requests_per_s;
 };
 
-/* False: not all are known. */
+/* Sums up the loads of the shards with slots. Returns false if a load is unknown, or if there are
+ * fewer than two such shards. */
 static bool sum_up(const struct census *census, struct totals *totals)
 {
     *totals = (struct totals){ 0 };
@@ -61,7 +62,8 @@ static bool may_move(const struct census *census, const struct census_shard *sha
            !slot_set_has(&census->plan->hot, slot);
 }
 
-/* Slots of up to `wanted` bytes in all. If each is larger, the smallest, if it is below `most`. */
+/* Chooses slots of up to `wanted` bytes in all. If each slot is larger than that, it chooses the
+ * smallest, provided that it is below `most`. */
 static uint64_t choose_slots(const struct census *census, const struct census_shard *source,
                              uint64_t wanted, uint64_t most, struct slot_set *slots)
 {
@@ -87,7 +89,8 @@ static uint64_t choose_slots(const struct census *census, const struct census_sh
     return smallest;
 }
 
-/* False: nothing more can lower the maximum. */
+/* Plans one move away from the shard with most memory. Returns false if no move is needed or
+ * possible. */
 static bool move_from_largest(struct census *census, uint64_t mean, uint64_t threshold)
 {
     struct census_shard *source = NULL, *target = NULL;

@@ -3,11 +3,12 @@
 
 #include <stdlib.h>
 
-/* Comparisons of two members. They take about a fifth of a millisecond. */
+/* The planner's searches stop after this many comparisons of two members, which take about a fifth
+ * of a millisecond. */
 #define WORK_MAX  40000
 #define ZONES_MAX 16 /* that are told apart to break ties */
 
-/* Each outweighs all of the next, in a shard of any size. */
+/* Each placement cost outweighs any sum of the next lower cost, in a shard of any size. */
 #define COST_UNWANTED ((int64_t)1 << 40)
 #define COST_ZONE     ((int64_t)1 << 20)
 #define COST_HOST     1
@@ -57,7 +58,8 @@ static int compare_members(const void *a, const void *b)
     return member_compare(*(struct census_member *const *)a, *(struct census_member *const *)b);
 }
 
-/* A StatefulSet that shrinks removes its highest names, so those must be the spares. */
+/* A StatefulSet that shrinks removes the pods with the highest names, so those must be the
+ * spares. */
 static void find_unwanted(struct census *census, size_t wanted)
 {
     struct census_member **named =

@@ -21,16 +21,16 @@ struct census_member {
     const struct metadata_member *entry;
     const struct planner_member *facts;
     struct census_shard *shard; /* NULL for a witness */
-    struct census_member *next; /* in that shard */
+    struct census_member *next; /* the next member of the same shard */
     bool is_kept;               /* neither lost nor draining */
     bool is_unwanted;           /* enough members have lower names */
-    unsigned zone_spares;       /* a spare: how many there are in its zone */
+    unsigned zone_spares;       /* for a spare: the number of spares in its zone */
 };
 
 struct census_shard {
     const struct metadata_shard *entry;
     struct census_member *members; /* a list */
-    struct census_member *primary; /* NULL: it has none that serves and is up */
+    struct census_member *primary; /* NULL: no primary serves and is up */
     unsigned slots, pinned;
     uint64_t bytes;
     unsigned kept, up;
@@ -39,9 +39,11 @@ struct census_shard {
     bool is_busy;
     bool has_keys;
     bool has_loads; /* of all members that are up */
-    /* A member that is down, or not synced. Until it is, no copy and no slot is taken away. */
+    /* A member that is down, or not synced. Until it is up and synced, the shard loses no copy and
+     * no slot. */
     const struct census_member *awaited;
-    /* A step of this plan touches it, or one that will be possible soon is to come first. */
+    /* A step of this plan touches the shard, or the shard is reserved for a step that will soon be
+     * possible. */
     bool is_taken;
 };
 
@@ -57,7 +59,7 @@ struct census {
     /* A primary with slots, whose cluster-pinned-databases a new shard must have; or NULL. */
     const struct census_member *reference;
     unsigned size;  /* wanted members of a shard */
-    unsigned least; /* of those, so many it needs to lose its primary, and for synchronous writes */
+    unsigned least; /* members that a shard needs for a failover and for synchronous writes */
     bool has_marks;
     bool is_any_busy;
     bool is_changing; /* something has begun, and will end by itself */
@@ -70,13 +72,13 @@ struct census {
 #define MEMBERS_EACH(shard, member)                                                                \
     for (struct census_member *member = (shard)->members; member != NULL; member = member->next)
 
-/* It has slots, or is to get some. */
+/* Whether the shard has slots, or is to get some. */
 static inline bool shard_is_used(const struct census_shard *shard)
 {
     return shard->slots > 0 || shard->entry->mark == MARK_FILLING;
 }
 
-/* It counts towards the wanted number. */
+/* Whether the shard counts towards the wanted number of shards. */
 static inline bool shard_stays(const struct census_shard *shard)
 {
     return shard_is_used(shard) && shard->entry->mark != MARK_LEAVING;
@@ -102,7 +104,8 @@ static inline bool member_is_primary(const struct census_member *member)
     return node_id_equal(&member->entry->identity.node, &member->shard->entry->primary.node);
 }
 
-/* Then keys may not pass between the two. False if `other` is NULL. */
+/* Keys may not pass between two members whose pinned databases differ. Returns false if `other` is
+ * NULL. */
 static inline bool pinned_databases_differ(const struct census_member *member,
                                            const struct census_member *other)
 {
@@ -116,28 +119,30 @@ uint64_t census_slot_bytes(const struct census *census, unsigned slot);
 /* A member of the shard that is up, and differs from `other` in its pinned databases; or NULL. */
 const struct census_member *shard_find_differing(const struct census_shard *shard,
                                                  const struct census_member *other);
-/* By name, with numbers in their order ("a-9" before "a-10"); then by id. */
+/* Orders members by name, with numbers in their order ("a-9" before "a-10"); then by id. */
 int member_compare(const struct census_member *a, const struct census_member *b);
-/* What speaks against `member` in `shard`, beside its kept members but `without` (may be NULL): its
- * name, then others in its zone, then others on its host. */
+/* Returns the cost of having `member` in `shard`, next to the kept members other than `without`
+ * (may be NULL). A name so high that the member should be a spare costs most, then each member in
+ * the same zone, then each on the same host. */
 int64_t member_cost(struct census *census, const struct census_member *member,
                     const struct census_shard *shard, const struct census_member *without);
 
 /* --- steps.c --- */
-/* Takes the shards of both nodes. NULL if the plan is full. `target` is NULL for a mark. */
+/* Adds a step to the plan, and reserves the shards of both nodes. Returns NULL if the plan is full.
+ * `target` is NULL for a step that only marks or unmarks a shard. */
 struct plan_step *step_add(struct census *census, enum step_action action, enum step_reason reason,
                            const struct census_member *node, const struct census_member *target);
 static inline bool steps_are_full(const struct census *census)
 {
     return census->plan->step_count == PLAN_STEPS_MAX;
 }
-/* Says what is missing for the shape. */
+/* Records in the plan what is missing to reach the shape. */
 void plan_wait(struct census *census, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void plan_note(struct census *census, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void plan_await_loads(struct census *census);
-/* Waits for an operator to give both the same cluster-pinned-databases. */
+/* Waits for an operator to give both members the same cluster-pinned-databases. */
 void plan_await_pinned_databases(struct census *census, const struct census_member *member,
                                  const struct census_member *other);
 

@@ -5,9 +5,10 @@
 
 #include "cluster/planner/plan.h"
 
-/* Sizes of slots are counted in these bytes, so that 32 bits reach 256 GB. */
+/* Sizes of slots are counted in units of this many bytes, so that 32 bits reach 256 GB. */
 #define SLOT_SIZE_UNIT 64
-/* No machine has more, and sums over all members cannot overflow. */
+/* The limit for a member's reported memory. No machine has more, and sums over all members cannot
+ * overflow. */
 #define LOAD_BYTES_MAX ((uint64_t)1 << 48)
 
 enum report_flag {
@@ -15,8 +16,8 @@ enum report_flag {
     REPORT_IS_BUSY = 1 << 1,
     REPORT_HAS_KEYS = 1 << 2,       /* although its shard has no slots */
     REPORT_REBALANCES = 1 << 3,     /* cluster-rebalance */
-    REPORT_HAS_OPEN_SLOT = 1 << 4,  /* CLUSTER SETSLOT; it is busy too */
-    REPORT_HAS_NEW_LIMIT = 1 << 5,  /* maxmemory has changed since it last sent a load */
+    REPORT_HAS_OPEN_SLOT = 1 << 4,  /* by CLUSTER SETSLOT; REPORT_IS_BUSY is set too */
+    REPORT_HAS_NEW_LIMIT = 1 << 5,  /* maxmemory has changed since the last reported load */
     REPORT_SAVES_IMPORTS = 1 << 6,  /* imported slots are not in its snapshot yet */
     REPORT_HAS_DISK_ALARM = 1 << 7, /* only to nodes with EIR_CAN_AGE */
 };
@@ -28,7 +29,7 @@ struct member_state {
     uint8_t flags;             /* enum report_flag; others are ignored */
 };
 
-/* As in struct cluster_load. */
+/* A member's memory and request rates. The fields mean what they mean in struct cluster_load. */
 struct member_load {
     uint64_t used_bytes, limit_bytes;
     uint32_t requests_per_s, busiest_requests_per_s;
@@ -39,7 +40,7 @@ struct member_report {
     struct member_state state;
     bool has_load;
     struct member_load load;
-    struct slot_set slots; /* with a load: those of a primary */
+    struct slot_set slots; /* with a load: the slots of a primary */
     struct bytes sizes;    /* of these slots, in their order: 4 bytes each; borrowed */
 };
 
@@ -48,7 +49,7 @@ NODISCARD enum err member_report_read(struct bytes body, struct member_report *r
 
 /* A step, for the node that carries it out. It applies only at these revisions. */
 struct step_message {
-    enum step_action action; /* one that a node carries out */
+    enum step_action action; /* only actions that a node carries out, not marks */
     uint64_t revision, target_revision;
     struct node_id target;
     struct slot_set slots;

@@ -8,7 +8,7 @@
 #define PLAN_NOTES_MAX 8
 #define PLAN_TEXT_MAX  200
 
-/* The first that applies. */
+/* A plan has the first of these states that applies. */
 enum shape_state {
     SHAPE_PAUSED,   /* by CLUSTER PAUSE-PLAN */
     SHAPE_CHANGING, /* a step runs, or can begin */
@@ -20,7 +20,7 @@ enum shape_state {
 enum step_action {
     STEP_ADD_SHARD,      /* the spare `node` becomes the primary of a filling shard */
     STEP_REMOVE_SHARD,   /* the shard of the primary `node` is marked as leaving */
-    STEP_UNMARK_SHARD,   /* the shard of the primary `node` is neither any more */
+    STEP_UNMARK_SHARD,   /* the shard of the primary `node` is no longer filling or leaving */
     STEP_ADD_REPLICA,    /* `node` becomes a replica of `target` */
     STEP_REMOVE_REPLICA, /* `node` leaves the shard of `target`, and becomes a spare */
     STEP_FAILOVER,       /* the replica `node` takes over from `target` */
@@ -42,7 +42,7 @@ enum step_reason {
     REASON_NAMES, /* the spares shall be the members with the highest names */
     REASON_SPREAD,
     REASON_BALANCE,
-    REASON_PRIMARIES, /* they are to be spread over the hosts */
+    REASON_PRIMARIES, /* the primaries are to be spread over the hosts */
     STEP_REASON_COUNT
 };
 
@@ -51,14 +51,14 @@ struct plan_step {
     enum step_reason reason;
     struct node_id node, target;
     struct slot_set slots;
-    uint64_t bytes;       /* of those slots, or of the data that a new replica copies */
+    uint64_t bytes;       /* of `slots`, or of the data that a new replica copies */
     bool is_last_slot;    /* of a leaving shard */
     bool is_hypothetical; /* for balance, while cluster-rebalance is off: it is only shown */
 };
 
 struct draining_node {
     struct node_id id;
-    bool can_go; /* it holds no data that the cluster needs, and does not vote */
+    bool can_go; /* the node holds no data that the cluster needs, and does not vote */
 };
 
 struct plan {

@@ -58,13 +58,13 @@ static void explain_unwanted(struct census *census, const struct census_member *
     plan_wait(census, "no spare with a lower name can replace node %.40s", ID_OF(member));
 }
 
-/* What no rule has a step for, and none has explained. */
+/* Explains why a shard waits, if no rule of the planner has a step for it or has given a reason. */
 static void review_shard(struct census *census, const struct census_shard *shard)
 {
     const struct census_member *awaited = shard->awaited;
     bool is_syncing = awaited != NULL && member_is_up(awaited) && shard->primary != NULL;
     if (is_syncing && pinned_databases_differ(awaited, shard->primary)) {
-        plan_await_pinned_databases(census, awaited, shard->primary); /* it may be refused */
+        plan_await_pinned_databases(census, awaited, shard->primary); /* its sync may fail */
         return;
     }
     if (shard->is_busy || shard->is_taken || is_syncing) {
@@ -96,7 +96,8 @@ static void list_draining(struct census *census)
         const struct census_shard *shard = member->shard;
         if (!member->entry->is_draining) continue;
         bool is_empty = shard == NULL || (!shard_is_used(shard) && !shard->has_keys);
-        /* One that is down cannot leave its shard, which may have replaced it all the same. */
+        /* A draining member that is down cannot leave its shard, which may have replaced it all the
+         * same. */
         bool is_replaced = !is_empty && !member_is_up(member) && shard->primary != NULL &&
                            shard->copies >= census->least;
         bool can_go = (is_empty || is_replaced) && !member->facts->is_voter;
@@ -106,7 +107,8 @@ static void list_draining(struct census *census)
     }
 }
 
-/* The leader changes that at once. Until then the spares must not be switched off. */
+/* Whether spares are a majority of the voters. The leader corrects that at once, and until then the
+ * spares must not be switched off. */
 static bool do_spares_outvote(const struct census *census)
 {
     int lead = 0;
@@ -158,7 +160,7 @@ static void conclude(struct census *census)
     census->is_changing |= plan->is_declared && plan->shards > 0 && plan->degraded_shards == 0 &&
                            do_spares_outvote(census);
     census->is_changing |= plan->is_declared && is_any_saving(census);
-    /* A mark ends only when no node is busy. */
+    /* A shard's mark as filling or leaving ends only when no node is busy. */
     census->is_changing |= census->has_marks && census->is_any_busy && plan->reason[0] == 0;
     if (plan->is_declared && !has_steps && !census->is_changing && plan->reason[0] == 0 &&
         !is_reached(census))

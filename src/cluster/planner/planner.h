@@ -21,9 +21,9 @@ struct planner_member {
     uint32_t zone, host; /* equal numbers for equal zones and hosts; zone 0: it has none */
     bool is_voter;
     bool is_synced;     /* a replica that has its primary's data, and follows its stream */
-    bool is_busy;       /* slots move to or from it, it fails over, or it has not said otherwise */
-    bool has_open_slot; /* it is busy until an operator closes that */
-    bool saves_imports; /* that delays no step, only the state "ok" */
+    bool is_busy;       /* the member moves slots, fails over, or has not said otherwise */
+    bool has_open_slot; /* the member is busy until an operator ends a CLUSTER SETSLOT */
+    bool saves_imports; /* saving imported slots delays no step, only the state "ok" */
     bool has_keys;
     bool refuses_failover; /* cluster-replica-no-failover */
     bool has_disk_alarm;   /* as a primary it would hand its slots back */
@@ -47,7 +47,7 @@ struct planner_input {
     bool TEST_FIELD(primaries_swing);
 };
 
-/* The caller destroys it. No two steps touch one shard. */
+/* The caller destroys the plan. No two steps touch one shard. */
 struct plan *planner_plan(const struct planner_input *input);
 
 /* The declared size; otherwise the shards that have slots, and the replicas that most of them have

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 struct host {
-    size_t first, end; /* its members, in `sorted` */
+    size_t first, end; /* the range of the host's members in `sorted` */
     unsigned primaries;
     bool is_reached;
 };

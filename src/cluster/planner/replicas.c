@@ -48,7 +48,8 @@ bool member_is_preferred(const struct census_member *member, const struct census
     return member_compare(member, other) < 0;
 }
 
-/* The kept member that the shard needs least. A tie spares it a failover. */
+/* The kept member that the shard needs least. In a tie a replica is chosen, which avoids a
+ * failover. */
 static struct census_member *find_worst(struct census *census, const struct census_shard *shard,
                                         int64_t *worst_cost)
 {
@@ -72,7 +73,7 @@ struct replica_choice {
     struct census_member *member; /* NULL: none yet */
     int64_t cost;
     bool has_misfit;                       /* a node was passed over for its memory */
-    const struct census_member *differing; /* one passed over for its cluster-pinned-databases */
+    const struct census_member *differing; /* passed over for its cluster-pinned-databases */
 };
 
 static void consider(struct census *census, struct replica_choice *choice,
@@ -92,8 +93,8 @@ static void consider(struct census *census, struct replica_choice *choice,
         choice->has_misfit = true;
 }
 
-/* Replicas of shards that have more than `least` members. Such a shard would lose its worst member
- * anyway, so taking another costs the difference. */
+/* Considers taking a replica from shards that have more than `least` members. Such a shard would
+ * lose its worst member anyway, so taking another costs the difference. */
 static void consider_replicas(struct census *census, struct replica_choice *choice,
                               const struct census_shard *shard, unsigned least)
 {
@@ -118,7 +119,7 @@ static bool has_draining_member(const struct census_shard *shard)
     return false;
 }
 
-/* False: there is no node for it. */
+/* Returns false if no node can become the shard's new replica. */
 static bool add_replica(struct census *census, struct census_shard *shard)
 {
     struct replica_choice choice = { 0 };
@@ -168,7 +169,8 @@ static bool has_donor(const struct census *census, unsigned least)
     return false;
 }
 
-/* Shards with slots come first, and among them those with fewest members; leaving ones last. */
+/* Shards with slots get replicas first, and among them those with fewest members; leaving shards
+ * come last. */
 void replicas_add(struct census *census)
 {
     bool has_surplus = census->spare_count > 0 || has_donor(census, census->size);
@@ -233,8 +235,8 @@ static void remove_member(struct census *census, struct census_member *member,
                   ID_OF(member));
 }
 
-/* No replacement can come now, or the shard would be taken. The node may leave the shard degraded,
- * but not without a replica. */
+/* Removes a draining member for which no replacement can come now; a step that adds one would have
+ * reserved the shard. The member may leave the shard degraded, but not without a replica. */
 static bool drain(struct census *census, struct census_shard *shard)
 {
     struct census_member *draining = shard->primary->entry->is_draining ? shard->primary : NULL;

@@ -44,7 +44,8 @@ static void begin_shard(struct census *census, const struct census_member *prima
         mark(census, primary->shard, STEP_ADD_SHARD, REASON_GROW);
 }
 
-/* A shard is begun only if there are spares for all of it, after those that others lack. */
+/* A new shard is begun only if there are spares for all its members, beyond the spares that
+ * existing shards need. */
 static void grow(struct census *census, unsigned missing)
 {
     size_t needed = 0;
@@ -84,7 +85,7 @@ static void grow(struct census *census, unsigned missing)
 
 /* --- shrinking --- */
 
-/* The higher, the sooner it leaves. */
+/* When the cluster shrinks, the shard with the highest rank leaves first. */
 static uint64_t rank_for_leaving(const struct census_shard *shard)
 {
     uint64_t going = 0;
@@ -167,8 +168,9 @@ static bool is_given_up(const struct census *census, const struct census_shard *
            (shard->primary != NULL && shard->kept < census->least);
 }
 
-/* Slots move only while a shard has a mark. An emptied shard must lose its own, to free its nodes.
- * False: no other has one yet. */
+/* Slots move only while some shard is marked as filling or leaving. An emptied shard must lose its
+ * mark to free its nodes, so another shard is marked first. Returns false if no other shard has a
+ * mark yet. */
 static bool pass_mark_on(struct census *census)
 {
     enum step_reason reason = REASON_GROW;
@@ -187,7 +189,8 @@ static bool pass_mark_on(struct census *census)
 }
 
 /* While any node is busy a move may be on its way to a shard that does not know of it yet. If that
- * had no mark by then, the move would count as an operator's, and change the wanted number. */
+ * shard were no longer marked as filling by then, the move would count as an operator's, and change
+ * the wanted number of shards. */
 void shards_finish(struct census *census, enum slots_progress progress)
 {
     bool may_end = (progress != SLOTS_MOVE || pass_mark_on(census)) && !census->is_any_busy;

@@ -27,7 +27,8 @@ bool slot_is_movable(const struct census *census, const struct census_shard *sha
 
 /* --- quotas --- */
 
-/* The slots that do not divide go to shards that have had slots all along. */
+/* Each shard's quota is an equal part of the slots. The remainder goes to shards that have had
+ * slots all along. */
 static void set_quotas(struct census *census)
 {
     unsigned total = 0, count = 0;
@@ -60,8 +61,8 @@ static unsigned lack_of(const struct census_shard *shard)
 
 /* --- one move --- */
 
-/* A shard gets slots only while it could lose its primary. But one that has found no replica may
- * get it from among the nodes of a leaving shard, which are free only after the move. */
+/* A shard gets slots only while it could lose its primary. But a shard that has found no replica
+ * may get one from among the nodes of a leaving shard, which are free only after the move. */
 static bool can_take(const struct census *census, const struct census_shard *shard,
                      const struct census_shard *source)
 {
@@ -70,7 +71,8 @@ static bool can_take(const struct census *census, const struct census_shard *sha
            (shard->copies >= census->least || source->entry->mark == MARK_LEAVING);
 }
 
-/* From the highest slot down, so that ranges stay whole. False: not one of them fits.
+/* Slots are chosen from the highest down, so that ranges stay whole. Returns false if no slot fits
+ * in the target.
  *
  * A shard's last slot goes alone. node-redis drops its connection to a node that has left CLUSTER
  * SLOTS, and fails the requests on it, so clients must learn of the other slots before that. */
@@ -107,7 +109,7 @@ static bool move(struct census *census, struct census_shard *source, struct cens
 struct round {
     bool evens_all;                   /* otherwise only filling shards take from those that stay */
     const struct census_shard *full;  /* a shard that had no room */
-    const struct census_shard *stuck; /* one that waits for something else than this plan */
+    const struct census_shard *stuck; /* a shard that waits for something outside this plan */
     /* A member of a target, and the source's primary, which differ in their pinned databases. */
     const struct census_member *differing, *source;
 };
@@ -119,7 +121,7 @@ static bool is_target(const struct round *round, const struct census_shard *sour
                                   shard->entry->mark == MARK_FILLING);
 }
 
-/* False, and says why, if the shard cannot take part in a move now. */
+/* Returns false, and records the reason, if the shard cannot take part in a move now. */
 static bool is_ready(struct census *census, struct round *round, const struct census_shard *shard,
                      const struct census_shard *source)
 {
@@ -167,8 +169,8 @@ static void give(struct census *census, struct round *round, struct census_shard
     }
 }
 
-/* Half an emptied shard would only fill the others up. So each leaving shard begins only if all of
- * it fits, after those before it. */
+/* Emptying only half of a shard would just fill the others up. So a leaving shard begins to give
+ * slots away only if all its data fit, after those of the leaving shards before it. */
 static void give_leaving(struct census *census, struct round *round)
 {
     uint64_t room = 0;
@@ -259,7 +261,8 @@ enum slots_progress slots_move(struct census *census)
         }
         return SLOTS_ARE_DONE;
     }
-    /* Quotas hold only when all marks are committed. */
+    /* The shards' quotas of slots are valid only once all marks for filling and leaving are
+     * committed. */
     for (size_t i = 0; i < census->plan->step_count; i++)
         if (step_is_mark(census->plan->steps[i].action)) return SLOTS_MOVE;
     census->work_left = MAX(census->work_left, PLAN_STEPS_MAX * SLOT_COUNT / 8);

@@ -5,7 +5,7 @@
 #include "base/units.h"
 
 enum failover_obstacle {
-    FAILOVER_DUE, /* replace it */
+    FAILOVER_DUE, /* no obstacle: the primary is to be replaced */
     FAILOVER_PRIMARY_ANSWERS,
     FAILOVER_NO_REPLICA,
     FAILOVER_NO_SUCCESSOR,

@@ -35,25 +35,25 @@ enum cluster_plant {
     PLANT_PROMISE_TOO_SHORT,       /* a voter keeps half of what it promises */
     PLANT_BUSY_RENEWS_LEASE,       /* the time of a long command does not count against a lease */
     PLANT_VOTE_AFTER_RESTART,      /* a voter that starts feels bound by nothing */
-    /* Consensus mode: leases. */
+    /* Planted bugs in the leases of consensus mode. */
     PLANT_FENCE_AFTER_START,    /* a restarted voter confirms a fence at once */
-    PLANT_FENCE_AFTER_CONFIG,   /* so does one that has just accepted other voters */
+    PLANT_FENCE_AFTER_CONFIG,   /* a voter confirms a fence just after accepting other voters */
     PLANT_GRANT_ACROSS_CONFIGS, /* grants and confirmations count whatever voters they are for */
-    /* Consensus mode: slot moves and restarts. */
+    /* Planted bugs in the slot moves and restarts of consensus mode. */
     PLANT_SOURCE_RESUMES,   /* a source in doubt writes again after a timeout */
     PLANT_TARGET_DISCARDS,  /* a target in doubt deletes the keys after a timeout */
     PLANT_SOURCE_REVISION,  /* the leader does not check the source's revision */
-    PLANT_TARGET_REVISION,  /* nor the target's */
+    PLANT_TARGET_REVISION,  /* the leader does not check the target's revision */
     PLANT_NO_MINIMUM,       /* a replica that lacks moved keys is promoted */
     PLANT_UNSTARTED_SOURCE, /* slots leave a shard whose former primary is not fenced */
     PLANT_RESTARTED_SERVES, /* a restarted primary keeps its tenure */
-    /* Switching consensus on and off. */
+    /* Planted bugs in switching consensus on and off. */
     PLANT_PREPARED_ONE_LEASE,    /* a prepared primary needs only the classic lease */
     PLANT_RELEASE_BY_TIMEOUT,    /* a prepared node returns to classic mode by itself */
     PLANT_REFUSAL_BY_NEW_STORE,  /* a refusal counts from a store that the value does not name */
     PLANT_LOST_STORE_IS_CLASSIC, /* a node without its metadata file starts in classic mode */
     PLANT_NO_WAIT_AFTER_OFF,     /* classic votes are cast while leases of the group may run */
-    /* The planner. */
+    /* Planted bugs in the planner. */
     PLANT_FIRST_SLOTS_FILL,     /* a new shard counts as complete after its first slots */
     PLANT_LEAVING_CHANGES,      /* the shard to be emptied is whichever has most slots now */
     PLANT_LEADER_FORGETS_REST,  /* a new leader lets recently moved slots move again */
@@ -63,24 +63,24 @@ enum cluster_plant {
     PLANT_REPLICAS_ROOM_IGNORED, /* only primaries' memory limits count */
     PLANT_SYNC_NOT_AWAITED,      /* a new replica counts as synced at once */
     PLANT_PRIMARIES_SWING,       /* a host with one primary more than another gives it away */
-    /* Rescue. */
+    /* Planted bugs in the rescue. */
     PLANT_RESCUE_BY_SOME,   /* a rescuer does not wait for members that it cannot reach */
     PLANT_HEARING_THE_GONE, /* a node that has voted for a rescue takes a value from before it */
-    /* Names. */
+    /* Planted bugs for named members. */
     PLANT_NAMED_FORMS_EARLY, /* a named node forms although a seed has not answered */
-    /* Seeds, voters and hand-overs. */
+    /* Planted bugs in seeds, voters and hand-overs. */
     PLANT_FAILED_LOOKUP_IS_ABSENCE, /* a seed whose look-up fails hides no member */
-    PLANT_SOLE_VOTER_STAYS,         /* it names others only when three members are healthy */
-    PLANT_HAND_OVER_WITHOUT_COMMIT, /* a failing disk offers one although no voter can save */
-    /* Recovery: one for each row of its table. */
+    PLANT_SOLE_VOTER_STAYS, /* a sole voter adds others only when three members are healthy */
+    PLANT_HAND_OVER_WITHOUT_COMMIT, /* a failing disk starts a hand-over that no voter can save */
+    /* Planted bugs in recovery: one for each row of the table of recovery rules. */
     PLANT_RECOVERY_IGNORES_GONE,  /* 1: a node that is gone is awaited for ever */
     PLANT_EMPTY_SHARD_WAITS,      /* 2: a shard without files does not serve empty */
     PLANT_COMPLETE_COPY_WAITS,    /* 3: a complete primary waits for an absent replica */
-    PLANT_CURRENT_REPLICA_WAITS,  /* 4: so does an up-to-date replica */
-    PLANT_POWER_LOSS_WAITS,       /* 5: that wait has no bound */
-    PLANT_OLD_SNAPSHOT_WAITS,     /* 6: nor has this one */
-    PLANT_RESTARTED_REPLICA_WINS, /* 7: it does not wait for its unheard primary */
-    /* Recovery: what the voters remember, and loads that crash. */
+    PLANT_CURRENT_REPLICA_WAITS,  /* 4: an up-to-date replica waits for an absent node */
+    PLANT_POWER_LOSS_WAITS,       /* 5: the wait after a power loss has no bound */
+    PLANT_OLD_SNAPSHOT_WAITS,     /* 6: the wait with an old snapshot has no bound */
+    PLANT_RESTARTED_REPLICA_WINS, /* 7: a replica does not wait for its unheard primary */
+    /* Planted bugs in recovery: what the voters remember, and loads that crash. */
     PLANT_FAILED_PRIMARY_AWAITED, /* row 7 has no bound although the primary has failed */
     PLANT_STOP_IS_FAILURE,        /* voters ignore a primary's word that it stops */
     PLANT_STOPPED_VOTER_CRASHED,  /* a clean stop leaves the mark of a running process */
@@ -88,19 +88,19 @@ enum cluster_plant {
     PLANT_AGE_BY_OWN_CLOCK,       /* a replica that kept running goes by its own clock alone */
     PLANT_CRASHING_LOAD_AWAITED,  /* a node counts as loading however often that has crashed */
     PLANT_SET_BEATS_PRIMARY,      /* a lagging process of the set replaces a restarted primary */
-    /* In-sync sets. */
+    /* Planted bugs in the in-sync sets. */
     PLANT_OUTSIDER_ELECTED,      /* a replica outside the set is promoted */
     PLANT_MEMBER_BY_NODE_ID,     /* a restarted node counts as the process that is in the set */
-    PLANT_REMOVAL_BEFORE_COMMIT, /* barriers stop waiting for a process when that is requested */
-    PLANT_ADDITION_AFTER_COMMIT, /* they begin to wait for one only when it is committed */
+    PLANT_REMOVAL_BEFORE_COMMIT, /* barriers skip a process once its removal is requested */
+    PLANT_ADDITION_AFTER_COMMIT, /* barriers await a process only once its addition is committed */
     PLANT_RECOVERY_BY_OFFSET,    /* a recovery compares offsets, whatever their epochs */
-    /* The same in node/, for the deep simulator. */
+    /* Planted bugs in how node/ uses the in-sync sets, for the deep simulator. */
     PLANT_ACK_BY_NODE_ID,        /* a barrier counts the acknowledgement of another process */
     PLANT_READ_WITHOUT_BARRIER,  /* a synchronous read is answered at once */
     PLANT_SYNC_FROM_LOWER_EPOCH, /* a replica syncs from a primary whose data are older */
 };
 
-/* Everything may change at run time through cluster_configure. */
+/* Every option may change at run time through cluster_configure. */
 struct cluster_options {
     time_ms node_timeout_ms;
     time_ms silence_timeout_ms; /* 0: none, and no light heartbeats */
@@ -124,16 +124,16 @@ struct cluster_options {
     bool rebalances;              /* cluster-rebalance */
     bool has_secret;              /* cluster-secret is set, required or not */
     bool has_password;            /* clients must authenticate */
-    bool skips_random_ping;       /* tests: only what is due is pinged, */
-    bool skips_reconnection;      /* and a link that is down stays down */
+    bool skips_random_ping;       /* tests: only peers that are due are pinged */
+    bool skips_reconnection;      /* tests: a link that is down stays down */
 
     bool TEST_FIELD(is_classic); /* behave as a Valkey node, without the extensions of Eir */
 
-    /* Whether the files may lack acknowledged writes: lineage.c. */
+    /* The next fields tell lineage.c whether the node's files may lack acknowledged writes. */
     uint64_t boot_id;            /* of the machine, above 1; 0: unknown */
-    bool keeps_files;            /* it has an AOF or save points */
-    bool has_aof;                /* a crash of the process takes none */
-    bool syncs_every_write;      /* a power loss takes none */
+    bool keeps_files;            /* the node has an AOF or save points */
+    bool has_aof;                /* a crash of the process loses no write */
+    bool syncs_every_write;      /* a power loss loses no write */
     bool has_interrupted_record; /* no AOF, and the last process died while it saved nodes.conf */
 
     enum cluster_plant TEST_FIELD(plant);
@@ -170,25 +170,25 @@ typedef uint64_t link_number;
 struct cluster_facts {
     uint64_t offset;         /* replication offset: own, or processed as a replica */
     struct data_epoch epoch; /* of the data at hand: with the offset, their position */
-    char history_id[40];     /* the replication id under which their last byte was written */
+    char history_id[40];     /* the replication id under which the data's last byte was written */
     uint64_t fork_offset;    /* where the present replication id began; 0: there was no other */
     uint64_t unchecked_connection; /* replica: to its primary's address (primary_check.c); 0 */
     bool is_in_full_sync;          /* replica: a snapshot is coming in */
     bool has_diverged;             /* replica: it could not apply a write of its primary's stream */
     bool imports_slots;            /* CLUSTER MIGRATESLOTS brings slots to this shard */
     bool saves_imports;            /* a snapshot with imported slots is due, and has not failed */
-    bool exports_slots;            /* primary: such a job takes slots from here, or is about to */
+    bool exports_slots;            /* primary: MIGRATESLOTS takes slots from here, or is about to */
     uint64_t unsaved_since;     /* without an AOF: changes with each snapshot that is followed by a
                                    write; 0: there was no such write */
     bool has_keys;              /* any key in any database */
     bool link_is_up;            /* replica: the stream from the primary flows */
-    time_ms link_active_ms;     /* replica: when it last did (monotonic); 0: never in this run */
+    time_ms link_active_ms;     /* replica: when the stream last flowed (monotonic); 0: not yet */
     bool has_synced;            /* the data have a history: synced, written as primary, or loaded */
     bool is_drained;            /* replica: everything that the dead primary sent is applied */
     bool lost_lineage;          /* owner that started without the data of its recorded lineage */
-    bool has_data_files;        /* start: not fresh */
+    bool has_data_files;        /* start: files of an earlier run, or keys, were found */
     bool lacks_aof;             /* start: no AOF with data was read */
-    bool has_torn_aof;          /* start: its end was incomplete, and was cut off */
+    bool has_torn_aof;          /* start: the AOF's end was incomplete, and was cut off */
     uint64_t aof_offset;        /* a restart would load at least this much of the AOF; 0: unknown */
     bool brings_data;           /* start: a cluster that forms is to begin with this node's data */
     bool is_loading;            /* start: the facts about data are not valid yet */
@@ -196,16 +196,16 @@ struct cluster_facts {
     bool has_disk_error;        /* the AOF cannot be written, even if no alarm has said so yet */
     unsigned disk_alarms;       /* rises every 10 s while the disk stops writes; else 0 */
     bool is_in_script;          /* a script is half done: the offset is not final, even if paused */
-    bool has_unfinished_writes; /* nor is it while MIGRATE runs, or replies are withheld */
+    bool has_unfinished_writes; /* MIGRATE runs or replies are withheld: the offset is not final */
     bool is_in_migrate;         /* MIGRATE has sent keys, and has not deleted them yet */
-    bool wants_successor;       /* a replica shall take over at this offset, to undo that script */
-    bool gives_slots;           /* another node may have taken slots, with permission */
-    unsigned set_aside_count;   /* rises when a CLUSTER_SET_ASIDE is done */
-    unsigned replicas_online;   /* primary */
-    bool has_successor;         /* primary: an eligible replica sends acknowledgements */
-    uint64_t successor_offset;  /* the highest offset that such a replica acknowledged */
-    char replication_id[40];    /* of the data at hand; all zero when none */
-    uint64_t maxmemory_bytes;   /* when it changes, so does the limit in struct cluster_load */
+    bool wants_successor; /* a replica shall take over at this offset, to undo a half-done script */
+    bool gives_slots;     /* another node may have taken slots, with permission */
+    unsigned set_aside_count;  /* rises when a CLUSTER_SET_ASIDE is done */
+    unsigned replicas_online;  /* primary */
+    bool has_successor;        /* primary: an eligible replica sends acknowledgements */
+    uint64_t successor_offset; /* the highest offset that an eligible replica acknowledged */
+    char replication_id[40];   /* of the data at hand; all zero when none */
+    uint64_t maxmemory_bytes;  /* when it changes, so does the limit in struct cluster_load */
 };
 
 /* How full and how busy this node is. The planner asks for it. */
@@ -215,8 +215,8 @@ struct cluster_load {
     /* A primary: SLOT_COUNT estimates of the memory that each slot's keys take; borrowed. NULL for
      * a replica, and while they are not known yet: the planner asks again. */
     const uint64_t *slot_bytes;
-    uint32_t requests_per_s;         /* with keys, lately */
-    uint32_t busiest_requests_per_s; /* those of them for `busiest_slot`; 0: unknown */
+    uint32_t requests_per_s;         /* the recent rate of requests with keys */
+    uint32_t busiest_requests_per_s; /* the rate for `busiest_slot` alone; 0: unknown */
     uint16_t busiest_slot;
 };
 
@@ -230,9 +230,9 @@ enum cluster_event_type {
     CLUSTER_FACTS,          /* facts */
     CLUSTER_SUSPENDED,      /* the process was stopped or the machine slept: gap_ms */
     CLUSTER_METADATA_SAVED, /* the oldest CLUSTER_SAVE_METADATA has ended: has_failed */
-    CLUSTER_KEYS_CHECKED,   /* has_keys: in one of those slots, or a script is half done */
+    CLUSTER_KEYS_CHECKED,   /* has_keys: in a checked slot, or a script is half done */
     CLUSTER_LOAD_MEASURED,  /* load */
-    CLUSTER_PING_WANTED,    /* peer: the node needs to know whether it still answers */
+    CLUSTER_PING_WANTED,    /* peer: the node needs to know whether the peer still answers */
 };
 
 struct cluster_event {
@@ -245,7 +245,7 @@ struct cluster_event {
     const char *remote_ip; /* borrowed text */
     const char *local_ip;
     enum close_cause cause;
-    const char *unproved; /* LINK_DOWN: what was asked for on it and not proved; static, or NULL */
+    const char *unproved; /* LINK_DOWN: the credential that was not proved; static, or NULL */
     size_t seed_index;
     const char (*addresses)[ADDRESS_IP_SIZE];
     size_t address_count;

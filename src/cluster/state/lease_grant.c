@@ -11,16 +11,17 @@
 
 struct lease_grant {
     atomic_uint owners;
-    /* Written by the core. */
+    /* The cluster core writes the following fields. */
     _Atomic time_ms promise_ms;
     _Atomic time_ms long_ms;
     _Atomic time_ms due_ms;
     _Atomic uint64_t tenure_token;
     atomic_bool is_revoked;
-    /* Written by the responder; never decreases. */
+    /* The responder thread writes the next two times, which never decrease. */
     _Atomic time_ms promised_until_ms;
     _Atomic time_ms granted_ms;
-    /* The same writer. All are stored before the promise that rests on them. */
+    /* The responder thread stores a heartbeat's time and offsets before the promise that rests on
+     * them. */
     _Atomic time_ms asked_ms; /* by the sender's clock */
     _Atomic uint64_t successor_offset, present_offset;
 };
@@ -131,7 +132,7 @@ struct cluster_message *lease_grant_answer(struct lease_grant *grant,
         atomic_store(&grant->successor_offset, asked->successor_offset);
         atomic_store(&grant->present_offset, asked->present_offset);
     }
-    uint64_t token = asked->is_for_tenure ? asked->tenure_token : 0; /* an answer names none */
+    uint64_t token = asked->is_for_tenure ? asked->tenure_token : 0; /* answers carry no token */
     time_ms length_ms = atomic_load(&grant->tenure_token) == token ? promise(grant, now_ms) : 0;
     if (atomic_load(&grant->tenure_token) != token) length_ms = 0;
     answer.is_for_tenure = token != 0;

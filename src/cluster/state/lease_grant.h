@@ -30,8 +30,8 @@ void lease_grant_set_long_promise(struct lease_grant *grant, time_ms long_ms);
 time_ms lease_grant_granted_ms(const struct lease_grant *grant, struct heartbeat_offsets *named);
 /* The sender's time in the newest heartbeat; 0: there was none. */
 time_ms lease_grant_asked_ms(const struct lease_grant *grant);
-/* The same as lease_grant_promised_until_ms, and final: nothing more is promised until the next
- * instruction. */
+/* Like lease_grant_promised_until_ms, but the result is final: nothing more is promised until the
+ * next lease_grant_instruct. */
 time_ms lease_grant_stop_promising(struct lease_grant *grant);
 /* Makes the responder close its links. */
 void lease_grant_revoke(struct lease_grant *grant);
@@ -47,7 +47,8 @@ bool lease_grant_is_revoked(const struct lease_grant *grant);
 /* The first message on a link. The other end waits for it, so no byte is in flight while the link
  * passes to the thread. */
 struct cluster_message *lease_grant_welcome(void);
-/* NULL: no answer. `now_ms` must be read after the heartbeat arrived. */
+/* Returns the answer to a heartbeat, or NULL if it gets none. `now_ms` must be read after the
+ * heartbeat arrived. */
 struct cluster_message *lease_grant_answer(struct lease_grant *grant,
                                            const struct cluster_message *question, time_ms now_ms);
 

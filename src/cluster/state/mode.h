@@ -23,7 +23,7 @@ struct mode {
 
     /* Whether an unknown node may join. `is_ordered`: an operator's MEET here has called it. */
     bool (*admits)(struct cluster *cluster, const struct cluster_message *message, bool is_ordered);
-    /* Follows each PING of this node. */
+    /* This hook runs after each PING that this node sends. */
     void (*after_ping)(struct cluster *cluster, struct peer *peer);
 
     bool (*needs_heartbeats)(const struct cluster *cluster, const struct peer *peer);
@@ -41,7 +41,8 @@ struct mode {
     /* A spare or a surplus replica moves to this primary. */
     void (*follow)(struct cluster *cluster, struct peer *primary, enum event_kind why);
 
-    /* ORDER_GRANT_SLOTS and ORDER_CLAIM_SLOTS, and DEADLINE_TRANSFER. */
+    /* begin_transfer handles ORDER_GRANT_SLOTS and ORDER_CLAIM_SLOTS. continue_transfer handles
+     * DEADLINE_TRANSFER. */
     void (*begin_transfer)(struct cluster *cluster, const struct cluster_order *order);
     void (*continue_transfer)(struct cluster *cluster);
 };

@@ -10,7 +10,7 @@ enum cluster_order_type {
     ORDER_MEET,
     ORDER_FORGET,
     ORDER_REPLICATE, /* id; none: REPLICATE NO ONE, a replica becomes an empty primary */
-    ORDER_FAILOVER,  /* id: the replica that shall run a plain one; none: this node */
+    ORDER_FAILOVER,  /* id: the replica that shall run a planned failover; none: this node */
     ORDER_ADD_SLOTS,
     ORDER_DEL_SLOTS,
     ORDER_FLUSH_SLOTS,
@@ -21,8 +21,8 @@ enum cluster_order_type {
     ORDER_SAVE_CONFIG,
     ORDER_SERVE_EMPTY, /* an owner that lost its data shall serve without it */
     ORDER_TAKE_SLOTS,  /* the end of a migration: `slots` are mine, by a new epoch above `epoch` */
-    ORDER_GRANT_SLOTS, /* the same with votes, at the source: node `id` may claim `slots` */
-    ORDER_CLAIM_SLOTS, /* ... and at the target: `id` granted them at its config epoch `epoch` */
+    ORDER_GRANT_SLOTS, /* a transfer with votes, at the source: node `id` may claim `slots` */
+    ORDER_CLAIM_SLOTS, /* at a transfer's target: `id` granted `slots` at config epoch `epoch` */
     ORDER_ABANDON,     /* ends consensus mode without a commit */
     ORDER_SCALE,       /* shards, replicas */
     ORDER_DRAIN,       /* id */
@@ -60,7 +60,7 @@ struct cluster_order {
     bool is_hard;       /* RESET HARD */
     uint64_t epoch;     /* SET-CONFIG-EPOCH */
     bool has_keys;      /* RESET, REPLICATE: the node holds keys */
-    bool slot_has_keys; /* SETSLOT NODE, DELSLOTS: the slot does */
+    bool slot_has_keys; /* SETSLOT NODE, DELSLOTS: the slot holds keys */
     bool is_replicated; /* SETSLOT that came through the primary's stream: a replica obeys */
     unsigned shards;    /* SCALE: 1 to SHAPE_SHARDS_MAX */
     int replicas;       /* SCALE: up to SHAPE_REPLICAS_MAX; -1: as before */
@@ -85,7 +85,7 @@ struct cluster_answer {
     char text[256];
 };
 
-/* Both replace the whole answer. */
+/* order_refuse and order_confirm replace the whole answer. */
 void order_refuse(struct cluster_answer *answer, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void order_confirm(struct cluster_answer *answer, const char *format, ...)

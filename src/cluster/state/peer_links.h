@@ -9,7 +9,7 @@ struct link;
 
 struct heartbeat_peer {
     struct link *link;  /* owned by cluster->links; to its responder; NULL: none */
-    struct link *trial; /* the same, still connecting; will replace `link` */
+    struct link *trial; /* owned by cluster->links; still connecting; will replace `link` */
     time_ms dialed_ms;
     time_ms waiting_ms;   /* since when an answer is pending; 0: none is */
     bool is_busy;         /* its last answer reported a blocked event loop */
@@ -19,10 +19,10 @@ struct heartbeat_peer {
 /* A second process uses a peer's id while the first one may still be alive. */
 struct contest {
     uint64_t incarnation; /* of the second process */
-    uint64_t link;        /* of its last message, or the last that it has opened */
-    struct address from;  /* of that message; the link may close before the decision */
-    uint32_t sequence;    /* of the PING that the first one has to answer */
-    bool is_decided;      /* it has answered: the second one is refused */
+    uint64_t link;       /* of the second process: its first link, or the last that it has opened */
+    struct address from; /* of the second process, whose link may close before the decision */
+    uint32_t sequence;   /* of the PING that the first process has to answer */
+    bool is_decided;     /* the first process has answered, so the second is refused */
 };
 
 #endif

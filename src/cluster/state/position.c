@@ -22,7 +22,8 @@ static uint64_t offset_as_shown(const struct position *position)
 
 int position_compare(const struct position *a, const struct position *b)
 {
-    /* The other node compares headers, and both must come to the same order. */
+    /* A node that knows only offsets compares those in the headers, and all nodes must come to the
+     * same order. */
     if (a->is_offset_only || b->is_offset_only)
         return compare_numbers(offset_as_shown(a), offset_as_shown(b));
     if (!a->exists || !b->exists) return compare_numbers(a->exists, b->exists);

@@ -13,7 +13,7 @@ struct peer;
 /* Whether a replica's data are those of its present primary. */
 enum attachment {
     ATTACHMENT_AS_LOADED, /* nothing has happened since the start: the files decide */
-    ATTACHMENT_NONE,      /* it has another primary now, or a full sync has begun */
+    ATTACHMENT_NONE,      /* the replica has another primary now, or a full sync has begun */
     ATTACHMENT_SYNCED,    /* the primary has continued its stream, or finished its full sync */
 };
 
@@ -21,8 +21,8 @@ enum attachment {
 struct position_report {
     const struct peer *peer; /* borrowed */
     struct position position;
-    bool is_eligible; /* it may start an election; to its primary: it has not restarted */
-    bool may_recover; /* it would stand if the recovery chose it */
+    bool is_eligible; /* the node may start an election; to its primary: it has not restarted */
+    bool may_recover; /* the node would stand for election if the recovery chose it */
     bool is_loading;
     bool has_priority; /* earlier releases tell none */
     uint32_t priority;
@@ -31,7 +31,7 @@ struct position_report {
 /* Whether the replication connection leads to this replica's primary (election/primary_check.c). */
 struct primary_check {
     uint64_t connection; /* the facts' `unchecked_connection` that the PING below is about */
-    link_number link;    /* on which that PING went out; 0: it has not yet */
+    link_number link;    /* on which the checking PING went out; 0: not sent yet */
     uint32_t sequence;
     bool has_passed;
 };
@@ -39,46 +39,51 @@ struct primary_check {
 struct positions {
     enum attachment attachment;
     bool has_facts;                  /* loading has finished, so the facts are valid */
-    bool is_age_waived;              /* election_waive_age */
+    bool is_age_waived;              /* set by election_waive_age */
     bool has_caught_up;              /* with the present primary, at some time */
-    bool is_behind_stop;             /* election_note_stop */
-    bool is_recent;                  /* election_note_recent */
+    bool is_behind_stop;             /* set by election_note_stop */
+    bool is_recent;                  /* set by election_note_recent */
     struct position_report *reports; /* owned */
     uint32_t report_count;
     /* When this node, paused, gave its slots to its present primary; else 0. It then had all that
      * the shard had, like a replica whose link broke at that moment. */
     time_ms handed_over_ms;
-    time_ms draining_until_ms; /* election_is_draining */
+    time_ms draining_until_ms; /* read by election_is_draining */
 };
 
 /* Positive if `a` holds more than `b`, 0 if they hold the same. */
 int position_compare(const struct position *a, const struct position *b);
 struct position position_of_me(const struct cluster *cluster);
-/* As it has reported it; without a report, as far as its headers tell. */
+/* Returns the position that the peer has reported or, without a report, the position that its
+ * headers show. */
 struct position position_of(const struct cluster *cluster, const struct peer *peer);
 
-/* These five are in shown.c. Whether this node's data belong to the history of its shard. */
+/* Whether this node's data belong to the history of its shard. This function and the next seven are
+ * in shown.c. */
 bool position_exists(const struct cluster *cluster);
 /* cluster-replica-no-failover is yes, or it is if-empty and this node has not synced. */
 bool position_refuses_failover(const struct cluster *cluster);
-/* For a replica: whether they also belong to the history of its present primary. */
+/* Whether this replica's data belong to the history of its present primary. */
 bool position_is_attached(const struct cluster *cluster);
 /* The replication offset for this node's message headers. */
 uint64_t position_offset_shown(const struct cluster *cluster);
 /* cluster-replica-priority, but a replica with a failing disk ranks last among equal data. */
 uint32_t position_priority(const struct cluster *cluster);
-/* These are there too. Its shard has slots and an in-sync set, so only the set may take over. */
+/* Whether the peer's shard has slots and an in-sync set, so that only a process of the set may take
+ * over. */
 bool peer_needs_in_sync(const struct peer *peer);
-bool peer_is_in_sync(const struct cluster *cluster, const struct peer *peer); /* as this process */
+/* Whether the peer's present process is in its shard's in-sync set. */
+bool peer_is_in_sync(const struct cluster *cluster, const struct peer *peer);
 bool peer_is_outside_in_sync(const struct cluster *cluster,
-                             const struct peer *peer); /* so barred */
+                             const struct peer *peer); /* so the peer may not take over */
 
-/* It understands EIR_POSITION. */
+/* Whether the peer understands EIR_POSITION. */
 bool position_is_spoken_by(const struct peer *peer);
 void position_send(struct cluster *cluster, struct peer *peer, enum position_purpose purpose,
                    bool is_eligible);
 
-/* NULL: it has made none. Borrowed until the reports change. */
+/* Returns the peer's report of its position, or NULL if it has made none. The report is borrowed
+ * until the reports change. */
 const struct position_report *position_report_find(const struct cluster *cluster,
                                                    const struct peer *peer);
 void position_report_put(struct cluster *cluster, struct peer *peer,

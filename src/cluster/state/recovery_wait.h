@@ -17,8 +17,8 @@ enum recovery_reason {
 
 struct recovery_wait {
     enum recovery_reason reason;
-    struct node_id node; /* none if the reason names none */
-    time_ms until_ms;    /* monotonic: then the shard serves without it. TIME_NEVER: no bound */
+    struct node_id node; /* none if the reason names no node */
+    time_ms until_ms;    /* monotonic: then the shard stops waiting. TIME_NEVER: no bound */
 };
 
 #endif

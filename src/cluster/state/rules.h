@@ -13,9 +13,11 @@ struct cluster_effect *effects_add(struct cluster *cluster, enum cluster_effect_
 void cluster_save_first(struct cluster *cluster);
 /* Saves when the step ends: for changes that no message depends on. */
 void cluster_save_later(struct cluster *cluster);
-/* The same without the delay. No packet depends on it, so a failure holds nothing back. */
+/* Like cluster_save_later, but without the delay. No packet depends on this save, so a failure
+ * holds nothing back. */
 void cluster_save_now(struct cluster *cluster, enum save_manner manner);
-/* A failed save is retried in front of the next packet, and by this, since none may be due. */
+/* A failed save is retried in front of the next packet. This function retries it too, since no
+ * packet may be due. */
 void cluster_retry_save(struct cluster *cluster);
 /* A message of this node: sender, epochs, offset, slots, flags, Eir header are filled in. */
 struct cluster_message *message_start(const struct cluster *cluster, enum message_type type);
@@ -23,7 +25,8 @@ struct cluster_message *message_start(const struct cluster *cluster, enum messag
  * down. */
 bool send_to_peer(struct cluster *cluster, struct peer *peer, struct cluster_message *message);
 void send_on_link(struct cluster *cluster, struct link *link, struct cluster_message *message);
-/* To every placed node with a link. Takes the message; receivers share it. */
+/* Sends to every placed node with a link. The call takes the message, and the receivers share
+ * it. */
 void send_to_all(struct cluster *cluster, struct cluster_message *message);
 /* A MESSAGE_EIR with this payload (copied); nothing is sent to a node that is not Eir. */
 bool send_eir(struct cluster *cluster, struct peer *peer, enum eir_type type, struct bytes payload);
@@ -50,19 +53,19 @@ struct event_slots event_slot_set(const struct slot_set *set);
 
 /* NULL when unknown. Placeholders of a handshake are found by their random id only. */
 struct peer *peers_find(const struct cluster *cluster, const struct node_id *id);
-/* The same for many at once. */
+/* peers_find_batch looks up the ids of up to this many gossip entries at once. */
 #define PEERS_BATCH_MAX 16
 void peers_find_batch(const struct cluster *cluster, const struct gossip *entries, uint32_t count,
                       struct peer *found[PEERS_BATCH_MAX]);
 struct peer *peers_add(struct cluster *cluster, const struct node_id *id, uint16_t flags);
 void peers_remove(struct cluster *cluster, struct peer *peer);
 void peers_rename(struct cluster *cluster, struct peer *peer, const struct node_id *id);
-/* Frees what the step removed. */
+/* Frees the peers that the step has removed. */
 void peers_bury(struct cluster *cluster);
 void peers_fini(struct cluster *cluster);
-/* Sends it a PING before the step ends. */
+/* Sends the peer a PING before the step ends. */
 void peer_ping_soon(struct cluster *cluster, struct peer *peer);
-/* 0, NODE_PFAIL or NODE_FAIL: FAIL takes the place of PFAIL. */
+/* `health` is 0, NODE_PFAIL or NODE_FAIL. FAIL takes the place of PFAIL. */
 void peer_set_health(struct cluster *cluster, struct peer *peer, uint16_t health);
 bool peer_texts_have_client_address(const struct peer_texts *texts);
 struct peer_texts *peer_texts_for_write(struct peer *peer);
@@ -73,7 +76,7 @@ struct peer *slot_owner(const struct cluster *cluster, unsigned slot); /* NULL: 
 /* Binds a slot, or frees it when `owner` is NULL; epochs, saves and notices are the caller's. */
 void slot_bind(struct cluster *cluster, unsigned slot, struct peer *owner);
 void slots_unbind_all(struct cluster *cluster, struct peer *owner);
-/* NODE_PRIMARY or NODE_REPLICA; the relation to others is roles.c's. */
+/* `role` is NODE_PRIMARY or NODE_REPLICA. Who replicates whom is set in roles.c. */
 void peer_set_role(struct cluster *cluster, struct peer *peer, enum node_flag role);
 
 #define PEERS_EACH(cluster, name)                                                                  \
@@ -82,12 +85,12 @@ void peer_set_role(struct cluster *cluster, struct peer *peer, enum node_flag ro
 
 /* --- claims.c --- */
 
-/* The slots bound to it: borrowed until one of them changes hands. */
+/* Returns the peer's slots. The set is borrowed until one of them changes hands. */
 const struct slot_set *peer_slots(const struct cluster *cluster, struct peer *peer);
 struct slot_map *peer_slot_map(const struct cluster *cluster, struct peer *peer); /* NULL: none */
-/* The first slot behind this one that has another owner; `limit` at most. */
+/* Returns the first slot after `slot` that has another owner, but at most `limit`. */
 unsigned slot_owner_run_end(const struct cluster *cluster, unsigned slot, unsigned limit);
-/* `map` holds exactly the slots that are bound to it: from now on they are kept there only. */
+/* `map` must hold exactly the peer's slots. From now on they are kept only in that map. */
 void peer_share_slots(struct peer *peer, struct slot_map *map);
 
 /* --- reports.c --- */
@@ -112,15 +115,16 @@ void peer_set_replica_of_unknown(struct cluster *cluster, struct peer *peer);
 /* Sets a role from nodes.conf, also this node's own. */
 void role_restore(struct cluster *cluster, struct peer *peer, struct peer *primary);
 void moves_clear(struct cluster *cluster); /* no slot is migrating or importing any more */
-/* I follow `primary`: saved first, then CLUSTER_FOLLOW. Frees my slots if I had any.
- * Emits the event `why`, one of EVENT_FOLLOWS_*. */
+/* Makes this node follow `primary`: saved first, then CLUSTER_FOLLOW. Frees this node's slots if it
+ * had any. Emits the event `why`, one of EVENT_FOLLOWS_*. */
 void role_follow(struct cluster *cluster, struct peer *primary, enum event_kind why);
 /* Makes this node a primary: CLUSTER_LEAD. The caller has set epoch and slots before. */
 void role_lead(struct cluster *cluster);
 /* Takes over all slots of this node's primary with this config epoch: saves, then PONG to all. For
  * elections, TAKEOVER and forced failovers. */
 void role_promote(struct cluster *cluster, uint64_t config_epoch, const char *cause);
-/* For the event of a promotion: its cause, and that an attempt begins, after a FAIL or without. */
+/* Both functions serve the event of a promotion. role_takeover_cause gives the text of its cause.
+ * role_note_takeover records that an attempt begins, after a FAIL or without. */
 const char *role_takeover_cause(enum takeover_reason reason);
 void role_note_takeover(struct cluster *cluster, bool is_failure);
 
@@ -128,7 +132,7 @@ void role_note_takeover(struct cluster *cluster, bool is_failure);
 
 struct link *links_find(const struct cluster *cluster, link_number number);
 void link_connect(struct cluster *cluster, struct peer *peer);
-/* sets heartbeat.trial */
+/* Opens a heartbeat link to the peer, and stores it in `peer->heartbeat.trial`. */
 void link_connect_for_heartbeats(struct cluster *cluster, struct peer *peer);
 void link_accept(struct cluster *cluster, const struct cluster_event *event);
 void link_ready(struct cluster *cluster, struct link *link, const struct cluster_event *event);

@@ -10,12 +10,12 @@ struct shown {
     bool is_candidate; /* election.c: votes were asked for, and still count */
     bool is_paused;    /* manual.c: writes are paused for a planned failover */
 
-    /* lineage.c */
+    /* The restart check (lineage.c) sets the following fields. */
     bool is_data_checked; /* the loaded data were compared with the record in nodes.conf */
-    bool is_data_lost;    /* they may lack writes: this primary does not serve */
-    bool is_mute;         /* it also answers no PING, so that a Valkey replica takes over */
+    bool is_data_lost;    /* the data may lack writes: this primary does not serve */
+    bool is_mute;         /* this primary answers no PING, so that a Valkey replica takes over */
 
-    /* formation.c */
+    /* The formation (formation.c) sets the following fields. */
     bool is_formation_wanted; /* fresh, with a shape: nothing is served until it is done */
     bool is_formation_done;   /* committed in this run or before, or never wanted */
 };

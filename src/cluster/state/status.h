@@ -24,7 +24,7 @@ enum takeover_reason {
     TAKEOVER_SILENCE,   /* heartbeat timeout */
     TAKEOVER_STOP,      /* graceful shutdown */
     TAKEOVER_ORDER,     /* CLUSTER FAILOVER */
-    TAKEOVER_LOST_DATA, /* it came back without its data */
+    TAKEOVER_LOST_DATA, /* the primary came back without its data */
     TAKEOVER_REASON_COUNT
 };
 

@@ -5,21 +5,22 @@
 
 #include "base/units.h"
 
-/* The numbers are on the wire and in nodes.conf. */
+/* The numbers of these states are on the wire and in nodes.conf. */
 enum tenure_state {
-    TENURE_UNKNOWN,         /* it has not heard that process, or that is of an earlier release */
-    TENURE_RUNS,            /* it hears that process */
-    TENURE_RAN_UNTIL_STOP,  /* it heard that process until it was stopped itself */
-    TENURE_RAN_UNTIL_CRASH, /* the same, until it crashed or lost its power itself */
+    TENURE_UNKNOWN,         /* the primary's process was not heard, or is of an earlier release */
+    TENURE_RUNS,            /* the node hears the primary's process */
+    TENURE_RAN_UNTIL_STOP,  /* the node heard the primary until the node itself was stopped */
+    TENURE_RAN_UNTIL_CRASH, /* the node heard the primary until the node crashed or lost power */
     TENURE_STOPPED,         /* the primary has said that it stops */
-    TENURE_FAILED,          /* it saw that process crash or fall silent */
+    TENURE_FAILED,          /* the node saw the primary's process crash or fall silent */
     TENURE_STATE_COUNT
 };
 
 struct tenure_report {
     enum tenure_state state;
-    /* When that process last asked this node for a lease, by the asker's clock. So the reports of
-     * all voters compare, whatever their own clocks say. 0: never, or forgotten in a crash. */
+    /* When the primary's process last asked this node for a lease, by the asker's clock. So the
+     * reports of all voters compare, whatever their own clocks say. 0: never, or forgotten in a
+     * crash. */
     time_ms asked_ms;
 };
 

@@ -12,11 +12,11 @@ enum transfer_phase {
     TRANSFER_WAITING,    /* the source gives the target time to claim */
     TRANSFER_VOTING,     /* asks the voters for a config epoch */
     TRANSFER_CONFIRMING, /* owns the slots here, and asks whether the voters have saved that */
-    TRANSFER_INQUIRING,  /* the partner owns them here: asks whether that was confirmed */
+    TRANSFER_INQUIRING,  /* the partner owns the slots here: asks whether that was confirmed */
 };
 
 struct transfer {
-    /* In nodes.conf while `is_in_doubt`. */
+    /* The role, partner, epoch and slots are saved in nodes.conf while the transfer is in doubt. */
     enum transfer_role role;
     struct node_id partner;
     uint64_t source_epoch; /* the source's config epoch when it granted the slots */
