@@ -143,7 +143,7 @@ static void reply_selector(struct call *call, const struct acl_selector *selecto
     buffer_fini(&text);
 }
 
-/* Five pairs of a map. */
+/* Writes a user's selectors as five pairs of a map. */
 static void reply_selectors(struct call *call, const struct acl_user *user)
 {
     reply_selector(call, &user->selectors[0]);
@@ -185,7 +185,7 @@ static void run_getuser(struct call *call)
         reply_bytes(call, acl_word_at(&user->roles, i));
 }
 
-/* Frees the array, which ends with NULL. */
+/* Replies with the users of a NULL-terminated array, and frees the array. */
 static void reply_users(struct call *call, const struct acl_user **users, bool with_rules)
 {
     struct buffer line = { 0 };
@@ -290,7 +290,7 @@ static void run_dryrun(struct call *call)
         reply_verdict(call, user, &request);
 }
 
-/* Otherwise replies with an error and returns false. */
+/* If the subcommand has more than one argument, replies with an error and returns false. */
 static bool has_one_argument_at_most(struct call *call)
 {
     if (call->argc > 3) reply_subcommand_error(call);

@@ -12,7 +12,8 @@
 #include "engine/intercept.h"
 #include "node/core/state.h"
 
-/* Of the primary and of the cluster. 0 would be that of a node which has never had slots. */
+/* The epoch that proxy-announce shows for its primary and for the cluster. 0 would be the epoch of
+ * a node that has never had slots. */
 #define EPOCH 1
 
 static const struct config_address *address_of(const struct call *call)
@@ -22,7 +23,8 @@ static const struct config_address *address_of(const struct call *call)
     return address;
 }
 
-/* A digest of the address, so that all nodes behind it give the same id. */
+/* The announced node id is a digest of the announced address, so that all nodes behind it give the
+ * same id. */
 static struct node_id announced_id(const struct call *call)
 {
     _Static_assert(2 * SHA1_SIZE == NODE_ID_SIZE, "an id is a SHA-1 in hex");
@@ -94,8 +96,8 @@ void cluster_run_nodes(struct call *call)
     buffer_fini(&text);
 }
 
-/* The state is always ok. With any other, a client that checks it would use none of the shards that
- * work. A request for one that does not gets MASTERDOWN. */
+/* The announced cluster_state is always ok. With any other state, a client that checks it would not
+ * even use the shards that work. A request for a shard that is down gets MASTERDOWN. */
 static void print_announced_info(struct buffer *into)
 {
     buffer_printf(into,

@@ -13,7 +13,7 @@ static void reply_text_field(struct call *call, const char *name, const char *te
     reply_text(call, text);
 }
 
-/* Empties the buffer. */
+/* Replies with a field's name and the text in the buffer, and empties the buffer. */
 static void reply_buffer_field(struct call *call, const char *name, struct buffer *text)
 {
     reply_text(call, name);

@@ -108,7 +108,8 @@ static bool read_group(struct call *call, uint32_t *at, struct slot_set *named,
                        struct move_group *group)
 {
     ptrdiff_t owner;
-    /* valkey-cli 9.1 sends the terminator of this word too, and Valkey accepts that. */
+    /* valkey-cli 9.1 sends the zero byte that terminates SLOTSRANGE too, and Valkey accepts
+     * that. */
     bool is_terminated = bytes_equal(call_arg(call, *at), BYTES("SLOTSRANGE\0"));
     if (!call_arg_is(call, (*at)++, "slotsrange") && !is_terminated)
         return refuse(call, "ERR syntax error");
@@ -132,13 +133,13 @@ static bool read_group(struct call *call, uint32_t *at, struct slot_set *named,
     return true;
 }
 
-/* Starts a migration for every group, or for none. */
+/* Starts a migration for every SLOTSRANGE group of the command, or for none. */
 void cluster_migrateslots(struct call *call)
 {
     for (uint32_t at = 2; at < call->argc; at++)
         if (call_arg_is(call, at, "auth")) call_hide_from(call, at + 1);
     if (!may_take_part(call)) return;
-    /* A valid group has at least five arguments, and at least one slot of its own. */
+    /* A valid SLOTSRANGE group has at least five arguments, and at least one slot of its own. */
     struct move_group *groups =
         memory_alloc_zero((MIN(call->argc / 5, SLOT_COUNT) + 1) * sizeof(*groups));
     struct slot_set named = { { 0 } };
@@ -226,7 +227,7 @@ struct move_offer {
     struct node_id name, source;
     struct slot_ranges ranges;
     struct database_set pinned; /* the source's pinned databases in these slots */
-    uint32_t pinned_argc;       /* 2 if it has named any, which it does last */
+    uint32_t pinned_argc;       /* 2 if the command ends with PINNED and a list; otherwise 0 */
 };
 
 static bool is_stream(const struct call *call)

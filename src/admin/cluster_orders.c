@@ -84,7 +84,8 @@ static bool collect_slots(struct call *call, bool is_range, struct slot_set *slo
     return true;
 }
 
-/* Another primary could then add the slot, and serve it without the confirmed writes. */
+/* With cluster-sync-copies, a slot that has keys cannot be given up: another primary could then add
+ * the slot, and serve it without the confirmed writes. */
 static bool refuses_to_give_up(struct call *call, const struct slot_set *slots)
 {
     const struct node *node = node_of(call);

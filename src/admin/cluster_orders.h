@@ -10,14 +10,14 @@ struct cluster_order order_of(const struct call *call, enum cluster_order_type t
 /* True: the order is carried out, and the caller replies. False: the core has refused it, or the
  * reply waits for a commit. */
 bool try_order(struct call *call, struct cluster_order *order, struct cluster_answer *answer);
-/* Replies in every case. */
+/* Gives an order to the cluster core, and sees to the client's reply in every case. */
 void give_order(struct call *call, struct cluster_order *order);
 /* Gives an order for the slots from argument 2 on: named one by one, or as pairs. */
 void change_slots(struct call *call, enum cluster_order_type type, bool is_range);
 
-/* These read an argument, or reply with the error and return false. */
+/* call_slot and call_node_id read an argument, or reply with the error and return false. */
 bool call_slot(struct call *call, uint32_t index, unsigned *slot);
 bool call_node_id(struct call *call, uint32_t index, struct node_id *id); /* of a known node */
-void refuse_node(struct call *call, uint32_t index); /* that argument names none */
+void refuse_node(struct call *call, uint32_t index); /* the argument names no known node */
 
 #endif

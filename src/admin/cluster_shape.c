@@ -105,7 +105,7 @@ static void write_id(struct resp_writer *writer, const char *name, const struct 
     resp_bulk(writer, node_id_is_none(id) ? BYTES("") : bytes_of(id->hex, NODE_ID_SIZE));
 }
 
-/* As in CLUSTER NODES: "0-99 200". */
+/* Writes slots as CLUSTER NODES does: "0-99 200". */
 static void write_slots(struct resp_writer *writer, const char *name, const struct slot_set *slots)
 {
     struct buffer text = { 0 };

@@ -115,7 +115,8 @@ static const struct message_names message_fields[MESSAGE_TYPE_COUNT] = {
     [MESSAGE_AUTH_NACK] = MESSAGE("auth-nack"),
 };
 
-/* The same names with underscores, since a metric's name cannot contain dashes. */
+/* The metrics of bus messages have the names of the INFO fields with underscores, since a metric's
+ * name cannot contain dashes. */
 static const struct message_names message_metrics[MESSAGE_TYPE_COUNT] = {
     [MESSAGE_PING] = MESSAGE("ping"),
     [MESSAGE_PONG] = MESSAGE("pong"),

@@ -75,12 +75,12 @@ struct latency_printing {
     struct info_sink *sink;
     const struct config_percentiles *percentiles;
     char (*names)[NUMBER_TEXT_MAX]; /* "p99.9", as the percentiles were configured */
-    struct info_row *rows;          /* one for each, for INFO */
-    double *values;                 /* one for each, sum and count, for /metrics */
+    struct info_row *rows; /* one for each percentile, for INFO */
+    double *values; /* one for each percentile, then sum and count, for /metrics */
     struct metric_points quantiles, bounds;
 };
 
-/* Nanoseconds as microseconds with three decimals. */
+/* Prints a command's latency percentiles in microseconds, with three decimals. */
 static void print_latency(void *context, const char *name,
                           const struct command_statistics *statistics)
 {

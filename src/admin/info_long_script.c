@@ -4,7 +4,8 @@
 #include "node/core/state.h"
 #include <stdio.h>
 
-/* Only eir_script_info has the names as labels, so that the other metrics keep one series each. */
+/* Only eir_script_info has the names of the script and its client as labels, so that the other
+ * metrics keep one series each. */
 static void add_names(struct info_sink *sink, const struct script_coroutine *coroutine)
 {
     const struct running_script *script = coroutine->script;

@@ -36,7 +36,7 @@ struct metric_page {
     struct buffer spreads; /* double */
     struct slice labels;   /* for the samples added next */
 
-    /* Used while printing. */
+    /* The remaining fields are used only while the page is printed. */
     struct buffer families; /* struct family */
     uint32_t hint;          /* the family found last; repeated metrics usually keep their order */
 };
@@ -47,7 +47,8 @@ struct metric_page *metric_page_create(void)
 {
     struct metric_page *page = memory_alloc_zero(sizeof(*page));
     buffer_reserve(&page->samples, SAMPLES_RESERVED);
-    /* The page is a reply, for which no key is evicted: the figures on it must say so. */
+    /* The page's memory counts as a reply, for which no key is evicted. The memory figures on the
+     * page must show it that way. */
     memory_waits(MEMORY_REPLIES, (int64_t)SAMPLES_RESERVED);
     return page;
 }

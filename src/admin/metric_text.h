@@ -10,7 +10,7 @@
 
 enum metric_type { METRIC_GAUGE, METRIC_COUNTER, METRIC_SUMMARY, METRIC_HISTOGRAM };
 
-/* All texts are static. */
+/* All texts of a metric are static. */
 struct metric {
     const char *name; /* gets the prefix "redis_", unless it begins with "eir_" */
     const char *help; /* one line without a full stop */

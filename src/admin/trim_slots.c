@@ -27,7 +27,8 @@ static bool ranges_parse(struct call *call, struct slot_set *slots)
     return true;
 }
 
-/* Each slot goes as by CLUSTER FLUSHSLOT: in constant time, and is freed aside. */
+/* Each slot is dropped as by CLUSTER FLUSHSLOT: in constant time, and its keys are freed in the
+ * background. */
 static void run_trimslots(struct call *call)
 {
     struct node *node = node_of(call);

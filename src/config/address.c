@@ -16,7 +16,7 @@ static bool consists_of(struct bytes text, const char *characters)
     return true;
 }
 
-/* NULL, or why the text is no host. */
+/* Returns NULL on success, or the reason why the text is not a host. */
 static const char *host_parse(struct bytes host, struct config_address *address)
 {
     bool is_ip6 = host.size > 2 && host.data[0] == '[' && host.data[host.size - 1] == ']';
@@ -34,7 +34,7 @@ static const char *host_parse(struct bytes host, struct config_address *address)
     return fits ? NULL : "a host name must have less than 256 characters";
 }
 
-/* NULL, or why the text is no address. */
+/* Returns NULL on success, or the reason why the text is not an address. */
 static const char *address_parse(struct bytes text, struct config_address *address)
 {
     if (bytes_index_of(text, '\0') >= 0) return "argument must not contain a zero byte";

@@ -23,7 +23,7 @@ static void guesses_add(struct guesses *guesses, const char *name, size_t rank)
 
 static struct guesses guesses_for(struct bytes name)
 {
-    /* Mostly the names that eir-cli has for these things. */
+    /* Most of these synonyms are the names of eir-cli's corresponding options. */
     static const char *const synonyms[][2] = {
         { "p", "port" },        { "h", "bind" },
         { "host", "bind" },     { "s", "unixsocket" },

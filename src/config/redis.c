@@ -53,7 +53,8 @@ static const struct config_row rows[] = {
     { .name = "vset-force-single-threaded-execution", SWITCH,
       .unused = "vector sets are not supported" },
 
-    /* By name and not by prefix: ts-port is a misspelt tls-port, and must be refused. */
+    /* Options of these modules are matched by name and not by prefix: ts-port is a misspelt
+     * tls-port, and must be refused. */
     { .name = "bf-error-rate", OF_MODULE },
     { .name = "bf-expansion-factor", OF_MODULE },
     { .name = "bf-initial-size", OF_MODULE },
@@ -72,7 +73,8 @@ static const struct config_row rows[] = {
     { .name = "ts-retention-policy", OF_MODULE },
 };
 
-/* By prefix: each release of these modules adds some. */
+/* Options of the search and JSON modules are matched by prefix, because each release of those adds
+ * some. */
 static const struct config_row prefix_rows[] = {
     { .name = "search-", OF_MODULE },
     { .name = "json.", .kind = &config_text,
@@ -140,7 +142,7 @@ static bool events_translate(struct config_translation *into, struct bytes value
     return into->value.size < value.size;
 }
 
-/* The same mode has another name in Valkey. */
+/* Redis's repl-diskless-load flushdb is called flush-before-load in Valkey. */
 static bool diskless_load_translate(struct config_translation *into, struct bytes value)
 {
     if (!bytes_is_word(value, "flushdb")) return false;
@@ -148,7 +150,8 @@ static bool diskless_load_translate(struct config_translation *into, struct byte
     return true;
 }
 
-/* Redis takes a list of what to count. Here, time and traffic are counted together. */
+/* For cluster-slot-stats-enabled, Redis takes a list of what to count. Here, time and traffic are
+ * counted together. */
 static bool slot_stats_translate(struct config_translation *into, struct bytes value)
 {
     if (bytes_is_word(value, "yes") || bytes_is_word(value, "no")) return false;
@@ -208,8 +211,9 @@ void config_translation_fini(struct config_translation *translation)
 
 /* ---- modules ---- */
 
-/* Redis 8 loads these and JSON whether they are used or not. They only add types and commands, so
- * any use of them fails aloud. An unknown module may authenticate clients or filter commands. */
+/* Redis 8 loads the Bloom, search, time series and JSON modules whether they are used or not. They
+ * only add types and commands, so any use of them fails aloud. An unknown module may authenticate
+ * clients or filter commands. */
 const char *config_redis_module_unused(struct bytes path)
 {
     static const char *const bundled[] = { "redisbloom.so", "redisearch.so", "redistimeseries.so" };

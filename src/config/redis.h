@@ -7,20 +7,22 @@
 
 #include "config/config.h"
 
-/* NULL if Redis has no such option either. The row has no field, and `unused` is set. */
+/* Finds an option that only Redis has, or returns NULL. The row has no field, and `unused` is
+ * set. */
 const struct config_row *config_redis_row_find(struct bytes name);
-/* Checks the value for such a row and discards it. On false, `reason` says what was expected. */
+/* Checks the value of an option that only Redis has, and discards it. On false, `reason` says what
+ * was expected. */
 bool config_redis_value_check(const struct config_row *row, const struct bytes *words, size_t count,
                               struct buffer *reason);
 
 /* What becomes of a value that only Redis has, for an option that Eir has too. */
 struct config_translation {
-    struct buffer value;   /* to be read in its place */
-    struct buffer unused;  /* why a part of it has no effect; or empty */
-    struct buffer refusal; /* why the server must not start with it; or empty */
+    struct buffer value;   /* to be read in place of Redis's value */
+    struct buffer unused;  /* why a part of the value has no effect; or empty */
+    struct buffer refusal; /* why the server must not start with the value; or empty */
 };
 
-/* False: the words are no such value, and there is nothing to give back. */
+/* Returns false if the words are not a value that only Redis has. There is nothing to free then. */
 bool config_translation_init(struct config_translation *translation, const struct config_row *row,
                              const struct bytes *words, size_t count);
 void config_translation_fini(struct config_translation *translation);

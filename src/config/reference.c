@@ -7,7 +7,7 @@
 
 #define COLUMNS 80
 
-/* Printed verbatim. */
+/* The head of valkey.conf is printed verbatim. */
 static const char head[] =
     "# Configuration of eir-server\n"
     "\n"
@@ -48,7 +48,8 @@ static const char head[] =
 static void title_append(const char *title, struct buffer *into)
 {
     static const char line[] = "########################################";
-    /* One column narrower than the text, less two spaces. */
+    /* A title line is one column narrower than the text, and has a space on each side of the
+     * title. */
     int room = COLUMNS - 3 - (int)strlen(title);
     buffer_printf(into, "\n%.*s %s %.*s\n", room / 2, line, title, room - room / 2, line);
 }

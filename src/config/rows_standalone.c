@@ -3,7 +3,8 @@
 
 #define SENTINEL_NAME_SIZE_MAX 128
 
-/* Events separate their words by spaces, and INFO its fields by commas. */
+/* A Sentinel name has no spaces or commas, because events separate their words by spaces, and INFO
+ * its fields by commas. */
 static const char *check_sentinel_name(struct bytes text)
 {
     if (text.size == 0 || text.size > SENTINEL_NAME_SIZE_MAX)
@@ -15,7 +16,8 @@ static const char *check_sentinel_name(struct bytes text)
     return NULL;
 }
 
-/* Every node must take a shared value, also a witness that serves no clients. */
+/* A shared proxy-announce needs no proxy-port: every node must take a shared value, even a witness
+ * that serves no clients. */
 const char *config_why_not_announced(const struct config *config)
 {
     const struct config_standalone *options = &config->standalone;

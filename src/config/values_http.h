@@ -9,7 +9,7 @@ enum config_http_status { CONFIG_STATUS_AUTO, CONFIG_STATUS_PUBLIC, CONFIG_STATU
 struct config_http {
     struct config_words bind;
     int64_t port;
-    bool names_port; /* a line of the start did; else it is the build's preset */
+    bool names_port; /* http-port was given at startup; otherwise `port` is the build's preset */
     enum config_http_status status;
 };
 

@@ -6,7 +6,7 @@
 
 enum config_client_mode { CONFIG_CLIENTS_CLUSTER, CONFIG_CLIENTS_STANDALONE };
 
-/* HOST:PORT. */
+/* The value of an option of the form HOST:PORT. */
 struct config_address {
     char host[256]; /* an IPv6 address without brackets */
     uint16_t port;  /* 0: there is no address */

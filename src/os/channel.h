@@ -21,7 +21,7 @@ struct channel {
     int fd;                /* -1: not connected */
     struct tls_link *link; /* owned; NULL: plain */
     struct buffer plain;   /* decrypted bytes */
-    size_t taken;          /* how many of them were returned to the caller */
+    size_t taken;          /* the bytes of `plain` that were returned to the caller */
     enum err end;          /* reported once `plain` is drained */
     time_ms patience_ms;   /* idle timeout, reported as ERR_UNREACHABLE; 0: none */
     char fault[100];       /* why TLS failed, also after channel_close; else empty */

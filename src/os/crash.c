@@ -28,7 +28,8 @@
 #define FRAMES_MAX 100
 /* The handler has its own stack, since the normal one may have overflowed. It must fit INFO. */
 #define STACK_SIZE (256 * KIB)
-/* Time limit for the part that may hang. Printing a thousand clients takes a few milliseconds. */
+/* Time limit for the part of a crash report that may hang. Printing a thousand clients takes a few
+ * milliseconds. */
 #define REPORT_TIMEOUT_S 5
 
 static const int signals[] = { SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT };
@@ -95,7 +96,7 @@ static void write_text(const char *text)
 
 /* ---- the stack ---------------------------------------------------------------------------- */
 
-/* path(function+0x12) [0x55d0c0de] */
+/* Prints a code address as "path(function+0x12) [0x55d0c0de]". */
 static void print_address(const struct symbols *symbols, uintptr_t address)
 {
     struct crash_line line = { .size = 0 };

@@ -42,7 +42,8 @@ enum err directory_remove(const char *path)
 
 #define TREE_DEPTH_MAX 64
 
-/* By descriptors, so that a directory which is replaced by a link meanwhile leads nowhere else. */
+/* The tree is walked by descriptors, so that a directory which is replaced by a link meanwhile
+ * leads nowhere else. */
 static enum err remove_entry(int parent, const char *name, const dev_t *device, unsigned depth)
 {
     struct stat about;

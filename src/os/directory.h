@@ -5,20 +5,21 @@
 #include "base/err.h"
 #include <stdbool.h>
 
-/* Creates it and its missing parents, for their owner only. One that exists stays as it is. */
+/* Creates a directory and its missing parents, for their owner only. A directory that exists stays
+ * as it is. */
 NODISCARD enum err directory_create_private(const char *path);
-/* Only if it is empty. */
+/* Removes a directory only if it is empty. */
 NODISCARD enum err directory_remove(const char *path);
-/* With all that is in it. Symbolic links are removed and not followed. ERR_BUSY: another file
- * system is mounted in it, and is left alone. */
+/* Removes a directory with all that is in it. Symbolic links are removed and not followed.
+ * ERR_BUSY: another file system is mounted in it, and is left alone. */
 NODISCARD enum err directory_remove_tree(const char *path);
 /* The directory that holds this name; owned by the caller. */
 char *directory_parent(const char *path);
-/* Is there anything of this name, be it a dangling link? */
+/* Whether anything has this path, even a dangling symbolic link. */
 bool directory_has_entry(const char *path);
-/* Do both exist, and differ? Links are followed. */
+/* Whether both paths exist and lead to different files. Symbolic links are followed. */
 bool directory_is_other(const char *path, const char *other);
-/* False also for a symbolic link to a directory. */
+/* Whether the path is a directory itself, and not a symbolic link to one. */
 bool directory_is_real(const char *path);
 /* An advisory lock on the directory itself; ERR_LOCKED if another process has it. On a file system
  * without locks it succeeds. */

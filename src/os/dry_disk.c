@@ -112,7 +112,7 @@ static enum err check_access(const char *path, int mode)
     return access(path, mode) == 0 ? ERR_NONE : err_from_errno(errno);
 }
 
-/* Such as a single file that is given to a container. */
+/* A file can be a mount point too, for example a single file that is given to a container. */
 static bool is_mount_point(const char *text)
 {
 #ifdef STATX_ATTR_MOUNT_ROOT
@@ -228,7 +228,7 @@ static enum err dry_rename(struct disk *disk, const char *from, const char *to, 
     return ERR_NONE;
 }
 
-/* Only real names are listed. */
+/* Only names on the real disk are listed, not those that the dry run has made. */
 static enum err dry_list(struct disk *disk, const char *directory,
                          void (*visit)(void *context, const char *name), void *context)
 {

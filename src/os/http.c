@@ -31,7 +31,7 @@
 #define PAGE_TIMEOUT_MS    2000  /* for a page, if the client gave no timeout */
 #define TAG_LISTENER       0     /* other tags: the client's index plus 1 */
 
-/* In eviction order. */
+/* When the table is full, clients are evicted in the order of these states. */
 enum client_state {
     CLIENT_NONE,
     CLIENT_CLOSING, /* response sent; input is drained, or a reset might discard the response */
@@ -43,9 +43,9 @@ enum client_state {
 struct http_client {
     enum client_state state;
     loop_handle handle;
-    time_ms since_ms;   /* when it entered its state */
-    time_ms timeout_ms; /* of that state, in running time (base/pauses.h) */
-    unsigned source;    /* that it waits for */
+    time_ms since_ms;   /* when the client entered its state */
+    time_ms timeout_ms; /* of the client's state, in running time (base/pauses.h) */
+    unsigned source;    /* of the page that the client waits for */
     bool wants_head_only;
     bool has_more_input; /* more input may follow the request head */
     struct buffer input;
@@ -287,7 +287,8 @@ static void serve(void *context)
     while (!atomic_load(&http->is_ending)) {
         struct loop_event events[EVENTS_MAX];
         int due_in_ms = end_overdue(http);
-        /* A longer sleep would count as a pause. Without clients that harms nobody. */
+        /* A longer sleep would count as a pause of the process. That is harmless only while there
+         * are no HTTP clients. */
         int timeout_ms = MIN(due_in_ms, PAUSE_MIN_MS / 2);
         size_t count = loop_wait(http->loop, timeout_ms, events, COUNT_OF(events));
         pauses_on_turn(&http->pauses, clock_now_ms());

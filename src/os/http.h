@@ -13,7 +13,7 @@ struct http;
 /* Pages that another thread builds are told apart by a number below this. */
 #define HTTP_SOURCES_MAX 2
 
-/* Borrowed for the call. */
+/* A request and all that it points to are borrowed for the callback. */
 struct http_request {
     struct bytes path;
     struct bytes host;     /* as in struct http_head */
@@ -34,7 +34,8 @@ struct http_pages {
     /* Fills in the response to a request. Returns false if it has asked another thread for the
      * page, which will call http_deliver for `answer->source`. */
     bool (*answer)(void *context, const struct http_request *request, struct http_answer *answer);
-    /* Fills in the response when that other thread has not delivered `answer->source` in time. */
+    /* Fills in the response when the thread that builds a page has not delivered `answer->source`
+     * in time. */
     void (*overdue)(void *context, struct http_answer *answer);
     /* Builds the response for all clients that wait for `answer->source` from the delivered
      * object, and frees the object. */
@@ -42,17 +43,17 @@ struct http_pages {
     void *context;
 };
 
-/* NULL: there is no thread for it, or no descriptors. */
+/* Returns NULL if the system has no thread or no descriptors for the HTTP server. */
 struct http *http_create(const struct http_pages *pages);
 void http_destroy(struct http *http); /* closes open connections; NULL is allowed */
 
-/* Call it before http_start, once for each address. */
+/* Call http_listen before http_start, once for each address. */
 NODISCARD enum err http_listen(struct http *http, const struct socket_address *address);
 void http_start(struct http *http);
 /* Thread-safe. Sets how many spare file descriptors the server may use, all below `ceiling`. Beside
  * those it uses only four, from the process's reserve. */
 void http_set_spare_files(struct http *http, size_t count, size_t ceiling);
-/* Thread-safe. As loop_take_shortage. */
+/* Does for the HTTP server's loop what loop_take_shortage does. It is thread-safe. */
 enum err http_take_shortage(struct http *http);
 
 /* Thread-safe. Delivers the object that waiting clients need. Returns the previously delivered

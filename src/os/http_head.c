@@ -66,7 +66,7 @@ static time_ms read_timeout(struct bytes text)
     return MAX((time_ms)(seconds * 1000), 1);
 }
 
-/* The Host fields so far. */
+/* The Host fields that the parser has seen so far. */
 struct hosts {
     struct bytes last;
     size_t count;
@@ -95,7 +95,7 @@ static bool is_added_by_proxies(struct bytes name)
     return bytes_is_word(bytes_of(name.data, MIN(name.size, sizeof(prefix) - 1)), prefix);
 }
 
-/* "Name: value". */
+/* Reads a header field of the form "Name: value". */
 static bool read_field(struct bytes line, struct http_head *head, struct hosts *hosts)
 {
     struct bytes name = before(line, ':');
@@ -122,7 +122,8 @@ enum http_verdict http_head_parse(struct bytes input, struct http_head *head)
         if (line.size == 0) break;
         if (!read_field(line, head, &hosts)) return HTTP_MALFORMED;
     }
-    /* A host in the target comes before the field (section 3.2.2). */
+    /* A host in the request target takes precedence over the Host field (RFC 9112, section
+     * 3.2.2). */
     if (head->host.size == 0 && hosts.count == 1) head->host = hosts.last;
     return HTTP_COMPLETE;
 }

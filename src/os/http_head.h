@@ -14,7 +14,7 @@ struct http_head {
     struct bytes method;
     struct bytes path; /* without host and query */
     struct bytes host; /* with its port, as it was sent; empty: none, or more than one */
-    bool is_forwarded; /* it has a field that proxies add */
+    bool is_forwarded; /* the request has a field that proxies add */
     size_t size;       /* including the final empty line */
     /* The client's timeout, from Prometheus's scrape timeout header; 0: not given. */
     time_ms timeout_ms;

@@ -13,9 +13,9 @@
 #include "os/socket.h"
 #include <string.h>
 
-/* Larger than a pipeline of 64 SETs of 512 bytes, however many other connections wait. Input that
- * is read in pieces is also answered in pieces, and each send costs as much as a dozen commands.
- * Reads of 8 KB doubled the cost of such pipelines. */
+/* One read has room for more than a pipeline of 64 SETs of 512 bytes, however many other
+ * connections wait. Input that is read in pieces is also answered in pieces, and each send costs as
+ * much as a dozen commands. Reads of 8 KB doubled the cost of such pipelines. */
 #define READ_SIZE (64 * KIB)
 
 #define ARENA_ALIGNMENT 64
@@ -29,7 +29,8 @@ void read_init(struct loop *loop)
     };
     memcpy(loop->arena_size, sizes[loop->size], sizeof(loop->arena_size));
     size_t size = loop->arena_size[false] + loop->arena_size[true];
-    /* A thread starts under load, and must not cost keys then. */
+    /* An I/O thread starts under load, and must not cause evictions then. So its arena is not
+     * counted as used memory. */
     loop->arena = loop->size == LOOP_FOR_THREAD ? memory_alloc_aligned(size, ARENA_ALIGNMENT)
                                                 : memory_alloc(size);
 }

@@ -33,7 +33,8 @@ enum err owner_change(const char *name, unsigned user, unsigned group)
     return process_has_filter() ? process_try_in_child(change, &wanted) : change(&wanted);
 }
 
-/* A pipe is a new file of this process, to which the same rules apply. */
+/* The change of group is tried on a pipe, because the same rules apply to it as to a new file of
+ * this process. */
 static enum err change_group_of_pipe(const void *context)
 {
     int ends[2];

@@ -8,7 +8,7 @@
 #include "base/err.h"
 #include "base/units.h"
 
-/* Any thread may call these. */
+/* Any thread may call the functions of this header. */
 
 bool pipe_file_is_pipe(const char *name);
 /* Whether the name refers to standard input, pipe or not. */

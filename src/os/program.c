@@ -122,7 +122,8 @@ static void close_others_on_exec(void)
     for (int fd = 3; fd < MIN(limit, 65536); fd++) (void)fcntl(fd, F_SETFD, FD_CLOEXEC);
 }
 
-/* In the child. Returns only on failure, with the reason in errno. */
+/* Runs in the child, and executes the program. Returns only on failure, with the reason in
+ * errno. */
 static void become(char *const *argv, const char *directory, int output, pid_t parent)
 {
     if (parent != 0 && (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent)) return;

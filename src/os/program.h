@@ -18,17 +18,19 @@ void program_prepare(void);
 /* Without the /proc of its own process namespace, a process finds no program, not even itself. */
 struct program program_self(void);
 enum program_state program_state(struct program program);
-/* ERR_NOT_FOUND: it has ended. A process that has got its id since is never signalled. */
+/* Returns ERR_NOT_FOUND if the program has ended. A process that has got its id since is never
+ * signalled. */
 NODISCARD enum err program_signal(struct program program, int signal);
-/* For a name in upper case and without "SIG"; 0 if there is no such signal. */
+/* Returns the number of a signal, given its name in upper case and without "SIG"; 0 if there is no
+ * such signal. */
 int program_signal_number(const char *name);
 
 struct program_start {
     char *const *argv;
     const char *directory, *log;
     bool ends_with_caller;
-    /* Called when the process exists. It runs the program only if this returns true, so a caller
-     * that is killed at any moment leaves no program that it has not recorded. */
+    /* Called when the child process exists. The child runs the program only if this returns true,
+     * so a caller that is killed at any moment leaves no program that it has not recorded. */
     bool (*record)(struct program program, void *context);
     void *context;
 };

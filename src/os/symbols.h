@@ -17,8 +17,8 @@ struct symbol {
     size_t offset;
 };
 
-/* Both may be called in a signal handler. They allocate nothing, and take no lock that a crash
- * outside the dynamic linker could have left locked. */
+/* symbols_open and symbols_find may be called in a signal handler. They allocate nothing, and take
+ * no lock that a crash outside the dynamic linker could have left locked. */
 void symbols_open(struct symbols *symbols);
 struct symbol symbols_find(const struct symbols *symbols, uintptr_t address);
 

@@ -53,14 +53,14 @@ enum tls_fit {
     TLS_FIT_CLIENT_HANDSHAKE,
     TLS_FIT_COUNT
 };
-/* Why a peer with the same setup would fail that check (static text), or NULL if it passes. */
+/* Why a peer with the same setup would fail the check `fit` (static text), or NULL if it passes. */
 const char *tls_setup_check(const struct tls_setup *setup, enum tls_fit fit);
 /* A checksum of the content of all files. Symbolic links are followed. */
 uint64_t tls_files_digest(const struct tls_options *options);
 
 /* ---- certificates for tests ---- */
 
-/* In PEM. */
+/* The certificates and the key are in PEM format. */
 struct tls_issued {
     struct buffer ca, certificate, key;
 };
@@ -95,13 +95,14 @@ bool tls_is_ready(const struct tls_link *link);
 /* The link must be ready. A failed link sends nothing. */
 void tls_send(struct tls_link *link, struct bytes plain);
 void tls_shutdown(struct tls_link *link);
-/* The encrypted output of the calls above. The caller removes what it has sent. */
+/* The encrypted output of tls_receive, tls_send and tls_shutdown. The caller removes what it has
+ * sent. */
 struct buffer *tls_wire(struct tls_link *link);
 
 /* Prints OpenSSL's full error line, or only its reason if `is_short`. */
 void tls_fault(const struct tls_link *link, bool is_short, char *text, size_t capacity);
 
-/* The peer has shown one, and it is verified. */
+/* Whether the peer has shown a certificate that passed verification. */
 bool tls_has_peer_certificate(const struct tls_link *link);
 
 enum tls_name { TLS_COMMON_NAME, TLS_URI };

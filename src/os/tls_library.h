@@ -55,7 +55,8 @@ struct tls_library {
 #undef TLS_FIELD
 };
 
-/* Valid once tls_library_load has succeeded, which is always so if a setup or a link exists. */
+/* The table of OpenSSL functions is valid once tls_library_load has succeeded, which is always so
+ * if a setup or a link exists. */
 extern struct tls_library openssl;
 
 /* Thread-safe and idempotent. On failure, returns false and appends the reason to `why`. */

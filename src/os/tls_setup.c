@@ -161,7 +161,7 @@ static void each_authority(const char *directory, void (*visit)(void *context, c
                            void *context)
 {
     DIR *listing = is_given(directory) ? opendir(directory) : NULL;
-    if (listing == NULL) return; /* as in Valkey, it may be missing */
+    if (listing == NULL) return; /* as in Valkey, the directory may be missing */
     for (const struct dirent *entry; (entry = readdir(listing)) != NULL;) {
         const char *name = entry->d_name;
         if (strspn(name, "0123456789abcdef") != 8 || name[8] != '.' || name[9] == 0) continue;

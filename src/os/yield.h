@@ -2,8 +2,8 @@
 #ifndef EIR_OS_YIELD_H
 #define EIR_OS_YIELD_H
 
-/* Any thread may call it between short slices of such work. It returns at once if no other thread
- * wants the CPU. */
+/* Any thread may call thread_yield between short slices of background work. It returns at once if
+ * no other thread wants the CPU. */
 void thread_yield(void);
 
 #endif

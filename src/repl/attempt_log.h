@@ -11,15 +11,17 @@ struct attempt_log {
     bool may_log;           /* the failure of the current attempt */
     time_ms begun_ms;       /* of the last attempt that could be logged */
     uint64_t failure;       /* the CRC of the last reason that was logged */
-    time_ms quiet_until_ms; /* until then, that reason is not logged again */
+    time_ms quiet_until_ms; /* until then, the last logged reason is not logged again */
     uint64_t passing;       /* the CRC of the last reason that was expected to pass */
 };
 
-/* An attempt begins. Returns whether to log that. */
+/* Notes that an attempt to connect to the primary begins, and returns whether to log it. */
 bool attempt_log_begin(struct attempt_log *log, time_ms now_ms);
-/* The attempt has failed. Returns whether to log that: true at most once for an attempt. */
+/* Notes that the attempt to connect has failed, and returns whether to log the failure: at most
+ * once for an attempt. */
 bool attempt_log_failure(struct attempt_log *log, struct bytes reason);
-/* The same for a reason that usually passes at once: it is logged if it is met a second later. */
+/* Like attempt_log_failure, but for a reason that usually passes at once. The reason is logged only
+ * if it is met again a second later. */
 bool attempt_log_passing_failure(struct attempt_log *log, struct bytes reason);
 
 #endif

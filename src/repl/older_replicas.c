@@ -33,7 +33,8 @@ bool older_replica_must_wait(const struct primary *primary, const struct followe
            now_ms < primary->older_pause.due_ms;
 }
 
-/* Redis may send the next such write at once, and each costs a snapshot. So the pause grows. */
+/* Redis may at once send another write that older replicas cannot run, and each such write costs a
+ * snapshot. So the pause before their full sync grows. */
 static void begin_pause(struct primary *primary, time_ms now_ms)
 {
     struct resync *pause = &primary->older_pause;

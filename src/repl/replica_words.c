@@ -53,7 +53,8 @@ void replica_write_capabilities(const struct replica_options *options, bool doub
     resp_output_command(output, count, words);
 }
 
-/* It is an option and no capability, so that the answer tells whether the primary knows it. */
+/* The pinned databases are sent as a REPLCONF option and not as a capability, so that the answer
+ * tells whether the primary supports them. */
 void replica_write_pinned(const struct replica_options *options, struct output *output)
 {
     struct buffer text = { 0 };

@@ -17,7 +17,7 @@
 struct resync {
     time_ms due_ms;   /* 0: none is planned */
     time_ms delay_ms; /* of the last planned sync */
-    time_ms done_ms;  /* when that sync ended */
+    time_ms done_ms;  /* when the last planned sync ended */
 };
 
 /* Schedules a full sync, and returns its delay. */

@@ -37,7 +37,7 @@ struct tape_reader {
 void tape_begin(struct tape_reader *reader, struct output *output);
 /* A next value must exist; the counts of aggregates say how many there are. */
 void tape_next(struct tape_reader *reader, struct tape_value *value);
-/* Drops what is left. */
+/* Drops the unread rest of the tape. */
 void tape_end(struct tape_reader *reader);
 
 #endif

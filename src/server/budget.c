@@ -5,20 +5,23 @@
 #include "base/units.h"
 #include "node/core/shell.h"
 
-/* For what opens at one time: a snapshot, the files of an AOF rewrite, nodes.conf, the metadata,
- * their directories, a log line, the heartbeat responder's loop, and four clients of http-port. */
+/* These descriptors are kept for what may be opened at one time: a snapshot, the files of an AOF
+ * rewrite, nodes.conf, the metadata, their directories, a log line, the heartbeat responder's loop,
+ * and four clients of http-port. */
 #define FILES_KEPT 16
-/* A link of the bus and one for heartbeats, in each direction. */
+/* Each peer needs a bus link and a heartbeat link, in each direction. */
 #define LINKS_EACH_PEER 2
-/* To the primary, and to the target of a migration. */
+/* Beside the bus, a node opens links to its primary and to the target of a migration. */
 #define OTHER_LINKS 2
-/* Nodes that are about to join. */
+/* These inbound bus connections are reserved for nodes that are about to join. */
 #define OTHER_CALLERS 8
-/* Asked for beyond maxclients, so that lingering and refused connections seldom have to go. */
+/* This many descriptors are asked for beyond maxclients, so that lingering and refused connections
+ * seldom have to go. */
 #define SPARE_WANTED 2048
 #define SURPLUS_MIN  16
 #define SURPLUS_MAX  1024
-/* The node has no more numbers for connections, and some of its own have no descriptor yet. */
+/* Descriptors beyond this limit are not used: the node has only so many numbers for connections,
+ * and some of its outbound connections have a number but no descriptor yet. */
 #define DIVIDED_MAX ((size_t)CONNECTION_PLACE_MASK - 16384)
 
 static size_t links_needed(const struct budget_needs *needs)
@@ -53,7 +56,8 @@ struct budget budget_divide(const struct budget_needs *needs, size_t limit)
     ceilings[BUDGET_CLIENT] = ceilings[BUDGET_CALLER] - MIN(callers_needed(needs), links_max);
     ensure(ceilings[BUDGET_CLIENT] >= limit / 2);
 
-    /* Both kinds count against maxclients while they are open, and must not fill it. */
+    /* Refused clients and unknown callers on the bus port count against maxclients while they are
+     * open, and must not fill it. */
     budget.refused_max = MAX(SURPLUS_MIN, MIN(needs->maxclients / 4, SURPLUS_MAX));
     budget.callers_max = budget.refused_max + callers_needed(needs);
     return budget;

@@ -33,10 +33,10 @@ struct budget {
     size_t limit;
     size_t ceilings[BUDGET_USE_COUNT]; /* a descriptor of that use is below this number */
     size_t refused_max;                /* clients that wait for a handshake to get their error */
-    size_t callers_max;                /* after so many later ones, a caller must be a peer */
+    size_t callers_max; /* a bus connection must be a peer's once so many newer ones exist */
 };
 
-/* The limit to ask the system for. */
+/* Returns the limit of open files to ask the system for. */
 size_t budget_wanted(const struct budget_needs *needs);
 struct budget budget_divide(const struct budget_needs *needs, size_t limit);
 

@@ -50,7 +50,7 @@ enum bus_verdict bus_gate_judge(struct server *server, struct connection *connec
     }
     if (first == TLS_HANDSHAKE) return BUS_ENCRYPTED;
     if (!node_config(server->node)->tls_cluster) return BUS_PLAIN;
-    /* Fatal, unexpected_message: RFC 8446, section 6. */
+    /* This is the fatal TLS alert unexpected_message (RFC 8446, section 6). */
     static const char alert[] = { TLS_ALERT, 3, 3, 0, 2, 2, 10 };
     loop_send_last(server->loop, connection->handle, bytes_of(alert, sizeof(alert)));
     log_verbose("Refused a cluster bus connection without TLS. Set tls-cluster yes on every node");

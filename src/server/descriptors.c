@@ -74,7 +74,8 @@ void descriptors_review(struct server *server)
 
 /* ---- the surplus ---- */
 
-/* NULL: it has ended, or has turned out to be a peer's. */
+/* Finds a connection that maxclients does not limit. Returns NULL if it has ended, or has turned
+ * out to be a peer's. */
 static struct connection *surplus_find(struct server *server, connection_number number)
 {
     struct connection *connection = connection_find(server, number);
@@ -121,7 +122,8 @@ static bool close_one_of(struct server *server, struct number_list *list, size_t
     return false;
 }
 
-/* A caller may be a peer that has not spoken yet, so it never gives way to a client. */
+/* A caller on the bus port may be a peer that has not spoken yet, so it never gives way to a
+ * client. */
 static bool close_surplus(struct server *server, enum budget_use use)
 {
     struct descriptors *descriptors = &server->descriptors;
@@ -133,7 +135,8 @@ static bool close_surplus(struct server *server, enum budget_use use)
 
 /* ---- new connections ---- */
 
-/* Either way one connection is lost if there was no room: an old one, or the new one. */
+/* If no descriptor is free, one connection is lost either way: an old one that maxclients does not
+ * limit, or the new one. */
 bool descriptors_make_room(struct server *server, enum budget_use use)
 {
     const struct budget *budget = &server->descriptors.budget;
@@ -143,7 +146,8 @@ bool descriptors_make_room(struct server *server, enum budget_use use)
     return close_surplus(server, use);
 }
 
-/* Under a tight limit the ceiling comes before maxclients, and so before maxclients-reserved. */
+/* Under a tight limit of open files, descriptors run out before maxclients is reached, and so
+ * before maxclients-reserved applies. */
 static bool has_priority(const struct server *server, int fd)
 {
     const char *subnets = node_config(server->node)->priority_subnets;
@@ -170,7 +174,7 @@ bool descriptors_admit(struct server *server, enum budget_use use, struct bytes 
     return false;
 }
 
-/* ---- when the kernel has none ---- */
+/* ---- when the kernel has no descriptors left ---- */
 
 static void take_shortage(struct server *server, enum err cause)
 {

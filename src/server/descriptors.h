@@ -18,10 +18,11 @@ struct descriptors {
     struct number_list callers; /* the latest connections to the bus port; oldest first */
 };
 
-/* Raises the limit, or lowers maxclients to fit it. False: it is too low to start (logged). */
+/* Raises the limit of open files, or lowers maxclients to fit it. If the limit is too low to start,
+ * logs that and returns false. */
 bool descriptors_init(struct server *server, struct config *config);
 void descriptors_fini(struct server *server);
-/* Divides the limit anew. */
+/* Divides the limit of open files anew. */
 void descriptors_review(struct server *server);
 void descriptors_after_turn(struct server *server);
 /* Takes a socket that was accepted in the reserve (loop_reserve). True: it has found room, and *fd

@@ -54,7 +54,7 @@ static void link_close(struct heartbeat_responder *responder, struct responder_l
     memory_free(link);
 }
 
-/* This function and the next return false if the link must be closed. */
+/* link_write and link_read return false if the link must be closed. */
 static bool link_write(struct heartbeat_responder *responder, struct responder_link *link)
 {
     struct buffer *wire = &link->output;

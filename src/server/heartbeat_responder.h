@@ -8,7 +8,7 @@ struct heartbeat_responder;
 struct lease_grant;
 struct tls_link;
 
-/* NULL: there is no thread for it, or no descriptors. */
+/* Returns NULL if the system has no thread or no descriptors for the responder. */
 struct heartbeat_responder *heartbeat_responder_create(void);
 void heartbeat_responder_destroy(
     struct heartbeat_responder *responder); /* closes its links; NULL is allowed */

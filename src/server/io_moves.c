@@ -11,8 +11,8 @@
 #include "base/memory.h"
 #include "os/clock.h"
 
-/* A connection that is leaving is not read. Its send may never end if the client, in turn, waits
- * until it has written, so the move is given up after so long. */
+/* A connection that is leaving the main thread is not read. Its send may never end if the client,
+ * in turn, waits until it has written, so the move is given up after so long. */
 #define LEAVE_MS 20
 
 struct leaving {
@@ -21,7 +21,8 @@ struct leaving {
     time_ms until_ms;
 };
 
-/* Links between nodes stay: their order of sends and their latency are part of the guarantees. */
+/* Links between nodes stay on the main thread: their order of sends and their latency are part of
+ * the guarantees. */
 static bool may_move(const struct connection *connection)
 {
     bool is_of_application =
@@ -30,7 +31,8 @@ static bool may_move(const struct connection *connection)
     return is_of_application && connection->is_up && !connection->stays_on_main;
 }
 
-/* Starts the threads up to that one. False: it is not to be used. */
+/* Starts the I/O threads up to `index`. Returns false if the thread with that index is not to be
+ * used. */
 static bool start_threads(struct server *server, unsigned index)
 {
     struct io_threads *io = server->io;
@@ -52,7 +54,7 @@ static bool start_threads(struct server *server, unsigned index)
 
 /* ---- leaving the main thread ---- */
 
-/* False: not yet. */
+/* Hands a connection to the I/O thread `to`. Returns false if the connection cannot move yet. */
 static bool try_to_leave(struct server *server, struct connection *connection, unsigned to)
 {
     struct io_peer *peer = &server->io->peers[to];
@@ -153,7 +155,8 @@ static void begin_period(struct server *server, time_ms passed_ms)
     struct io_load loads[NODE_IO_THREADS_MAX] = { 0 };
     for (unsigned i = 0; i < io->started_count; i++) {
         struct io_peer *peer = &io->peers[i];
-        /* CPU time, because most of a request's cost is in the kernel, inside the wait. */
+        /* Load is measured in CPU time, because most of a request's cost is in the kernel, inside
+         * the wait. */
         uint64_t cpu_ns =
             i == 0 ? clock_cpu_of_thread(pthread_self()) : io_thread_cpu_ns(peer->thread);
         loads[i].busy_percent = (unsigned)((cpu_ns - peer->cpu_ns) / 10000 / (uint64_t)passed_ms);

@@ -77,13 +77,14 @@ void io_order_send(struct server *server, struct connection *connection)
     if (connection->is_sending || connection->is_moving) return;
     struct io_peer *peer = peer_of(server, connection);
     if (peer->overflow.size == 0 && try_next(server, peer, connection)) return;
-    connection->is_sending = true; /* so it waits only once */
+    connection->is_sending = true; /* so that the send is postponed only once */
     postpone(peer, (struct io_message){ .connection = connection->number, .type = IO_SEND });
 }
 
 void io_order_hold(struct server *server, const struct connection *connection)
 {
-    /* One that returns is not read until then, and the main loop is told on its arrival. */
+    /* A connection that is returning to the main thread is not read meanwhile, and the main loop
+     * learns of the hold on its arrival. */
     if (!connection->is_moving) order(server, connection, IO_HOLD, connection->is_held);
 }
 
@@ -101,7 +102,7 @@ void io_connection_gone(struct server *server, struct connection *connection)
     connection->is_moving = connection->must_return = connection->is_encrypted_by_thread = false;
 }
 
-/* False: there is still no room. */
+/* Retries a postponed order. Returns false if the thread's queue still has no room. */
 static bool retry(struct server *server, struct io_peer *peer, struct io_message head)
 {
     struct connection *connection = connection_find(server, head.connection);

@@ -9,12 +9,13 @@
 #include "os/cpu_limit.h"
 #include "os/process.h"
 
-/* Of all threads in one iteration, as the main loop bounds its own input. */
+/* The input from all I/O threads in one iteration is bounded, as the main loop bounds its own
+ * input. */
 #define INPUT_BYTES_MAX (2 * MIB)
-#define REPORT_BYTES_EACH                                                                          \
-    512 /* what a report counts for beside its data, to bound their number                         \
-         */
-/* Heartbeats are answered beside a thread that hangs, so nobody else would replace this node. */
+/* Each report counts for this many bytes beside its data, which bounds the number of reports. */
+#define REPORT_BYTES_EACH 512
+/* The process aborts when an I/O thread hangs for this long. Heartbeats are still answered
+ * meanwhile, so no other node would replace this one. */
 #define STALLED_MS_MAX 30000
 
 /* The descriptors that clients and the node's own files may need are not for threads. */
@@ -136,13 +137,14 @@ static void take_report(struct server *server, struct connection *connection,
     connection_event(server, &event);
 }
 
-/* Returns what is left of `budget`. */
+/* Takes the reports of one I/O thread, and returns what is left of `budget`, in bytes. */
 static ptrdiff_t take_reports(struct server *server, struct io_peer *peer, ptrdiff_t budget)
 {
     (void)io_queue_look(peer->reports);
     for (const struct io_message *report; budget > 0 && (report = io_queue_peek(peer->reports));) {
         struct connection *connection = connection_find(server, report->connection);
-        /* As the loop does, tell an end one turn after the last bytes, so that those are run. */
+        /* As in the main loop, the end of a connection is reported one turn after its last bytes,
+         * so that their requests still run. */
         bool is_end = report->type == IO_ENDED || report->type == IO_CLOSED;
         if (is_end && connection != NULL && connection->received_in == server->io->iteration) break;
         if (report->type == IO_RETURNED)
@@ -155,7 +157,8 @@ static ptrdiff_t take_reports(struct server *server, struct io_peer *peer, ptrdi
     return budget;
 }
 
-/* It counts only time in which the main thread runs: the whole process may have been stopped. */
+/* An I/O thread's stall counts only time in which the main thread runs: the whole process may have
+ * been stopped. */
 static void check_stalls(struct server *server)
 {
     struct io_threads *io = server->io;

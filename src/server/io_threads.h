@@ -18,8 +18,8 @@ struct server;
 
 /* One thread as the main thread sees it. The first is the main thread itself. */
 struct io_peer {
-    struct io_thread *thread;          /* owned; NULL: the first, or not started yet */
-    struct io_queue *orders, *reports; /* borrowed from it */
+    struct io_thread *thread;          /* owned; NULL: the main thread, or not started yet */
+    struct io_queue *orders, *reports; /* borrowed from `thread` */
     struct buffer overflow; /* heads of orders that found no room yet, the oldest first */
     size_t connection_count;
     unsigned active_count; /* in this period */
@@ -30,15 +30,15 @@ struct io_peer {
 struct io_threads {
     struct io_peer peers[NODE_IO_THREADS_MAX];
     unsigned started_count; /* the main thread included; they start in the order of their indexes */
-    unsigned limit;         /* likewise */
+    unsigned limit;         /* the most threads to use, the main thread included */
     int64_t asked_count;    /* io-threads, for which the limit was found */
     bool is_always_active;
     uint32_t iteration;
 
-    /* io_moves.c */
+    /* The remaining fields belong to io_moves.c. */
     struct io_balance balance;
-    struct io_move move;     /* what is left of this period's */
-    unsigned recalled_count; /* of it */
+    struct io_move move;     /* what is left of this period's move */
+    unsigned recalled_count; /* connections of `move` that were called back to the main thread */
     unsigned next_in_turn;   /* with io-threads-always-active */
     struct buffer leaving;
     uint32_t period;
@@ -47,22 +47,23 @@ struct io_threads {
 
 /* ---- io_threads.c ---- */
 
-/* Does what the options say. `server->io` stays NULL while they have never asked for a thread. */
+/* Applies the options for I/O threads. `server->io` stays NULL until they first ask for a
+ * thread. */
 void io_threads_configure(struct server *server);
 /* The threads send what they have, close their connections, and end. */
 void io_threads_destroy(struct server *server);
 /* How long the main loop may wait, if the node allows `wait_ms`. */
 int io_threads_before_wait(struct server *server, int wait_ms);
-/* Behind the events of the main loop. */
+/* Takes the I/O threads' reports. Call it after the events of the main loop. */
 void io_threads_before_turn(struct server *server);
-/* Behind the effects of the turn. */
+/* Publishes the orders for the I/O threads. Call it after the effects of the turn. */
 void io_threads_after_turn(struct server *server);
 
 /* ---- io_moves.c ---- */
 
-/* When all inputs of the coming turn are known. */
+/* Moves connections between threads. Call it when all inputs of the coming turn are known. */
 void io_moves_before_turn(struct server *server);
-/* IO_RETURNED. `connection` is NULL if it was closed meanwhile. */
+/* Handles IO_RETURNED. `connection` is NULL if it was closed meanwhile. */
 void io_moves_on_return(struct server *server, struct connection *connection,
                         const struct io_socket *socket);
 /* Connections on threads that are no longer used come back. */
@@ -70,13 +71,14 @@ void io_moves_recall_unused(struct server *server);
 
 /* ---- io_orders.c ---- */
 
-/* As connection_send; or it asks for the connection, if that is needed on the main thread. */
+/* Like connection_send, for a connection on an I/O thread. If the connection is needed on the main
+ * thread, it asks the I/O thread to return it. */
 void io_order_send(struct server *server, struct connection *connection);
 void io_order_hold(struct server *server, const struct connection *connection);
 void io_order_close(struct server *server, const struct connection *connection);
 /* This connection is no longer on its I/O thread: it has returned, or is closed. */
 void io_connection_gone(struct server *server, struct connection *connection);
-/* Tries the orders that found no room. */
+/* Retries the orders that found no room in the I/O thread's queue. */
 void io_orders_retry(struct server *server, struct io_peer *peer);
 
 #endif

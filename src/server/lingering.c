@@ -5,10 +5,11 @@
 #include "server/internal.h"
 
 #define LINGER_MS 10000
-/* The node no longer counts these sockets. Fewer stay if descriptors are short (descriptors.c). */
+/* The node no longer counts lingering sockets. Fewer stay if descriptors are short
+ * (descriptors.c). */
 #define LINGERING_MAX 1024
 
-/* server->lingering holds these, the oldest first. */
+/* server->lingering holds the lingering sockets, the oldest first. */
 struct lingering {
     loop_handle handle;
     time_ms until_ms;

@@ -21,7 +21,7 @@
 #define PLAIN_KEPT_MAX (2 * MIB)
 
 struct handshake {
-    /* Owned by the worker while is_on_worker is set. */
+    /* The worker owns the next five fields while is_on_worker is set. */
     struct node_job job;
     struct tls_link *link; /* owned */
     struct buffer input;
@@ -145,7 +145,7 @@ void secure_begin(struct server *server, struct connection *connection,
  * Otherwise slow nodes would abandon every handshake, and the retries would slow them further. */
 bool secure_delays_connected(const struct connection *connection)
 {
-    /* These two tell a busy process from a lost host by the TCP connection. */
+    /* Bus links and the proxy's hops tell a busy process from a lost host by the TCP connection. */
     bool is_told_at_once = connection->kind == CONNECTION_BUS || connection->kind == CONNECTION_HOP;
     return connection->secure != NULL && connection->is_ours && !is_told_at_once;
 }

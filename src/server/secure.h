@@ -50,7 +50,7 @@ bool secure_lingers(struct connection *connection);
 void secure_shutdown(struct server *server, struct connection *connection);
 /* Detaches the link of a connection that is up and has sent all its output. */
 struct tls_link *secure_take_link(struct secure *secure);
-/* The reverse, for a connection without one. It takes ownership. */
+/* Gives an established TLS link to a connection that has none. The connection takes ownership. */
 void secure_put_link(struct connection *connection, struct tls_link *link);
 void secure_destroy(struct secure *secure); /* NULL is allowed */
 

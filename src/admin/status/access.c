@@ -20,7 +20,8 @@ enum status_audience status_audience_of(const struct node *node)
     return is_protected ? AUDIENCE_LOOPBACK : AUDIENCE_EVERYBODY;
 }
 
-/* Otherwise http-bind, which is everywhere by default, may reach further than bind. */
+/* Whether the client port listens on all addresses. If not, http-bind, which is everywhere by
+ * default, may reach further than bind. */
 static bool listens_everywhere(const struct config *config)
 {
     for (size_t i = 0; i < config->bind.count; i++)
@@ -45,7 +46,7 @@ bool status_may_show_keys(const struct node *node)
     return !config->protected_mode && listens_everywhere(config);
 }
 
-/* Parsed, since 127.0.0.1.example.com is a name. */
+/* The address is parsed and not matched by prefix, since 127.0.0.1.example.com is a host name. */
 static bool is_loopback_ipv4(struct bytes text)
 {
     char terminated[INET_ADDRSTRLEN] = "";

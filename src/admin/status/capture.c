@@ -148,7 +148,7 @@ static void take_plan(struct status *status, const struct node *node,
     plan_destroy(plan);
 }
 
-/* Any node serves as the tool's entry, so the page names its own. */
+/* eir-cli can start from any node, so the page puts this node's address into the remedy. */
 static status_text keep_remedy(struct status *status, const char *remedy)
 {
     const char *blank = strstr(remedy, HEALTH_ANY_ADDRESS);

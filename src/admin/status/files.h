@@ -4,9 +4,9 @@
 
 #include "base/bytes.h"
 
-/* Header fields of all its responses. The page may load only its own files, runs no inline script,
- * and cannot turn a text into markup (Trusted Types). No other site may frame it or load its data,
- * and there is no CORS field. */
+/* Header fields of all responses of the status page. The page may load only its own files, runs no
+ * inline script, and cannot turn a text into markup (Trusted Types). No other site may frame it or
+ * load its data, and there is no CORS field. */
 #define STATUS_FIELDS                                                                              \
     "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "           \
     "img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; "                    \

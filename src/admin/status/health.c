@@ -108,7 +108,8 @@ static bool say_risk(const struct status *status, struct buffer *summary)
     return say_verdict(status, HEALTH_AT_RISK, summary);
 }
 
-/* Of a node that clients need: a replica or a spare that does not serve yet is no outage. */
+/* Finds a node that refuses requests and that clients need. A replica or a spare that does not
+ * serve yet is no outage. */
 static const struct status_node *find_refusing(const struct status *status)
 {
     for (size_t i = 0; i < status->node_count; i++) {
@@ -176,7 +177,7 @@ static const char start_node[] = "Start what has stopped, or repair the network"
 static const char check_disk[] = "Check the disk and the directory; the log has the error";
 static const char make_room[] = "Raise maxmemory, or delete keys";
 
-/* By a part of the text with which a node refuses. */
+/* A remedy is chosen by a part of the text with which the node refuses requests. */
 static const struct {
     const char *text, *remedy;
 } refusals[] = {
@@ -226,7 +227,7 @@ static const struct finding {
     { LEVEL_CHANGING, "", .say = say_moves },
     { LEVEL_CHANGING, "", NULL, syncs, "is in a full sync", "are in a full sync" },
     { LEVEL_WARNING, "Add what is missing, or change the shape with eir-cli --cluster scale",
-      .say = say_shape_missed }, /* a sync may be mending that */
+      .say = say_shape_missed }, /* a running sync may be restoring the shape */
     { LEVEL_CHANGING, "", .say = say_shape_changing },
     { LEVEL_OK, "", .say = say_unreported },
     /* clang-format on */

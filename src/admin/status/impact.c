@@ -1,7 +1,7 @@
 /* The first line of the status page: what clients experience, whatever the cause. */
 #include "admin/status/internal.h"
 
-/* From the mildest to the worst. */
+/* The impacts on clients are ordered from the mildest to the worst. */
 enum impact { IMPACT_NONE, IMPACT_HINDERED, IMPACT_NO_WRITES, IMPACT_SILENT, IMPACT_REFUSED };
 
 static const struct {
@@ -18,7 +18,7 @@ static const struct {
     /* clang-format on */
 };
 
-/* On the clients of a primary. */
+/* Returns the impact of a primary's condition on its clients. */
 static enum impact impact_of(const struct status_node *node)
 {
     struct bytes problem = bytes_text(node->stats.problem);
@@ -51,7 +51,7 @@ static void say_of_server(const struct status_node *node, struct buffer *into)
         say(impact, SLOT_COUNT, into);
 }
 
-/* The share of the slots holds from the time of the last primary that adds to it. */
+/* The affected share of the slots dates from when the last of its primaries became affected. */
 static time_ms find_since_wall_ms(const struct status *status, enum impact impact)
 {
     time_ms since_ms = 0;

@@ -32,14 +32,14 @@ struct status_node {
     uint16_t port;
     enum node_role role;
     enum node_condition condition;
-    ptrdiff_t primary; /* the index of a replica's; -1: none or unknown */
+    ptrdiff_t primary; /* the index of a replica's primary; -1: none or unknown */
     unsigned slot_count;
     bool is_eir, is_voter, is_leader, is_draining;
     bool is_handshake; /* only an address that is being tried: it keeps its index, and is not shown
                         */
     bool refuses_slots, refuses_writes; /* by the verdict */
-    time_ms refusing_wall_ms;           /* since when it refuses writes; 0: unknown */
-    time_ms missing_wall_ms;            /* since when it does not answer; 0: it does, or unknown */
+    time_ms refusing_wall_ms;           /* since when the node refuses writes; 0: unknown */
+    time_ms missing_wall_ms; /* since when the node does not answer; 0: it does, or unknown */
     bool has_lag;
     struct replica_stats lag;
     bool has_stats;
@@ -86,8 +86,8 @@ struct status {
     struct buffer texts;
     struct status_node *nodes; /* owned; the first is this node */
     size_t node_count;
-    struct status_cluster *cluster;                 /* owned; NULL: a stand-alone server */
-    status_text loading;                            /* how far it is */
+    struct status_cluster *cluster; /* owned; NULL: a stand-alone server */
+    status_text loading;            /* the progress of loading; empty: the node is not loading */
     struct event_record *events[STATUS_EVENTS_MAX]; /* owned; oldest first */
     size_t event_count;
     bool shows_hot_keys;
@@ -108,7 +108,8 @@ struct judgement {
     time_ms since_wall_ms; /* of the finding; 0: unknown */
 };
 
-/* These say one sentence without its full stop: the worst finding, and what clients experience. */
+/* status_judge prints the worst finding, and status_print_impact what clients experience. Each
+ * prints one sentence without its full stop. */
 struct judgement status_judge(const struct status *status, struct buffer *summary);
 /* Returns since when the impact holds, 0 if that is unknown, or `otherwise_ms` if there is none. */
 time_ms status_print_impact(const struct status *status, time_ms otherwise_ms, struct buffer *into);

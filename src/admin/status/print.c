@@ -22,7 +22,7 @@ static void print_optional(struct json *json, const char *name, const char *text
         json_text(json, name, text);
 }
 
-/* Empties the buffer. */
+/* Prints the text in the buffer as a JSON field, and empties the buffer. */
 static void print_buffer(struct json *json, const char *name, struct buffer *text)
 {
     buffer_append_byte(text, 0);

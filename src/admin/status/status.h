@@ -10,13 +10,15 @@
 
 struct node;
 
-/* False for a moment if the other nodes must be asked first: call it again in each turn. */
+/* Returns false for a moment if the other nodes must first be asked for their statistics. Call it
+ * again in each turn. */
 bool status_is_ready(struct node *node);
-/* It also has the other nodes asked for their statistics, which a later call shows. */
+/* Copies the node's status. It also asks the other nodes for their statistics, which a later call
+ * shows. */
 struct status *status_capture(struct node *node);
 void status_destroy(struct status *status); /* NULL is allowed */
 void status_print(const struct status *status, struct buffer *into);
-/* For a node whose event loop has been unresponsive for `silent_ms`. */
+/* Prints /status.json for a node whose event loop has been unresponsive for `silent_ms`. */
 void status_print_blocked(time_ms silent_ms, struct buffer *into);
 
 #endif

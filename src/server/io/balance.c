@@ -16,7 +16,7 @@
  * own, and another thread would only add latency. */
 #define ACTIVE_MIN 4
 
-/* True if threads were given up. */
+/* Gives up I/O threads once fewer have sufficed for CALM_MS. Returns true if it did. */
 static bool shrink(struct io_balance *balance, const struct io_load *loads, time_ms period_ms)
 {
     unsigned total_percent = 0;
@@ -50,7 +50,7 @@ struct io_move io_balance_step(struct io_balance *balance, const struct io_load 
         to_percent = 0;
     }
     if (from_percent < to_percent + GAP_PERCENT) return none;
-    /* As many as would level the two, if all connections cost the same. */
+    /* As many connections move as would level the two threads, if all connections cost the same. */
     uint64_t count =
         (uint64_t)loads[from].active_count * (from_percent - to_percent) / from_percent;
     return (struct io_move){ .from = from, .to = to, .count = (unsigned)MAX(count / 2, 1) };

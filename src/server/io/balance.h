@@ -6,7 +6,7 @@
 
 #define IO_BALANCE_PERIOD_MS 100
 
-/* Of one thread in the last period. The main thread has the index 0. */
+/* The load of one thread in the last period. The main thread has the index 0. */
 struct io_load {
     unsigned busy_percent; /* of a core */
     unsigned active_count; /* connections that sent something, and could move */
@@ -14,7 +14,7 @@ struct io_load {
 
 struct io_balance {
     unsigned used_count; /* threads that may have connections: those with the lowest indexes */
-    time_ms calm_ms;     /* for how long fewer would have sufficed */
+    time_ms calm_ms;     /* for how long fewer threads would have sufficed */
 };
 
 /* So many active connections are to move in the next period; usually none. */

@@ -68,7 +68,8 @@ static struct io_message *message_at(const struct io_queue *queue, uint64_t posi
     return (struct io_message *)(void *)(queue->ring + position % IO_QUEUE_BYTES);
 }
 
-/* A multiple of the head's size, so that the rest of the ring always has room for a filler. */
+/* A message's length in the ring is a multiple of the head's size, so that the rest of the ring
+ * always has room for a filler. */
 static size_t length_of(size_t size)
 {
     const size_t unit = sizeof(struct io_message);

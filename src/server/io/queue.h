@@ -7,7 +7,7 @@
 #define IO_QUEUE_BYTES   (1 * MIB)
 #define IO_MESSAGE_BYTES (256 * KIB) /* of data, at most */
 
-/* In a queue its data follow it, aligned for any struct. */
+/* In a queue, a message's data follow this head, aligned for any struct. */
 struct io_message {
     uint64_t connection;
     uint32_t value;
@@ -30,14 +30,15 @@ struct io_queue;
 /* `consumer` is woken when it sleeps and messages are published. It must outlive the producer. */
 struct io_queue *io_queue_create(struct loop *consumer);
 void io_queue_destroy(struct io_queue *queue);
-/* From either side: the other one is not to wait for this queue any more. */
+/* The producer or the consumer may close the queue. The other side then no longer waits for it. */
 void io_queue_close(struct io_queue *queue);
 
 /* ---- the producer ---- */
 
-/* A message like `head`, whose data the caller fills in. NULL: there is no room now. */
+/* Adds a message like `head`, whose data the caller fills in. NULL: there is no room now. */
 struct io_message *io_queue_add(struct io_queue *queue, struct io_message head);
-/* The same, but it publishes and waits until there is room. NULL: the queue is closed. */
+/* Like io_queue_add, but a full queue makes it publish and wait for room. Returns NULL if the queue
+ * is closed. */
 struct io_message *io_queue_add_waiting(struct io_queue *queue, struct io_message head);
 bool io_queue_has_unpublished(const struct io_queue *queue);
 /* Lets the consumer see what was added. */
@@ -47,9 +48,11 @@ bool io_queue_is_stalled(struct io_queue *queue);
 
 /* ---- the consumer ---- */
 
-/* Before a wait. True: nothing is there, and whoever publishes will wake the loop. */
+/* The consumer calls this before its loop waits. True: the queue is empty, and the next
+ * io_queue_publish will wake the loop. */
 bool io_queue_may_sleep(struct io_queue *queue);
-/* After a wait: sees what has been published. False: the queue is closed, so that is all. */
+/* The consumer calls this after its loop has waited, to see what has been published. False: the
+ * queue is closed, so no more will follow. */
 bool io_queue_look(struct io_queue *queue);
 /* The next message that was seen, or NULL. It is valid until io_queue_release. */
 const struct io_message *io_queue_peek(struct io_queue *queue);

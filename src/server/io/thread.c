@@ -26,7 +26,7 @@ struct served_socket {
     bool allows_half_close;
     bool is_sending;
     uint32_t sent;         /* what IO_SENT will say, so far */
-    struct tls_link *link; /* owned; NULL: it is plain */
+    struct tls_link *link; /* owned; NULL: the connection has no TLS */
     struct buffer wire;    /* encrypted; must not move until sent */
     size_t wire_sent;
 };
@@ -36,7 +36,7 @@ struct io_thread {
     struct loop *loop;                 /* owned */
     struct io_queue *orders, *reports; /* owned */
 
-    /* The rest belongs to the thread, on cache lines of its own. */
+    /* The remaining fields belong to the I/O thread, on cache lines of their own. */
     _Alignas(64) struct served_socket *served; /* owned; by the place of the number */
     size_t served_capacity;
     struct number_list returning;
@@ -60,7 +60,8 @@ static void served_forget(struct served_socket *served)
 
 /* ---- reports ---- */
 
-/* NULL: the server is ending. */
+/* Adds a report for the main thread, and waits for room if needed. Returns NULL if the server is
+ * ending. */
 static struct io_message *report(struct io_thread *thread, struct io_message head)
 {
     struct io_message *message = io_queue_add(thread->reports, head);
@@ -106,7 +107,7 @@ static size_t send_some(struct io_thread *thread, const struct served_socket *se
     return loop_send(thread->loop, served->handle, &slice, 1);
 }
 
-/* A record cannot be taken back, so all that was encrypted is sent before IO_SENT. */
+/* A TLS record cannot be taken back, so all that was encrypted is sent before IO_SENT. */
 static void send_wire(struct io_thread *thread, struct served_socket *served)
 {
     struct bytes rest = bytes_from(buffer_bytes(&served->wire), served->wire_sent);
@@ -204,7 +205,8 @@ static void give_back(struct io_thread *thread, struct served_socket *served)
         io_socket_close(&socket);
 }
 
-/* The others are waiting for a completion, which will end the wait. */
+/* Returns the requested sockets to the main thread, unless an operation on them is still pending.
+ * Its completion will wake the loop. */
 static void give_settled_back(struct io_thread *thread)
 {
     struct number_list *returning = &thread->returning;
@@ -284,7 +286,7 @@ static void on_event(struct io_thread *thread, const struct loop_event *event)
     }
 }
 
-/* False: those were the last orders. */
+/* Runs one iteration of the I/O thread's loop. Returns false once the queue of orders is closed. */
 static bool iterate(struct io_thread *thread)
 {
     struct loop_event events[EVENTS_MAX];

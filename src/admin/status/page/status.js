@@ -7,8 +7,8 @@
 const POLL_MS = 1000;
 const TIMEOUT_MS = 4000; // the server reports a blocked event loop after two seconds
 const SLOT_COUNT = 16384;
-const MAP_RUNS_MAX = 512; // a map with more is drawn in so many cells
-const LARGE_NODES = 16; // from so many on there are an overview and filters
+const MAP_RUNS_MAX = 512; // a slot map with more runs is drawn in so many cells
+const LARGE_NODES = 16; // from so many nodes on there are an overview and filters
 const EVENTS_FOLDED = 8;
 const WORK_ROWS_MAX = 12;
 const LINKS_MAX = 5;
@@ -17,8 +17,8 @@ const GRAPH_MS = 300000;
 const GRAPH_GAP_MS = 5000; // the line breaks where nothing was collected for so long
 const GRAPH_WIDTH = 300;
 const GRAPH_HEIGHT = 40;
-const REPEAT_MS = 5000; // nodes that say the same within it get one entry
-// As in health.c.
+const REPEAT_MS = 5000; // nodes that say the same within this time get one entry
+// The next two limits equal those in health.c.
 const ACK_AGE_MAX_MS = 5000;
 const FULL_SHARE = 0.9;
 const LEVELS = ["ok", "unknown", "changing", "warning", "critical"];
@@ -134,7 +134,7 @@ const isFull = stats =>
   stats.used_bytes >= FULL_SHARE * stats.maxmemory_bytes;
 const isMissing = node => node.state !== "up" && node.state !== "unknown";
 
-// [level, word]
+// Returns a node's state as [level, word].
 function stateOf(node) {
   if (node.state === "unknown") return ["unknown", "Unknown"];
   if (node.state === "down") return ["critical", "Down"];
@@ -154,13 +154,14 @@ function stateOf(node) {
 
 const severity = node => LEVELS.indexOf(stateOf(node)[0]);
 
-// The primary that stands for the node's shard. A failed one stays with its successor.
+// The primary that stands for the node's shard. A failed primary stays with its successor.
 function headOf(node, nodes, owners) {
   const head = nodes[node.primary] ?? node;
   return head.slot_count > 0 ? head : owners.get(head.shard) ?? head;
 }
 
-// By their first slots, and by nothing that a tab remembers: all viewers mean the same by a number.
+// Shards are numbered by their first slots, and by nothing that a tab remembers, so all viewers see
+// the same numbers.
 function numberShards(shards) {
   const key = shard => shard.head.shard ?? shard.head.id;
   const place = shard => shard.ranges[0]?.[0] ?? SLOT_COUNT;
@@ -630,7 +631,7 @@ const isStepOf = (failover, event) => FAILOVER_STEPS.test(event.kind) &&
   (!event.kind.startsWith("node-") || [failover.node, failover.other].includes(event.node)) &&
   event.time >= startOf(failover) && event.time <= failover.time + REPEAT_MS;
 
-// Newest first. Each has its event, and the ids of the nodes that have said the same.
+// Returns the list's entries, newest first. Each has an event and the nodes that reported it.
 function entriesOf(events) {
   const entries = [];
   for (const event of events) {
