@@ -9,9 +9,9 @@
 
 #include "base/units.h"
 
-/* Whether a block of this size has its own pages. */
+/* Whether a block of the given size has its own pages. */
 bool block_is_long(size_t size);
-/* Rounds up to a valid block size. The functions below accept only such sizes. */
+/* Rounds a size up to a valid block size. block_resize and block_free accept only such sizes. */
 size_t block_size(size_t wanted);
 /* Like block_size, for a block that will grow further. Rounds to whole huge pages, because a
  * partial huge page at the end of a block stays backed by small pages once it is touched. */

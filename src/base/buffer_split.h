@@ -7,7 +7,8 @@
 #include "base/buffer.h"
 #include "base/ensure.h"
 
-/* Below this size, growing the buffer again would copy about as much as a split can save. */
+/* The smallest request that is worth splitting off its buffer. Below this size, growing the buffer
+ * again would copy about as much as a split can save. */
 #define BUFFER_SPLIT_MIN ((size_t)(8 * MIB))
 
 /* Moves the first `size` bytes into the empty buffer `front`, which takes over the block, cut to

@@ -4,7 +4,7 @@
 
 #include "base/bytes.h"
 
-/* Chainable: start with 0. "123456789" gives 0xe3069283. */
+/* Adds bytes to a running checksum, which starts at 0. "123456789" gives 0xe3069283. */
 uint32_t crc32c(uint32_t crc, struct bytes bytes);
 /* The software implementation, which crc32c falls back to. */
 uint32_t crc32c_portable(uint32_t crc, struct bytes bytes);

@@ -14,8 +14,8 @@
 #define DATA_EPOCH_SHARD_SIZE 40
 #define DATA_EPOCH_TEXT_MAX   88 /* two numbers of 20 digits, the id, two separators, a zero */
 
-/* All zero: unknown, as for data that Valkey or an earlier release wrote. It has no padding, so
- * memcmp compares it. */
+/* A zeroed data epoch is unknown, as for data that Valkey or an earlier release wrote. The struct
+ * has no padding, so memcmp compares it. */
 struct data_epoch {
     uint64_t config_epoch;
     /* A primary that restarts keeps its config epoch, but may have lost writes and then begins
@@ -34,10 +34,10 @@ static inline bool data_epoch_is_known(const struct data_epoch *epoch)
     return !data_epoch_equal(epoch, &(struct data_epoch){ 0 });
 }
 
-/* Negative if `a` is the older history, 0 if they are the same one. Shards are not looked at. */
+/* Compares two data epochs, ignoring their shards: negative if `a` is older, 0 if equal. */
 int data_epoch_compare(const struct data_epoch *a, const struct data_epoch *b);
 struct bytes data_epoch_print(const struct data_epoch *epoch, char text[DATA_EPOCH_TEXT_MAX]);
-/* False, and `epoch` is unchanged, if the text has another form. */
+/* Returns false, and leaves `epoch` unchanged, if the text is not a data epoch. */
 bool data_epoch_parse(struct bytes text, struct data_epoch *epoch);
 
 #endif

@@ -64,7 +64,8 @@ static bool range_parse(struct bytes text, struct database_set *set)
 
 bool database_set_parse(struct bytes text, struct database_set *set)
 {
-    /* Enough for every number with its comma. It bounds the work that repeated ranges can cause. */
+    /* Five bytes for each database hold its number and a comma. Refusing a longer text bounds the
+     * work that repeated ranges can cause. */
     if (text.size > 5 * DATABASE_SET_LIMIT) return false;
     struct database_set parsed = { 0 };
     struct bytes part;

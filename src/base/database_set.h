@@ -5,11 +5,11 @@
 #include "base/buffer.h"
 #include "base/err.h"
 
-/* A set holds numbers below this. Some work of a node is done for every database and every slot,
- * so the limit is lower than the number of slots. */
+/* Database numbers in a set are below this limit. Some work of a node is done for every database
+ * and every slot, so the limit is lower than the number of slots. */
 #define DATABASE_SET_LIMIT 1024
 
-/* A plain value; all zero is the empty set. */
+/* A set of databases is a plain value; all zero is the empty set. */
 struct database_set {
     uint64_t words[DATABASE_SET_LIMIT / 64];
 };
@@ -22,11 +22,11 @@ static inline bool database_set_contains(const struct database_set *set, uint64_
 void database_set_add(struct database_set *set, uint32_t db);
 bool database_set_is_empty(const struct database_set *set);
 bool database_set_equal(const struct database_set *a, const struct database_set *b);
-/* One more than the highest member; 0 for the empty set. */
+/* Returns the highest database number in the set plus one, or 0 for the empty set. */
 uint32_t database_set_end(const struct database_set *set);
 /* The lowest number that is in both sets, or -1. */
 int32_t database_set_first_common(const struct database_set *a, const struct database_set *b);
-/* The numbers that are in only one of the two. */
+/* Returns the database numbers that are in exactly one of the two sets. */
 struct database_set database_set_differing(const struct database_set *a,
                                            const struct database_set *b);
 void database_set_add_all(struct database_set *set, const struct database_set *more);
@@ -34,13 +34,13 @@ void database_set_add_all(struct database_set *set, const struct database_set *m
 /* Reads numbers and ranges between commas, such as "1-15,20". The empty text is the empty set.
  * False leaves `set` as it was. */
 NODISCARD bool database_set_parse(struct bytes text, struct database_set *set);
-/* Appends the shortest such text, which equal sets share. */
+/* Appends the set in its shortest form, such as "1-15,20", so equal sets give equal text. */
 void database_set_print(const struct database_set *set, struct buffer *into);
 
 /* The slot of all keys of a pinned database: its number with the 14 bits reversed. Neighbouring
  * databases are thus far apart, and fall on different shards. */
 uint32_t pinned_slot(uint32_t db);
-/* The inverse: the only database that can be pinned to this slot. */
+/* Returns the only database that can be pinned to a slot: the inverse of pinned_slot. */
 static inline uint32_t pinned_database_of(uint32_t slot)
 {
     return pinned_slot(slot);

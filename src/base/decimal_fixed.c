@@ -7,10 +7,10 @@
 
 #define MANTISSA_BITS 53
 #define PLACES_MAX    17
-/* A mantissa times 10^17 has at most 110 bits, so any longer shift rounds to zero as this does. */
+/* A mantissa times 10^17 has at most 110 bits, so every shift of 112 or more rounds it to zero. */
 #define SHIFT_MAX 112
 
-/* mantissa / 2^shift times `scale`, rounded to the nearest, and from a tie to the even one. */
+/* Returns mantissa / 2^shift * scale, rounded to the nearest integer, with ties to even. */
 static uint64_t scale_fraction(uint64_t mantissa, unsigned shift, uint64_t scale)
 {
     unsigned __int128 product = (unsigned __int128)mantissa * scale;

@@ -90,7 +90,7 @@ struct event_line {
     int64_t last_number; /* for {s} */
 };
 
-/* The controls of ASCII and of Latin-1: a terminal obeys both. */
+/* Detects the control characters of ASCII and of Latin-1, because a terminal obeys both. */
 static bool is_control(struct bytes character)
 {
     const unsigned char *at = (const unsigned char *)character.data;
@@ -128,7 +128,7 @@ static void print_number(struct event_line *line, int64_t number)
     line->last_number = number;
 }
 
-/* As in CLUSTER NODES and MOVED, so that one search finds a node in all of them. */
+/* Prints an address as CLUSTER NODES and MOVED do, so that one search finds a node everywhere. */
 static void print_address(struct event_line *line, const struct event_node *node)
 {
     struct bytes host = bytes_or_empty(node->host);

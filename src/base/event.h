@@ -39,40 +39,40 @@ struct event_slots {
     } ranges[EVENT_RANGES_MAX];
 };
 
-/* A kind uses the fields that its sentence names; the others are zero. Texts are borrowed, except
- * in a copy. */
+/* An event uses only the fields that its sentence in event_table.def names; the others are zero.
+ * Texts are borrowed, except in a result of event_copy. */
 struct event {
     enum event_kind kind;
-    struct event_node node;  /* the node that it is about, if that is not this one */
-    struct event_node other; /* a second one: who reported it, whom it replaces */
+    struct event_node node;  /* the node that the event is about, unless the local one */
+    struct event_node other; /* a second node, such as the reporter or the one replaced */
     struct event_slots slots;
     uint64_t epoch;
     uint64_t cluster_id;
     int64_t offset, other_offset; /* in the replication stream */
     time_ms duration_ms;
-    /* EVENT_FAILOVER: the old primary was last heard so long before the failover began, which was
-     * `duration_ms` ago. Negative: not known. */
+    /* For EVENT_FAILOVER: how long the old primary had been silent when the failover began, which
+     * was `duration_ms` ago. Negative if unknown. */
     time_ms silence_ms;
     int64_t count, total;
     const char *cause;             /* a clause in lower case, or an error of another node */
     struct bytes name, other_name; /* of a job, a history, an option; a client's address */
     struct bytes quote;            /* may hold what clients chose: a channel, a user's name */
-    bool is_cause_private;         /* so may the cause */
+    bool is_cause_private;         /* `cause` may hold text that clients chose */
 };
 
-/* Ranges are added in ascending order. */
+/* Slot ranges must be added in ascending order. */
 void event_slots_add(struct event_slots *slots, unsigned first, unsigned last);
 
-/* A copy that owns its texts, in one block: memory_free() frees it. */
+/* Copies an event with its texts into one block, which memory_free() frees. */
 struct event *event_copy(const struct event *event);
 
 enum log_level event_level(enum event_kind kind);
 /* The sentence with the event's facts filled in, owned by the caller. It is one line of valid
  * UTF-8 whatever the texts hold: other bytes appear as \xHH. */
 char *event_text(const struct event *event);
-/* The same with a sentence of the caller's. */
+/* Like event_text, but fills the event's facts into a sentence that the caller gives. */
 char *event_format(const struct event *event, const char *sentence);
-/* Whether the text is such a line. */
+/* Whether the text is one line of valid UTF-8 without control characters. */
 bool event_text_is_plain(struct bytes text);
 
 #endif

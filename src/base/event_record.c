@@ -14,7 +14,7 @@ static const char *const kind_names[EVENT_KIND_COUNT] = {
 #undef EVENT
 };
 
-/* The size of the text, cut between two characters. */
+/* Returns how many bytes of a text a record keeps. The cut never splits a UTF-8 character. */
 static size_t kept_size(const char *text)
 {
     size_t size = strlen(text);
@@ -75,8 +75,9 @@ static char *slots_text(const struct event_slots *slots)
     return buffer_take(&text, &size);
 }
 
-/* These errors cannot hold a user's data: a slot migration's handshake has only ids and numbers for
- * an ERR to repeat, and NOMASTERLINK describes the primary's state. */
+/* Two quoted errors need no redaction, because they cannot hold a user's data: a slot migration's
+ * handshake has only ids and numbers for an ERR to repeat, and NOMASTERLINK describes the primary's
+ * state. */
 static bool quotes_public_error(const char *cause)
 {
     struct bytes text = bytes_text(cause);
@@ -84,9 +85,10 @@ static bool quotes_public_error(const char *cause)
            bytes_starts_with(text, BYTES("PSYNC answered: -NOMASTERLINK "));
 }
 
-/* A cause may pass through several nodes as text, and end with words that are not Eir's own: an
- * error reply, which can name a user or repeat arguments, a key of a snapshot, or an error in a
- * script. These words introduce them. Of an error reply the code is kept. */
+/* Redacts an event's cause. A cause may pass through several nodes as text, and end with words that
+ * are not Eir's own: an error reply, which can name a user or repeat arguments, a key of a
+ * snapshot, or an error in a script. The text after any of the `marks` is removed, except for the
+ * code of an error reply. */
 static char *public_cause(const struct event *event)
 {
     static const struct {

@@ -10,15 +10,16 @@
 
 #define EVENT_RECORD_TEXT_MAX 1024 /* longer texts are cut */
 
-/* The steps of a failover on the new primary, in Unix ms. 0: it does not apply, or not yet. */
+/* The steps of a failover on the new primary, in Unix ms. A step that does not apply, or has not
+ * happened yet, is 0. */
 struct event_timeline {
     time_ms last_heard_ms; /* the last sign of life of the old primary */
-    time_ms detected_ms;   /* it was marked FAIL, or the failover was asked for */
+    time_ms detected_ms;   /* the old primary was marked FAIL, or a failover was asked for */
     time_ms elected_ms;
     time_ms first_write_ms;
 };
 
-/* Each text is one line of valid UTF-8, and "" where it does not apply; none is NULL. */
+/* A record's texts are single lines of valid UTF-8, "" where they do not apply, and never NULL. */
 struct event_record {
     uint64_t id; /* grows on a node, also over restarts; below 2^53 */
     time_ms wall_ms;
@@ -32,11 +33,11 @@ struct event_record {
     const char *slots;        /* "0-99,200"; ends with ",..." if ranges are left out */
 };
 
-/* These return one block that owns its texts: memory_free() frees it. */
+/* A new or copied record is one block that includes its texts: memory_free() frees it. */
 struct event_record *event_record_create(const struct event *event, uint64_t id, time_ms wall_ms);
 struct event_record *event_record_copy(const struct event_record *record);
 
-/* "notice" or "warning" */
+/* Returns the record's log level as text: "notice" or "warning". */
 const char *event_record_level(const struct event_record *record);
 
 #endif

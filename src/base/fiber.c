@@ -43,7 +43,8 @@
 #define SWITCH_ENDED(fake_stack, bottom, size)  ((void)0)
 #endif
 
-/* Larger than any stack frame, so that none can skip the guard; a multiple of every page size. */
+/* The guard area below a stack is larger than any stack frame, so that no frame can skip it. Its
+ * size is a multiple of every page size. */
 #define GUARD_SIZE ((size_t)256 * 1024)
 
 struct fiber {
@@ -83,7 +84,7 @@ static void context_switch(void **left, void *to)
     *left = NULL;
 }
 
-/* makecontext() passes only ints. */
+/* The fiber's address comes in two halves, because makecontext() passes only ints. */
 static void context_enter(unsigned high, unsigned low)
 {
     /* NOLINTNEXTLINE(performance-no-int-to-ptr) */
@@ -182,7 +183,8 @@ void fiber_call(void **left, void *top, void *(*run)(struct fiber *),
     "    add sp, sp, #160\n"
 #endif
 
-/* Global, since link-time optimisation may put the callers into another object. */
+/* The assembly functions are global symbols, since link-time optimisation may put the callers into
+ * another object. */
 /* clang-format off */
 #define FUNCTION(name, body)                \
     __asm__(".pushsection .text\n"          \

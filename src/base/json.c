@@ -1,4 +1,4 @@
-/* Commas and quotes; nothing else of JSON is hard. */
+/* The JSON writer, which places the commas and escapes strings. */
 #include "base/json.h"
 
 #include "base/text.h"

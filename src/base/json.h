@@ -4,7 +4,8 @@
 
 #include "base/buffer.h"
 
-/* All zero is an empty text. A name of NULL stands for an element of an array, or the whole. */
+/* A zeroed writer holds an empty text. Pass NULL as `name` to write an array element or the
+ * top-level value. */
 struct json {
     struct buffer text;
     bool needs_comma;
@@ -20,7 +21,7 @@ void json_boolean(struct json *json, const char *name, bool value);
 void json_null(struct json *json, const char *name);
 void json_number(struct json *json, const char *name, double value);
 
-/* Any bytes as a JSON string. A byte that is not UTF-8 is written as \u00XX. */
+/* Appends any bytes as a JSON string. A byte that is not UTF-8 is written as \u00XX. */
 void json_append_string(struct buffer *into, struct bytes text);
 
 #endif

@@ -21,13 +21,13 @@ struct number_map {
 };
 
 void number_map_fini(struct number_map *map);
-/* The key must not be there yet; the value must not be NULL. */
+/* The key must not be in the map yet; the value must not be NULL. */
 void number_map_put(struct number_map *map, uint64_t key, void *value);
-/* NULL when absent. */
+/* Returns the key's value, or NULL if the key is absent. */
 void *number_map_find(const struct number_map *map, uint64_t key);
 /* Prefetches the key's cell, for a look-up shortly afterwards. */
 void number_map_prefetch(const struct number_map *map, uint64_t key);
-/* Does nothing if the key is absent. */
+/* Removes a key from the map. Does nothing if the key is absent. */
 void number_map_remove(struct number_map *map, uint64_t key);
 
 #endif

@@ -8,13 +8,15 @@
 
 #include "base/units.h"
 
-/* A longer time between two turns is a pause. The loop must plan no sleep that is as long. */
+/* A gap between two turns that exceeds this time is a pause. The event loop must never plan to
+ * sleep as long. */
 #define PAUSE_MIN_MS 500
-/* Older pauses count as running time, so that a loop whose every turn is slow still finds a dead
- * peer. A live one needs fewer turns: the longest exchanges have about six round trips. */
+/* Only this many pauses are remembered. Older pauses count as running time, so that a loop whose
+ * every turn is slow still finds a dead peer. A live peer answers in fewer turns: the longest
+ * exchanges have about six round trips. */
 #define PAUSES_KEPT 16
 
-/* All zero: no turn yet. */
+/* The recent pauses of an event loop. The struct is all zero before the first turn. */
 struct pauses {
     time_ms turn_ms; /* when the last turn began */
     unsigned count;
@@ -25,8 +27,8 @@ struct pauses {
 
 void pauses_on_turn(struct pauses *pauses, time_ms now_ms);
 
-/* The time from `from_ms` to `until_ms` in which the loop ran. `pauses` may be NULL: it always did.
- * A pause that no turn has followed yet is left out too. */
+/* Returns how long the event loop ran between `from_ms` and `until_ms`. A pause that no turn has
+ * followed yet is left out too. If `pauses` is NULL, all of the time counts. */
 time_ms pauses_running_ms(const struct pauses *pauses, time_ms from_ms, time_ms until_ms);
 
 #endif

@@ -18,7 +18,7 @@ enum restore_stage {
     RESTORE_OPEN,    /* remembered, so that a run which was interrupted while opening can finish */
 };
 
-/* All zero is no mark. */
+/* A zeroed struct means that the shard has no restore mark. */
 struct restore_mark {
     enum restore_stage stage;
     int64_t run;    /* chosen by the tool; not negative */
@@ -31,22 +31,22 @@ static inline bool restore_mark_is_closed(const struct restore_mark *mark)
 }
 
 bool restore_mark_equal(const struct restore_mark *a, const struct restore_mark *b);
-/* "none", or "STAGE:RUN:DIGEST". Returns `text`. */
+/* Prints a restore mark as "none" or "STAGE:RUN:DIGEST". Returns `text`. */
 const char *restore_mark_print(const struct restore_mark *mark, char text[RESTORE_MARK_TEXT_MAX]);
-/* The same behind the prefix: the argument of PING. */
+/* Prints a restore mark after RESTORE_MARK_PREFIX, as the argument of the PING that carries it. */
 struct bytes restore_mark_word(const struct restore_mark *mark, char text[RESTORE_MARK_TEXT_MAX]);
-/* A text that this release does not understand closes the node. */
+/* A restore mark that this release cannot parse reads as RESTORE_LOADING, which closes the node. */
 struct restore_mark restore_mark_parse(struct bytes text);
-/* Whether a command of a stream or an AOF is a mark. */
+/* Whether a command of the replication stream or the AOF carries a restore mark. */
 bool restore_mark_is_record(const struct bytes *argv, size_t argc);
 
-/* What the marks of all primaries say together. Opening is the commit of a two-phase commit: it
- * begins only when all shards are loaded, and once it has begun it must be finished. */
+/* What the restore marks of all primaries say together. Opening is the commit of a two-phase
+ * commit: it begins only when all shards are loaded, and once it has begun it must be finished. */
 enum restore_outlook {
     RESTORE_IS_IDLE,    /* no shard is closed */
-    RESTORE_MAY_REPEAT, /* no shard has been opened for the run of a closed one */
-    RESTORE_MUST_OPEN,  /* one has been opened, and all others are loaded by the same run */
-    RESTORE_IS_BROKEN,  /* one has been opened, and another has lost restored keys since */
+    RESTORE_MAY_REPEAT, /* some shards are closed, and their restore run has opened none */
+    RESTORE_MUST_OPEN,  /* a shard is open, and the same run has loaded all others */
+    RESTORE_IS_BROKEN,  /* a shard is open, and another has lost restored keys since */
 };
 enum restore_outlook restore_marks_judge(const struct restore_mark *marks, size_t count);
 

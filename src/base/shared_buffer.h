@@ -10,7 +10,7 @@ struct shared_buffer {
     struct buffer buffer;
 };
 
-/* Empty, with one reference. The last shared_drop frees it, on any thread. */
+/* Creates an empty buffer with one reference. The last shared_drop frees it, on any thread. */
 struct shared_buffer *shared_buffer_create(void);
 
 #endif

@@ -16,7 +16,7 @@ struct simd {
     const char *name;
     /* The number of bits that are set. */
     uint64_t (*popcount)(const uint8_t *bytes, size_t size);
-    /* How many bytes at the start have this value. */
+    /* Counts the leading bytes that equal `value`. */
     size_t (*span)(const uint8_t *bytes, size_t size, uint8_t value);
     /* into = a OPERATION b. `into` may be `a` or `b`, but overlaps them in no other way. */
     void (*combine)(uint8_t *into, const uint8_t *a, const uint8_t *b, size_t size,
@@ -26,19 +26,20 @@ struct simd {
      * bits; unpacked, each has a byte. `count` is of sextets, and a multiple of four. */
     void (*sextets_max)(uint8_t *unpacked, const uint8_t *packed, size_t count);
     void (*sextets_pack)(uint8_t *packed, const uint8_t *unpacked, size_t count);
-    /* Adds how often each value occurs. */
+    /* Adds to `histogram` how often each six-bit value occurs. */
     void (*sextets_histogram)(const uint8_t *unpacked, size_t count,
                               uint32_t histogram[SIMD_SEXTET_VALUES]);
 
-    /* How many signed little-endian numbers of 2, 4 or 8 bytes are below one that fits that width.
-     */
+    /* Counts the signed little-endian numbers that are below `value`. Each has `width` bytes (2, 4
+     * or 8), and `value` must fit that width. */
     size_t (*count_below)(const uint8_t *numbers, size_t count, size_t width, int64_t value);
 };
 
-/* The fastest table that this processor can run. */
+/* Returns the fastest implementation of the vector loops that this processor can run. */
 const struct simd *simd(void);
 
-/* Plain C. The others leave it what does not fill a vector, and tests compare them with it. */
+/* The loops in plain C. The vector implementations call them for the bytes that do not fill a
+ * vector, and tests use them as the reference. */
 extern const struct simd simd_scalar;
 #if defined(__x86_64__)
 extern const struct simd simd_avx2;

@@ -21,7 +21,7 @@ AVX2 static INLINE void store(uint8_t *bytes, __m256i vector)
     _mm256_storeu_si256((void *)bytes, vector);
 }
 
-/* Four sums, each of eight neighbouring bytes. */
+/* Adds up each group of eight neighbouring bytes, which gives four sums. */
 AVX2 static INLINE __m256i add_bytes(__m256i bytes)
 {
     return _mm256_sad_epu8(bytes, _mm256_setzero_si256());
@@ -35,7 +35,7 @@ AVX2 static INLINE uint64_t add_words(__m256i words)
 
 /* --- bits --- */
 
-/* The bits of each half byte are looked up in a table. */
+/* Counts set bits by looking up each half byte in a table. */
 AVX2 static INLINE __m256i count_bits(__m256i bytes)
 {
     __m256i table =
@@ -118,7 +118,8 @@ AVX2 static void combine(uint8_t *into, const uint8_t *a, const uint8_t *b, size
 
 /* --- sextets: 32 of them take 24 bytes --- */
 
-/* The second half is loaded from byte 8, so that the load ends with byte 23. */
+/* Unpacks 24 bytes into 32 six-bit values. The second load of 16 bytes starts at byte 8, so that it
+ * does not read past byte 23. */
 AVX2 static INLINE __m256i unpack(const uint8_t *packed)
 {
     __m256i bytes =
@@ -128,7 +129,7 @@ AVX2 static INLINE __m256i unpack(const uint8_t *packed)
     __m256i order = _mm256_setr_epi8(0, 1, 1, 2, 3, 4, 4, 5, 6, 7, 7, 8, 9, 10, 10, 11, 4, 5, 5, 6,
                                      7, 8, 8, 9, 10, 11, 11, 12, 13, 14, 14, 15);
     __m256i words = _mm256_shuffle_epi8(bytes, order);
-    /* Then each word has two sextets in its lowest twelve bits. */
+    /* Shifting every second word leaves two six-bit values in the low twelve bits of each word. */
     words = _mm256_blend_epi16(words, _mm256_srli_epi16(words, 4), 0xaa);
     return (words & _mm256_set1_epi16(0x003f)) |
            (_mm256_slli_epi16(words, 2) & _mm256_set1_epi16(0x3f00));
@@ -149,7 +150,8 @@ AVX2 static void sextets_pack(uint8_t *packed, const uint8_t *unpacked, size_t c
     __m256i halves = _mm256_setr_epi32(0, 1, 2, 4, 5, 6, 3, 7);
     size_t i = 0;
     for (; i + LANES <= count; i += LANES, packed += 24) {
-        /* Neighbours are added with the factors 1 and 64, then their sums with 1 and 4096. */
+        /* Multiplying and adding joins four six-bit values into 24 bits: first neighbours with the
+         * factors 1 and 64, then their sums with 1 and 4096. */
         __m256i pairs = _mm256_maddubs_epi16(load(unpacked + i), _mm256_set1_epi16(0x4001));
         __m256i words = _mm256_madd_epi16(pairs, _mm256_set1_epi32(0x10000001));
         __m256i bytes = _mm256_permutevar8x32_epi32(_mm256_shuffle_epi8(words, order), halves);
@@ -159,7 +161,7 @@ AVX2 static void sextets_pack(uint8_t *packed, const uint8_t *unpacked, size_t c
     simd_scalar.sextets_pack(packed, unpacked + i, count - i);
 }
 
-/* A lane of eight bits counts 255 vectors at most. */
+/* The histogram is counted in blocks, because an 8-bit lane overflows after 255 vectors. */
 #define BLOCK_SIZE (128 * LANES)
 
 AVX2 static INLINE uint8_t least_of(const uint8_t *block)
@@ -186,7 +188,7 @@ AVX2 static INLINE void count_block(const uint8_t *block, uint32_t *histogram)
         __m256i is_other = _mm256_cmpgt_epi8(values, _mm256_set1_epi8(VALUES - 1));
         others[i] = (uint32_t)_mm256_movemask_epi8(is_other);
 #pragma GCC unroll 8
-        for (int value = 0; value < VALUES; value++) /* an equal lane is -1 */
+        for (int value = 0; value < VALUES; value++) /* comparing gives -1 if equal */
             sums[value] = _mm256_sub_epi8(sums[value],
                                           _mm256_cmpeq_epi8(values, _mm256_set1_epi8((char)value)));
     }

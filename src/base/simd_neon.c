@@ -91,7 +91,7 @@ static void sextets_pack(uint8_t *packed, const uint8_t *unpacked, size_t count)
     simd_scalar.sextets_pack(packed, unpacked + i, count - i);
 }
 
-/* A lane of eight bits counts 255 vectors at most. */
+/* The histogram is counted in blocks, because an 8-bit lane overflows after 255 vectors. */
 #define BLOCK_SIZE (128 * LANES)
 
 /* As in simd_avx2.c, the lowest values of a block are counted in vectors. NEON has twice the
@@ -110,7 +110,7 @@ static void count_block(const uint8_t *block, uint32_t *histogram)
             continue;
         }
 #pragma GCC unroll 16
-        for (int value = 0; value < VALUES; value++) /* an equal lane is -1 */
+        for (int value = 0; value < VALUES; value++) /* comparing gives -1 if equal */
             sums[value] -= vceqq_u8(values, vdupq_n_u8((uint8_t)value));
     }
 #pragma GCC unroll 16

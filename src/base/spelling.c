@@ -20,7 +20,8 @@ static struct spelling spelling_of(struct bytes name)
     return spelling;
 }
 
-/* Letters to add, drop, change or swap with their neighbour (optimal string alignment). */
+/* Counts the letters to add, drop, change or swap with their neighbour to turn one word into the
+ * other (optimal string alignment). */
 static size_t edit_distance(const struct spelling *a, const struct spelling *b)
 {
     uint8_t costs[NAME_SIZE_MAX + 1][NAME_SIZE_MAX + 1] = { 0 };

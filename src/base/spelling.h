@@ -6,18 +6,19 @@
 
 enum { SPELLING_PART = 3, SPELLING_UNLIKE };
 
-/* Lower is nearer: the number of typing errors, up to two; SPELLING_PART if only a part of the name
- * was typed; else SPELLING_UNLIKE. */
+/* Rates how near a typed word is to a name; lower is nearer. Returns the number of typing errors,
+ * up to two, or SPELLING_PART if only a part of the name was typed, or SPELLING_UNLIKE. */
 size_t spelling_rank(struct bytes typed, const char *name);
 
-/* The first of the nearest names so far. Only `typed` is set at the start. */
+/* The known name that is nearest to a typed word so far; the first wins a tie. The caller sets only
+ * `typed`. */
 struct guess {
     struct bytes typed; /* borrowed */
     const char *name;   /* borrowed; NULL: none was near */
     size_t rank;
 };
 
-/* Considers `name`, which users may also know as `synonym` (or NULL). */
+/* Makes `name` the guess if it, or its `synonym` (may be NULL), is nearer to the typed word. */
 void guess_offer(struct guess *guess, const char *name, const char *synonym);
 
 #endif

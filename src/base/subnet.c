@@ -7,7 +7,7 @@
 #define MAPPED_BITS 96 /* of ::ffff:0:0/96 */
 
 struct subnet {
-    uint8_t address[16]; /* IPv4 is mapped */
+    uint8_t address[16]; /* an IPv4 address is mapped into IPv6 */
     unsigned bits;
 };
 

@@ -4,7 +4,7 @@
 
 #include "base/bytes.h"
 
-/* A list is separated by spaces or commas, and may be empty. */
+/* A list of subnets is separated by spaces or commas, and may be empty. */
 bool subnets_are_valid(struct bytes list);
 /* An IPv4 address that is mapped into IPv6 counts as IPv4. */
 bool subnets_contain(struct bytes list, const char *ip);

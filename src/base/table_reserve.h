@@ -5,7 +5,8 @@
 #include "base/table.h"
 
 /* Gives the table the buckets that it would have with `count` entries: splitting them is cheap
- * while they are empty. It must hold an entry already, and should then be filled, or destroyed. */
+ * while they are empty. The table must hold an entry already, and should then be filled, or
+ * destroyed. */
 void table_reserve(struct table *table, const struct table_rules *rules, size_t count);
 
 #endif

@@ -52,7 +52,7 @@ size_t text_character_size(struct bytes text)
 const char *text_file_error(enum err err)
 {
     if (err == ERR_NOT_FOUND) return "No such file or directory";
-    /* Opening a file yields this error for no other reason. */
+    /* Opening a file yields ERR_CLOSED only for a pipe that has been read already. */
     if (err == ERR_CLOSED) return "It is a pipe, and has been read already";
     return err_text(err);
 }

@@ -11,7 +11,7 @@
 
 /* The text without the UTF-8 byte-order marks at its start. */
 struct bytes text_skip_bom(struct bytes text);
-/* Judged by the first two bytes. */
+/* Whether a text is UTF-16, judged by its first two bytes. */
 bool text_is_utf16(struct bytes text);
 /* Takes the next line from `rest`, without its LF, CR LF or lone CR. False at the end. */
 bool text_next_line(struct bytes *rest, struct bytes *line);
