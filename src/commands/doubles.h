@@ -4,8 +4,8 @@
 
 #include "engine/call.h"
 
-/* As Valkey reads a number. Redis also takes hex, leading spaces and in places the empty text, and
- * replicates them as they were sent; so a replayed command may have those. */
+/* Parses a double as Valkey does. Redis also takes hex, leading spaces and in places the empty
+ * text, and replicates them as they were sent, so a replayed command may use those spellings. */
 bool call_parse_double(struct call *call, struct bytes text, double *value);
 
 #endif

@@ -8,7 +8,7 @@
 #include <float.h>
 #include <math.h>
 
-/* Each may be given once. */
+/* Each option of INCREX may be given once. */
 enum option { CONDITION, EXPIRY, IF_NO_EXPIRY, INCREMENT, LOWER, UPPER, SATURATE, OPTION_COUNT };
 
 static const struct {
@@ -29,7 +29,7 @@ union number {
 };
 
 struct increment {
-    uint32_t at[OPTION_COUNT]; /* the argument with the option's word; 0 (the name): not given */
+    uint32_t at[OPTION_COUNT]; /* index of each option among the arguments; 0: not given */
     bool is_float;             /* which member of the numbers is used */
     bool persists;
     union number by, lower, upper;
@@ -121,7 +121,8 @@ static bool increment_parse(struct call *call, struct increment *increment)
 
 /* --- the sum ----------------------------------------------------------------------------- */
 
-/* These two return an error, or NULL. `outcome` says at first whether the condition holds. */
+/* add_integer and add_float return an error text, or NULL. On entry, `outcome->is_applied` says
+ * whether the NX or XX condition holds. */
 
 static const char *add_integer(const struct increment *increment, const struct entry *entry,
                                struct outcome *outcome)

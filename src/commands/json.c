@@ -7,12 +7,12 @@
 #include "commands/unsupported.h"
 #include "engine/engine.h"
 
-/* Up to this size a text that is no JSON gets exactly the error of valkey-json, without a place. */
+/* Invalid JSON of up to this many bytes gets exactly valkey-json's error, without an offset. */
 #define TEXT_SHORT     8
 #define REPLY_GROWTH   6   /* from JSON to RESP, at most: `1e20,` becomes 30 bytes */
-#define WORK_FREE      512 /* of each plain path: four steps in a large document */
+#define WORK_FREE      512 /* uncharged work per plain path: four steps in a large document */
 #define WORK_PER_EDIT  4
-#define BYTES_PER_WORK 32 /* of matches that a reply describes */
+#define BYTES_PER_WORK 32 /* bytes of matched values that cost one unit of work in a reply */
 
 static const char *const fault_texts[JSON_FAULT_COUNT] = {
     [JSON_BAD_TEXT] = "SYNTAXERR Failed to parse JSON string due to syntax error",
@@ -50,8 +50,8 @@ bool json_is_ok(struct call *call, enum json_fault fault)
 
 /* ---- A request ---- */
 
-/* Limits bind clients. What a primary, an AOF or the source of a slot has accepted must get in,
- * whatever they say here and now. */
+/* The JSON limits apply only to clients. A write that a primary, an AOF or the source of a slot has
+ * accepted must be applied, whatever this node's limits are. */
 void json_request_init(struct json_request *request, struct call *call)
 {
     enum json_writer writer = json_writer_of(call);
@@ -142,7 +142,7 @@ enum json_fault json_request_select_again(struct json_request *request, enum jso
 {
     struct json_selection *selection = &request->selection;
     bool is_plain = request->path.is_plain;
-    /* One plain path cannot use up a budget, so most commands never work theirs out. */
+    /* A single plain path cannot use up the work budget, so most commands never compute it. */
     int64_t work_max =
         is_plain && request->budget.work_done == 0 ? JSON_ANY_WORK : json_work_left(request);
     enum json_fault fault =
@@ -183,7 +183,7 @@ void json_commit(struct json_request *request, const char *event)
     call_notify(request->call, NOTIFY_GENERIC, event, &request->key);
 }
 
-/* ---- One thing at each match ---- */
+/* ---- Operations on each match of a path ---- */
 
 static bool fits(const struct json_operation *operation, const struct json_value *match)
 {
@@ -217,7 +217,7 @@ bool json_prepare(struct json_request *request, struct bytes path,
     return false;
 }
 
-/* Matches may repeat or lie inside each other, so their replies can be many times the document. */
+/* The matches of a path may repeat or nest, so the reply can be far larger than the document. */
 static enum json_fault check_replies(struct json_request *request,
                                      const struct json_operation *operation)
 {

@@ -12,7 +12,7 @@
 #define JSON_SYNTAX       "SYNTAXERR Command syntax error"
 #define JSON_DEFAULT_PATH BYTES(".")
 
-/* Parts of the rows. */
+/* Fields that the rows of the JSON commands share. */
 #define JSON_ROW                                                                                   \
     .acl = ACL_JSON, .group = GROUP_MODULE, .since = "1.0.0",                                      \
     .complexity = "O(N) where N is the size of what the path visits"
@@ -22,26 +22,27 @@
 #define JSON_POPS    JSON_ROW, .keys = KEY_AT(1), .key_flags = KEY_RW | KEY_ACCESS | KEY_DELETE
 #define JSON_DELETES JSON_ROW, .keys = KEY_AT(1), .key_flags = KEY_RW | KEY_DELETE
 
-/* Functions that return false have answered. */
+/* A function of this header that returns false has already replied to the client. */
 
 void json_request_init(struct json_request *request, struct call *call);
 void json_request_fini(struct json_request *request);
-/* Runs a command on its first key, if it has at most so many words; 0: any number. */
+/* Looks up a JSON command's first key and calls `run`. A request with more than `argc_max`
+ * arguments is refused, unless `argc_max` is 0. */
 void json_run(struct call *call, uint32_t argc_max, void (*run)(struct json_request *request));
 
-/* Answers a fault; true if there is none. */
+/* Replies with the error for `fault`. Returns true, without a reply, if there is no fault. */
 bool json_is_ok(struct call *call, enum json_fault fault);
-/* False for a write that Redis has run, whose meaning differs from ours, and for one that a replica
- * would lose. */
+/* Refuses a JSON write that is replayed from Redis, where it has another meaning, and a write that
+ * a replica would lose. */
 bool json_may_write(struct call *call);
 
-/* The key at this argument, which may be absent. */
+/* Looks up the key at argument `index`. A missing key is no error, but a key of another type is. */
 bool json_find(struct json_request *request, uint32_t index);
-/* A missing key is null to most readers, and an error to writers. */
+/* For a missing key, most read commands reply null, and write commands reply an error. */
 bool json_exists_or_null(struct json_request *request);
 bool json_exists(struct json_request *request);
 bool json_integer_argument(struct call *call, uint32_t index, int64_t preset, int64_t *value);
-/* So many arguments from this one on, as `request->argument`. */
+/* Parses `count` arguments from `index` on as JSON values, into `request->argument`. */
 bool json_values_argument(struct json_request *request, uint32_t index, uint32_t count);
 
 static inline struct bytes json_path_argument(const struct call *call, uint32_t index)
@@ -52,33 +53,35 @@ static inline struct bytes json_path_argument(const struct call *call, uint32_t 
 /* Compiles a path, and adds its matches to the selection. */
 enum json_fault json_request_select(struct json_request *request, struct bytes path,
                                     enum json_purpose purpose);
-/* The same with the path that was compiled last. */
+/* Like json_request_select, but reuses the path that was compiled last. */
 enum json_fault json_request_select_again(struct json_request *request, enum json_purpose purpose);
-/* Why a legacy path without a match fails. */
+/* Returns the error for a legacy path (without a leading $) that has matched nothing. */
 enum json_fault json_miss(const struct json_request *request);
-/* Applies the checked plan, and publishes the event even if the plan is empty. */
+/* Applies the checked plan of edits. Even an empty plan sends the keyspace notification. */
 void json_commit(struct json_request *request, const char *event);
 
-/* A command that does one thing at each match. A JSONPath gets an array of its replies, with null
- * for a match of another type; a legacy path gets the reply of one match that fits. */
+/* A command that does one thing at each match of a path. A JSONPath gets an array of replies, with
+ * null for a match of the wrong type; a legacy path gets the reply of one match of the right
+ * type. */
 struct json_operation {
-    enum json_fault misfit; /* JSON_NOT_ARRAY, say, names the type that fits; JSON_OK: any does */
-    const char *event;      /* of a write */
-    bool reports_last;      /* under a legacy path, instead of the first */
-    bool has_null_for_miss; /* under a legacy path, instead of an error */
+    enum json_fault misfit; /* the error for a match of the wrong type; JSON_OK: any type */
+    const char *event;      /* the keyspace notification of a write; NULL for a read */
+    bool reports_last;      /* a legacy path reports its last match, not its first */
+    bool has_null_for_miss; /* a legacy path without a match gets null, not an error */
     enum json_fault (*plan)(struct json_request *request, const struct json_value *match);
     void (*reply)(struct json_request *request, const struct json_value *match);
-    void (*reply_misfit)(struct call *call); /* NULL: null */
-    /* About the size of that reply; NULL: a few bytes. */
+    void (*reply_misfit)(struct call *call); /* for a match of the wrong type; NULL: reply null */
+    /* Estimates the size of the reply for one match. NULL if that reply has only a few bytes. */
     size_t (*measure)(const struct json_request *request, const struct json_value *match);
 };
 void json_operate(struct json_request *request, struct bytes path,
                   const struct json_operation *operation);
-/* Its first half: selects, plans and checks. `reported` is the match for a legacy path. */
+/* The first half of json_operate: selects the matches, then plans and checks the edits. `reported`
+ * is set to the match that the reply to a legacy path describes. */
 bool json_prepare(struct json_request *request, struct bytes path,
                   const struct json_operation *operation, const struct json_value **reported);
 
-/* The text of a value, as a bulk string. */
+/* Replies with the text of a value, as a bulk string. */
 void json_reply_text(struct call *call, const struct json_value *value);
 
 #endif

@@ -17,7 +17,7 @@ static struct json_value element_at(const struct json_value *array, int64_t inde
 
 /* ---- Length, and adding ---- */
 
-/* With the `numbers[1]` elements that are being added. */
+/* Replies with the array's length, including the `numbers[1]` elements that are being added. */
 static void reply_length(struct json_request *request, const struct json_value *array)
 {
     reply_integer(request->call, length_of(array) + request->numbers[1]);
@@ -136,7 +136,7 @@ static void arrpop(struct call *call)
     json_run(call, 4, arrpop_path);
 }
 
-/* Indexes from `start` on, without `end`. */
+/* A range of array indexes that includes `start` and excludes `end`. */
 struct window {
     int64_t start;
     int64_t end;
@@ -204,7 +204,7 @@ static int64_t index_of(const struct json_request *request, const struct json_va
     return -1;
 }
 
-/* All are searched before the first reply, because the work may run out on the way. */
+/* All matched arrays are searched before the reply begins, because the work budget may run out. */
 static void reply_indexes(struct json_request *request, const struct json_value *reported,
                           const struct json_value *wanted)
 {
@@ -241,7 +241,7 @@ static void arrindex_path(struct json_request *request)
         !json_values_argument(request, 3, 1) ||
         !json_prepare(request, call_arg(call, 2), &operation, &reported))
         return;
-    /* As a document, a large value has its children counted and indexed. */
+    /* As a document, a large value to search for has its children counted and indexed. */
     struct json_document *document =
         json_document_create(json_plan_text(&request->plan, request->argument), request->plan.key);
     struct json_value wanted = json_root(document);

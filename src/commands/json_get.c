@@ -6,11 +6,12 @@
 struct get {
     struct json_format format;
     uint32_t path_count;
-    uint32_t first_path; /* its argument */
-    bool is_legacy;      /* all paths are */
+    uint32_t first_path; /* index of the first path among the arguments */
+    bool is_legacy;      /* all paths are in the legacy syntax */
 };
 
-/* How many arguments the option here has, with its name; 0: it is a path. */
+/* Parses the option of JSON.GET at argument `at`. Returns how many arguments it takes, including
+ * its name, or 0 if the argument is a path. */
 static uint32_t take_option(const struct call *call, uint32_t at, struct json_format *format)
 {
     struct bytes word = call_arg(call, at);
@@ -38,7 +39,7 @@ static bool get_parse(struct call *call, struct get *get)
     return at == call->argc;
 }
 
-/* The first match, or an array of all. It empties the selection. */
+/* Prints the first match for a legacy path, or an array of all matches. Empties the selection. */
 static enum json_fault print_matches(struct json_request *request, bool is_legacy,
                                      struct buffer *into)
 {
@@ -149,7 +150,7 @@ static void get(struct call *call)
     }
 }
 
-/* The texts are gathered first, because any key may fail the whole command. */
+/* JSON.MGET gathers all values before it replies, because any key may fail the whole command. */
 static bool mget_gather(struct json_request *request, struct buffer *texts, size_t *ends)
 {
     struct call *call = request->call;

@@ -162,7 +162,7 @@ static void resp(struct call *call)
 
 struct json_census {
     int64_t descendants;
-    uint32_t depth; /* of the deepest */
+    uint32_t depth; /* of the deepest descendant */
 };
 
 static void count_below(const struct json_value *value, struct json_census *census)
@@ -211,7 +211,7 @@ static void debug_depth(struct call *call)
     json_run(call, 3, depth_of_root);
 }
 
-/* A value inside a document takes its text and no more. */
+/* The memory of a value inside a document is just the size of its text. */
 static void reply_memory(struct json_request *request, const struct json_value *match)
 {
     size_t size = match->depth > 0 ? match->size : value_memory(VALUE_JSON, request->document, 0);

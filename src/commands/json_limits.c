@@ -4,7 +4,8 @@
 
 #include <stdlib.h>
 
-/* One short write to many matches could otherwise take many times maxmemory. */
+/* Limits how much one command may add to documents. A short write to many matches could otherwise
+ * take many times maxmemory. */
 static size_t growth_max(const struct call *call)
 {
     size_t memory_max = engine_settings(call->engine)->memory_max;
@@ -14,7 +15,7 @@ static size_t growth_max(const struct call *call)
 struct json_limits json_client_limits(const struct call *call)
 {
     const struct value_rules *rules = keyspace_value_rules(call->keyspace);
-    /* A slot move sends a document whole. */
+    /* A document must fit into one bulk string, because a slot migration sends it whole. */
     size_t size_max = MIN(growth_max(call), (size_t)engine_settings(call->engine)->bulk_size_max);
     if (rules->json_size_max != 0) size_max = MIN(size_max, rules->json_size_max);
     return (struct json_limits){ .depth_max = MIN(rules->json_depth_max, (unsigned)JSON_DEPTH_MAX),

@@ -21,7 +21,8 @@ enum json_writer json_writer_of(const struct call *call)
     return aof_json_write_is_ours(call_arg(call, 0)) ? JSON_BY_EIR : JSON_BY_MODULE;
 }
 
-/* Release 0.4 applied and logged such writes as a replica, and its AOFs must give what it had. */
+/* Writes of valkey-json in the node's own AOF are never refused as unclear: release 0.4 applied and
+ * logged them as a replica, and its AOFs must load to the data that it had. */
 bool json_may_be_unclear(const struct call *call)
 {
     return json_writer_of(call) == JSON_BY_MODULE &&
@@ -44,7 +45,7 @@ static bool appends_with_zero_byte(const struct json_request *request)
     return json_text_has_zero(json_plan_text(&request->plan, request->argument));
 }
 
-/* ---- What others read alike ---- */
+/* ---- Writes that valkey-json and release 0.4 read as this release does ---- */
 
 /* valkey-json 1.0 lacks MERGE, and mishandles MSET of one key twice. Its arithmetic and its CLEAR
  * depend on whether a whole number was computed as a double, which the text does not show. */
@@ -59,7 +60,8 @@ static bool is_portable(const struct json_request *request)
     return false;
 }
 
-/* Release 0.4 limits the work of a replayed path too, and deletes a root that any path matches. */
+/* Whether release 0.4 would replay the write with the same result. That release limits the work of
+ * a replayed path too, and its JSON.DEL deletes the key if any path matches the root. */
 static bool suits_release_4(const struct json_request *request)
 {
     const struct json_selection *selection = &request->selection;
@@ -86,7 +88,8 @@ static bool needs_effect(const struct json_request *request)
 
 /* ---- Propagating ---- */
 
-/* In JSON_OWN_SPELLING, with the request's key. */
+/* Propagates a command on the request's key. Its name is in JSON_OWN_SPELLING, which marks the
+ * write as Eir's. */
 static void propagate(const struct json_request *request, const char *command,
                       const struct bytes *words, uint32_t count)
 {
@@ -104,7 +107,8 @@ static void propagate(const struct json_request *request, const char *command,
     if (argv != few) memory_free(argv);
 }
 
-/* False: the write has to go as its effect. JSON.MSET is decided, and sent, triple by triple. */
+/* Propagates a write as the client sent it, or returns false if its effect must be sent instead.
+ * JSON.MSET is decided, and sent, for each triple of key, path and value. */
 static bool propagate_as_sent(const struct json_request *request)
 {
     struct call *call = request->call;
@@ -121,7 +125,7 @@ static bool propagate_as_sent(const struct json_request *request)
     return true;
 }
 
-/* No plan removes the expiry, but JSON.SET of the root does. */
+/* An edit keeps the key's expiry, but JSON.SET of the root removes it, so PEXPIREAT follows. */
 static void propagate_write(void *context, const struct json_write *write)
 {
     const struct json_request *request = context;
@@ -171,7 +175,8 @@ void json_propagate_root(struct json_request *request, struct bytes text)
 
 /* ---- Writes of valkey-json ---- */
 
-/* `may_nest`: whether the values may lie inside each other. */
+/* Whether valkey-json may have written to these values differently: it misreads a name on the way
+ * to them, or they lie inside each other although `may_nest` is false. */
 static bool are_unclear(const struct json_request *request, const struct json_values *values,
                         bool may_nest)
 {

@@ -11,9 +11,10 @@ bool json_may_be_unclear(const struct call *call);
 /* Before the request's plan is applied, or its key is deleted: sends replicas and the AOF the
  * command, or else its effect. */
 void json_propagate(struct json_request *request);
-/* The same for a write that makes this text the document, without an expiry. */
+/* Like json_propagate, for a write that makes `text` the whole document and removes the expiry. */
 void json_propagate_root(struct json_request *request, struct bytes text);
-/* After the writes of a JSON.MSET: sends the documents of the triples from this argument on. */
+/* After the writes of a JSON.MSET, propagates the whole document of each key from argument
+ * `key_index` on. */
 void json_propagate_documents(struct call *call, uint32_t key_index);
 
 /* For a write of valkey-json whose matches are selected: whether it may have had another result

@@ -6,17 +6,17 @@
 #include "types/json/plan.h"
 #include "types/json/select.h"
 
-/* Who has sent a command, which decides what it means. */
+/* The origin of a JSON command, which decides by whose rules it is interpreted. */
 enum json_writer {
     JSON_BY_CLIENT,
     JSON_BY_EIR,    /* replayed, in JSON_OWN_SPELLING: it means what it did in release 0.4 */
-    JSON_BY_MODULE, /* replayed, in any other spelling */
+    JSON_BY_MODULE, /* replayed, not in JSON_OWN_SPELLING: a JSON module wrote it */
 };
 
-/* What all paths and keys of a command share. All zero at its start. */
+/* The budget that all paths and keys of one JSON command share. It starts as all zero. */
 struct json_budget {
     int64_t work_done;
-    size_t documents_size; /* of its distinct keys; 0: not needed yet */
+    size_t documents_size; /* of the command's distinct keys; 0: not computed yet */
     size_t growth;         /* of all documents of a JSON.MSET, beyond the size of its values */
     size_t effects_size;   /* sent to replicas so far */
     uint32_t unsent_index; /* the first triple of a JSON.MSET that is not sent by itself; or 0 */
@@ -35,7 +35,7 @@ struct json_request {
     struct json_selection selection;
     struct json_plan plan;
     struct json_span argument; /* the values that the command brings, in the plan */
-    int64_t numbers[2];        /* its indexes */
+    int64_t numbers[2];        /* the command's integer operands, such as array indexes */
 };
 
 #endif

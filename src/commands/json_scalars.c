@@ -9,7 +9,8 @@ struct arithmetic {
     enum json_fault (*compute)(struct json_numeric a, struct json_numeric b, struct buffer *into);
 };
 
-/* Plans the results, and appends them to the reply: the last one, or an array of all. */
+/* Plans the new value of each matched number, and appends the results to the reply: the last one
+ * for a legacy path, otherwise an array of all. */
 static enum json_fault plan_results(struct json_request *request,
                                     const struct arithmetic *arithmetic, struct buffer *reply)
 {

@@ -7,7 +7,7 @@
 
 /* ---- Setting ---- */
 
-/* Selects what is replaced, and the objects that get a new member. */
+/* Selects the values that a write replaces, and the objects to which it adds a member. */
 static enum json_fault select_places(struct json_request *request, struct bytes path)
 {
     enum json_fault fault = json_request_select(request, path, JSON_TO_ADD);
@@ -37,7 +37,7 @@ static enum json_fault check_root(const struct json_request *request, struct jso
     return value.size > request->plan.limits.size_max ? JSON_TOO_LARGE : JSON_OK;
 }
 
-/* A new document, without an expiry, in the place of whatever the key had. */
+/* Stores a new document, without an expiry, in place of whatever the key had. */
 static void put_root(struct json_request *request, struct json_span value, const char *event)
 {
     struct call *call = request->call;
@@ -106,11 +106,12 @@ static bool check_triple(struct json_request *request, uint32_t at, struct buffe
     return json_is_ok(call, fault ? fault : json_charge_growth(request));
 }
 
-/* To take itself back, a rehearsal may keep as much as a document may have, or this. */
+/* The undo data of a trial run of JSON.MSET may reach the size limit of a document, or this size if
+ * that is more. */
 #define UNDO_SIZE_LEAST (16 * MIB)
 
 struct rehearsed {
-    size_t total_size; /* of its inverse and all earlier ones */
+    size_t total_size; /* bytes of this undo plan and all earlier ones */
     struct entry *entry;
     struct json_plan inverse;
 };
@@ -122,7 +123,8 @@ static void apply_silently(struct entry *entry, struct json_plan *plan)
     entry_value_set(entry, document);
 }
 
-/* The check has removed all keys that have expired, so no entry moves meanwhile. */
+/* Applies one write of JSON.MSET on trial, and records how to undo it. The earlier check has
+ * removed all expired keys, so no entry moves meanwhile. */
 static bool rehearse_triple(struct json_request *request, uint32_t at, struct buffer *undo)
 {
     if (!check_triple(request, at, undo)) return false;
@@ -151,8 +153,8 @@ static void take_back(struct buffer *undo)
     buffer_fini(undo);
 }
 
-/* The limits were checked before the first write. So a triple fails here only if it is replayed on
- * other data than its writer had. */
+/* JSON.MSET has checked its limits before the first write. So a write fails here only if it is
+ * replayed on other data than its sender had. */
 static bool write_triple(struct json_request *request, uint32_t at, struct buffer *undo)
 {
     request->budget.is_unlimited = true;
@@ -198,7 +200,7 @@ static void mset(struct call *call)
         reply_wrong_arity(call);
         return;
     }
-    /* The releases of valkey-json differ in what they make of one key in two triples. */
+    /* The releases of valkey-json differ in how they treat a JSON.MSET that names a key twice. */
     if (json_may_be_unclear(call) && json_repeats_key(call)) {
         (void)json_is_ok(call, JSON_UNCLEAR_WRITE);
         return;
@@ -249,7 +251,8 @@ static void merge(struct call *call)
 
 /* ---- DEL and CLEAR ---- */
 
-/* To these two a missing member is no error, and under a JSONPath neither is another type. */
+/* For JSON.DEL and JSON.CLEAR a missing member is no error. With a JSONPath, a value of the wrong
+ * type is no error either. */
 static bool select_or_nothing(struct json_request *request, bool checks_index)
 {
     struct call *call = request->call;
@@ -277,7 +280,8 @@ static void delete_path(struct json_request *request)
         return;
     }
     if (!select_or_nothing(request, true)) return;
-    /* Release 0.4 deleted a root that any path matched, and its AOFs must give what it had. */
+    /* In release 0.4, JSON.DEL deleted the key if any path matched the root, and its AOFs must load
+     * to the data that it had. */
     bool may_delete_key = request->path.is_root || request->writer == JSON_BY_EIR;
     size_t count = 0;
     for (size_t i = 0; i < matches->count; i++) {
@@ -301,7 +305,7 @@ static void delete (struct call *call)
     json_run(call, 3, delete_path);
 }
 
-/* What a value becomes; empty if it stays. */
+/* Returns the text that JSON.CLEAR gives a value, or empty bytes if the value stays as it is. */
 static struct bytes cleared(const struct json_value *value)
 {
     switch (json_value_type(value)) {
@@ -330,7 +334,7 @@ static void clear_path(struct json_request *request)
         struct bytes text = cleared(match);
         if (text.size == 0) continue;
         if (match->offset < cleared_until) {
-            /* Of the values inside a cleared one, valkey-json counts all but objects. */
+            /* valkey-json also counts the matches inside a cleared value, except for objects. */
             count += json_value_type(match) != JSON_OBJECT;
             continue;
         }
@@ -346,8 +350,8 @@ static void clear(struct call *call)
     json_run(call, 3, clear_path);
 }
 
-/* SET and MERGE take more words in Redis. Their arity lets those through, to be refused as writes
- * of Redis rather than as malformed ones. */
+/* JSON.SET and JSON.MERGE take more arguments in Redis. Their arity lets such requests through, to
+ * be refused as writes of Redis rather than as malformed ones. */
 /* clang-format off */
 const struct command json_set_commands[] = {
     { .name = "json.clear", .run = clear, .arity = -2, .flags = CMD_WRITE | CMD_FAST, JSON_WRITES,

@@ -2,7 +2,7 @@
 #include "commands/json.h"
 #include "commands/rows.h"
 
-/* With the `numbers[0]` bytes that are being appended. */
+/* Replies with the string's length, including the `numbers[0]` bytes that are being appended. */
 static void reply_length(struct json_request *request, const struct json_value *match)
 {
     reply_integer(request->call, (int64_t)json_stored_string_length(match) + request->numbers[0]);

@@ -1,4 +1,4 @@
-/* MODULE on a server that loads none. Libraries ask for the list to learn whether there is JSON. */
+/* The MODULE command. Eir loads no modules, but client libraries detect JSON by MODULE LIST. */
 #include "commands/rows.h"
 #include "engine/call.h"
 #include "types/json/document.h"

@@ -6,10 +6,10 @@
 #include "commands/streams.h"
 #include <stdlib.h>
 
-/* The reply for one id. */
+/* What XDELEX and XACKDEL reply for each entry id. */
 enum outcome { OUTCOME_ABSENT = -1, OUTCOME_DELETED = 1, OUTCOME_REFERENCED = 2 };
 
-/* An id of the request. */
+/* The id of a stream entry that the request asks to delete. */
 struct delete_target {
     struct stream_id id;
     uint32_t index; /* of its argument */
@@ -28,7 +28,7 @@ struct deletion {
     struct delete_target *targets; /* owned; the ids to delete */
     size_t target_count;
     int8_t *outcomes;         /* owned; an enum outcome for each of `ids` */
-    struct buffer other_acks; /* of struct acknowledgement, by DELREF */
+    struct buffer other_acks; /* a struct acknowledgement for each that DELREF causes */
     struct bytes *effect;     /* owned; room for the arguments of an XACK or XDEL */
     uint32_t effect_count;
 };
@@ -86,7 +86,7 @@ static int compare_acknowledgements(const void *left, const void *right)
     return (a->index > b->index) - (a->index < b->index);
 }
 
-/* One XACK for each group. */
+/* Propagates the acknowledgements that DELREF caused, as one XACK for each consumer group. */
 static void propagate_other_acks(struct call *call, struct deletion *deletion)
 {
     struct acknowledgement *acks = (void *)deletion->other_acks.data;
@@ -111,8 +111,8 @@ static int compare_targets(const void *left, const void *right)
     return order != 0 ? order : (a->index > b->index) - (a->index < b->index);
 }
 
-/* All ids; or with a group those that were pending in it, which are acknowledged here. They are
- * sorted, as stream_references needs them. */
+/* Chooses the entry ids to delete: all for XDELEX, and for XACKDEL those that were pending in the
+ * group, which are acknowledged here. The ids are sorted, as stream_references requires. */
 static void choose_targets(struct call *call, struct deletion *deletion)
 {
     struct stream_group *group = deletion->place.group;
@@ -128,7 +128,7 @@ static void choose_targets(struct call *call, struct deletion *deletion)
     qsort(deletion->targets, deletion->target_count, sizeof(struct delete_target), compare_targets);
 }
 
-/* `references` is NULL for KEEPREF. */
+/* Deletes one stream entry if the mode allows it. `references` is NULL in the mode KEEPREF. */
 static enum outcome delete_target(struct call *call, struct deletion *deletion,
                                   struct stream_references *references,
                                   const struct delete_target *target)

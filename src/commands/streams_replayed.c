@@ -1,11 +1,12 @@
-/* Writes to streams that Redis replicates and clients do not get: XNACK, and the commands about
- * idempotency records. */
+/* Writes to streams that Redis replicates and Eir does not offer to clients: XNACK, and the
+ * commands about idempotency records. */
 #include "commands/rows.h"
 #include "commands/streams.h"
 
 /* ---- XNACK ---- */
 
-/* What becomes of the delivery count: one less, the same, the highest. */
+/* XNACK lowers an entry's delivery count by one (SILENT), keeps it (FAIL), or sets it to the
+ * maximum (FATAL). */
 enum release_mode { RELEASE_SILENT, RELEASE_FAIL, RELEASE_FATAL };
 
 struct release {
@@ -90,7 +91,7 @@ static void xnack(struct call *call)
 static void xcfgset(struct call *call)
 {
     call_note_redis_write(call);
-    /* An option of a later version may be about something else, and must not be ignored. */
+    /* A later Redis may give XCFGSET options beyond idempotency, which must not be ignored. */
     for (uint32_t i = 2; i < call->argc; i += 2) {
         bool is_known =
             call_arg_is(call, i, "idmp-duration") || call_arg_is(call, i, "idmp-maxsize");

@@ -46,8 +46,8 @@ void unsupported_write(struct call *call, const char *type, const struct key *ke
     answer(call, type);
 }
 
-/* An unknown module may have changed that key, or may mean something else by the word. So neither
- * keeping nor deleting it is known to be right. */
+/* Whether a module's command names a key that exists here. The module may have changed the key, or
+ * the argument may be no key at all, so neither keeping nor deleting it is known to be right. */
 static bool names_our_key(struct call *call)
 {
     struct key key = call_key(call, 1);
@@ -59,7 +59,7 @@ static void run_foreign(struct call *call)
     struct foreign_write write;
     bool is_found = aof_foreign_write(call->argv, call->argc, &write);
     ensure(is_found);
-    if (write.kind == FOREIGN_INDEX) { /* dropped without the option, as in a snapshot */
+    if (write.kind == FOREIGN_INDEX) { /* dropped even without skip-unsupported-keys */
         call_note_redis_write(call);
         call_note_unsupported(call, write.type, NULL);
         reply_ok(call);

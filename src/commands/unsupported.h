@@ -10,13 +10,13 @@
 extern const struct command unsupported_command;
 void unsupported_register(struct engine *engine);
 
-/* The whole of a replayed command that gives the key a value of such a type; answers. */
+/* Handles a replayed command that gives the key a value of an unsupported type, and replies. */
 void unsupported_write(struct call *call, const char *type, const struct key *key);
 
-/* For a key that the command needs and does not find. True: it is taken for a skipped one, because
- * only commands that succeeded are replicated. */
+/* Whether a key that a replayed command needs, but does not find, counts as skipped for its
+ * unsupported type. The sender had the key, because only commands that succeeded are replicated. */
 bool unsupported_was_skipped(struct call *call);
-/* A skipped value takes the place of this key. */
+/* Deletes a key that is overwritten by a skipped value of an unsupported type. */
 void unsupported_overwrite(struct call *call, const struct key *key);
 
 #endif
