@@ -48,7 +48,7 @@ static void exchange_context(struct engine *engine)
 
 /* --- withheld records -------------------------------------------------------------------- */
 
-/* The numbers of records and publications that precede those of the request. */
+/* The numbers of propagation records and Pub/Sub messages that precede those of the script. */
 struct older {
     size_t records;
     size_t publications;
@@ -132,7 +132,7 @@ static void mark_suspended(struct engine *engine, struct older older)
     engine->ticks_last = engine->ticks();
 }
 
-/* The set-up that only a request with more than one slice needs. */
+/* Sets up what a script needs only if it runs for more than one time slice. */
 static void become_long(struct engine *engine)
 {
     struct coroutine_runner *runner = &engine->runner;
@@ -217,8 +217,9 @@ static void finish_long(struct engine *engine)
     if (runner->cancelled != NULL)
         answer_cancelled(engine, caller);
     else if (runner->coroutine.write_count > 0)
-        session_mark_write(engine, caller); /* it is this turn that acknowledges them */
-    /* This uses the turn's clock: by the script's, the wait for the AOF might have timed out. */
+        session_mark_write(engine, caller); /* the writes are acknowledged in this turn */
+    /* The reply is timed by the turn's clock. By the script's clock, which stood still, the wait
+     * for the AOF might have timed out already. */
     if (session_reply_may_wait(caller)) uncommitted_note_reply(engine, caller, runner->reply_from);
     caller->is_suspended = false;
     caller->active_ms = engine->clock.now_ms;
@@ -317,7 +318,7 @@ void coroutine_abort(struct engine *engine, const char *error)
         run_slice(engine); /* coroutine_yield_if_due may yield again */
     coroutine->state = COROUTINE_ABORTED;
     withhold_newer(engine, older);
-    /* Deletions of keys that it found expired count as changes too. */
+    /* Deletions of keys that the script found expired count as changes too. */
     if (coroutine->write_count == 0 && engine->propagation.held == 0)
         coroutine_discard_aborted(engine);
 }

@@ -63,14 +63,14 @@ void coroutine_script_end(struct engine *engine);
 /* To be called every few microseconds of a script. If the slice is used up, it yields and returns
  * in the next one. Returns false if the script must end; its `ending` says why. */
 bool coroutine_poll(struct engine *engine);
-/* The same for work that must be done even if the script is ending, such as freeing its memory. */
+/* Like coroutine_poll, but yields even if the script is ending, for work such as freeing memory. */
 void coroutine_yield_if_due(struct engine *engine);
 
 /* --- for the node (coroutine.c) ---------------------------------------------------------- */
 
 struct script_coroutine *engine_coroutine(struct engine *engine);
-/* For a suspended request that has written nothing: it ends in its next slice, and the rest of its
- * transaction does not run. */
+/* Cancels a suspended script that has written nothing: it ends in its next slice, and the rest of
+ * its transaction does not run. */
 void coroutine_cancel(struct engine *engine, const char *error);
 /* Ends a suspended request at once. If it has written, its records stay withheld
  * (COROUTINE_ABORTED) until the node discards them, because the data are replaced, or decides to

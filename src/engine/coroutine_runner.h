@@ -29,14 +29,14 @@ struct coroutine_runner {
     struct batch_item item;
     struct buffer arguments;    /* item.argc times struct bytes, then their data */
     struct output_mark reply;   /* where the reply of a transaction begins */
-    uint64_t reply_from;        /* the same for any request, as wait/uncommitted.h counts */
+    uint64_t reply_from;        /* where the request's reply begins, by session_output_end */
     bool must_wait;             /* the request has not run */
     const char *cancelled;      /* the error of the whole request; NULL: it continues */
     bool is_orphan;             /* the caller has disconnected: destroy its session at the end */
-    struct saved_request other; /* suspended: the request's; running: the turn's */
+    struct saved_request other; /* the state of whichever is not running: script or turn */
     struct resp_writer pushes;  /* suspended: pushes that follow the caller's reply */
-    time_ms slice_ms;           /* when the current slice began, */
-    uint64_t slice_ticks;       /* by both clocks */
+    time_ms slice_ms;           /* when the current slice began */
+    uint64_t slice_ticks;       /* when the current slice began, by engine->ticks */
 
     uint64_t spent_ns;   /* on scripts in this turn */
     uint64_t last_id;    /* the session whose script ran last */
@@ -45,7 +45,7 @@ struct coroutine_runner {
     bool has_declared;
 };
 
-/* coroutine.c */
+/* Whether a request runs a script, and so needs the coroutine of coroutine.c. */
 static inline bool request_runs_script(const struct session *session,
                                        const struct command_entry *entry)
 {
@@ -65,7 +65,7 @@ void coroutine_fini(struct engine *engine);
 /* coroutine_script.c: called before each command of a script. Returns the error that ends the
  * script instead, or NULL. */
 const char *coroutine_before_command(struct engine *engine);
-/* Called before each write command of a script or of its transaction. */
+/* Counts a write command of a script or of its transaction, before the command runs. */
 void coroutine_count_write(struct engine *engine);
 
 /* wait/busy.c: what happens to another client's request while the coroutine is unfinished. */

@@ -19,7 +19,8 @@ static size_t data_memory(const struct engine *engine, const struct running_scri
     return used - MIN(used, transient);
 }
 
-/* The first comparison is cheap, and nearly always decides. */
+/* Whether a script has exceeded its memory limit. Comparing the total memory first is cheap, and
+ * nearly always decides. */
 static bool has_overrun(const struct engine *engine, const struct running_script *script)
 {
     return script->memory_max > 0 && memory_lasting() > script->memory_max &&
@@ -52,7 +53,7 @@ void coroutine_yield_if_due(struct engine *engine)
     if (engine->ticks() - runner->slice_ticks >= SLICE_NS) fiber_yield(runner->fiber);
 }
 
-/* The previous command has just read the clock. */
+/* Reuses the time that the script's previous command has just read from the clock. */
 const char *coroutine_before_command(struct engine *engine)
 {
     return poll_at(engine, engine->ticks_last) ? NULL : engine->runner.coroutine.script->ending;

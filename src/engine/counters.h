@@ -12,46 +12,46 @@ struct engine_losses {
 
 struct engine_counters {
     uint64_t commands;
-    uint64_t command_ns;        /* that they took in all */
-    uint64_t internal_commands; /* those of them that no client sent: streams, replicas, scripts */
-    uint64_t longest_ns;        /* of the longest one since the node looked */
+    uint64_t command_ns;        /* the total time of all commands */
+    uint64_t internal_commands; /* commands that no client sent: streams, replicas, scripts */
+    uint64_t longest_ns;        /* of the slowest command since the node last read it */
     const char *longest_name;
     uint64_t error_replies;
     uint64_t bytes_in;
     uint64_t connections;
     uint64_t rejected_calls;
     uint64_t clients_blocked;
-    uint64_t clients_timed;    /* those of them that wait for so long only */
-    uint64_t clients_watching; /* WATCH, whatever happened to the keys */
+    uint64_t clients_timed;    /* blocked clients that have a timeout */
+    uint64_t clients_watching; /* clients that WATCH keys, changed or not */
     uint64_t clients_pubsub;
     uint64_t clients_tracking;
     uint64_t keys_tracked;
     uint64_t items_tracked; /* pairs of key and client */
     uint64_t prefixes_tracked;
     uint64_t keys_awaited;      /* by blocked clients */
-    uint64_t keys_awaited_gone; /* those whose deletion wakes one */
+    uint64_t keys_awaited_gone; /* awaited keys whose deletion wakes a client */
     uint64_t channels;
     uint64_t patterns;
     uint64_t shard_channels;
     uint64_t freed_aside;      /* keys and large values that were given to the background */
-    uint64_t flushed_sync;     /* keys of those that are on their way, but were not asked for so */
+    uint64_t flushed_sync;     /* keys of synchronous flushes, to be left out of freed_aside */
     uint64_t expire_ns;        /* of the cycles that remove expired keys */
-    uint64_t expire_cut;       /* those of them that left keys which were due */
-    uint64_t own_keys;         /* with a time, written by clients of this replica */
+    uint64_t expire_cut;       /* expiry cycles that ended with expired keys left */
+    uint64_t own_keys;         /* keys with a TTL that clients wrote to this replica */
     uint64_t payloads_checked; /* by RESTORE */
     uint64_t redis_writes;     /* see call_note_redis_write; never reset */
     uint64_t unportable_json_writes; /* in the stream: see json_replication.c; never reset */
-    bool has_flushed_all;            /* since the node looked */
+    bool has_flushed_all;            /* since the node last read this flag */
     bool has_dropped_idempotency; /* a stream's idempotency record came from Redis; never reset */
     /* Set by the node, never reset: the data came from Redis, which may now be a replica. */
     bool may_feed_redis;
     bool replays_redis;   /* the commands that are being replayed may be those of Redis */
-    bool replays_own_aof; /* Eir has applied them before, whoever had sent them */
+    bool replays_own_aof; /* Eir has applied the replayed commands before */
     struct engine_losses losses;
     uint64_t read_errors;
-    uint64_t queries_over_limit; /* clients closed for it */
-    uint64_t over_memory_ms;     /* in all, above maxmemory while evicting */
-    uint64_t over_memory_now_ms; /* the present time of it; 0: enough room */
+    uint64_t queries_over_limit; /* clients closed for the size of their query buffer */
+    uint64_t over_memory_ms;     /* total time above maxmemory while evicting */
+    uint64_t over_memory_now_ms; /* the current period above maxmemory; 0: below it */
 };
 
 #endif

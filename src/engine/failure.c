@@ -46,7 +46,7 @@ static const char *const errors_of_arguments[] = {
     "ERR value is ", "ERR invalid expire time", "ERR min or max ", "ERR wrong number of arg", NULL,
 };
 
-/* For the same reason a script may end with any error of its own, but not with these. */
+/* A replayed script may have failed at its sender too, but not with these interpreter errors. */
 static const char *const errors_of_interpreter[] = {
     "NOSCRIPT", "ERR Function not found", "ERR Error compiling", "ERR not enough memory", NULL,
 };
@@ -65,7 +65,7 @@ static bool comes_from_data(const struct command *command, struct bytes error)
     if (command->group == GROUP_SCRIPTING && error.size >= exists.size)
         return bytes_equal(bytes_from(error, error.size - exists.size), exists);
     struct bytes name = bytes_text(command->name);
-    /* JSON.MSET has no options, and says this of a missing key. */
+    /* JSON.MSET has no options, so its syntax error means that a key is missing. */
     if (bytes_equal(name, BYTES("json.mset")))
         return bytes_starts_with(error, BYTES("SYNTAXERR Command syntax"));
     bool counts = bytes_starts_with(name, BYTES("incr")) || bytes_starts_with(name, BYTES("decr"));
@@ -80,7 +80,7 @@ enum failure failure_classify(const struct command *command, uint32_t argc, stru
         return is_in_script ? FAILURE_HARMLESS : FAILURE_NOT_UNDERSTOOD;
     if (!(command->flags & (CMD_WRITE | CMD_RUNS)) && strcmp(command->name, "select") != 0)
         return FAILURE_HARMLESS;
-    /* A script may expect the error. If it does not, it fails itself, and that is classified. */
+    /* A script may expect a command's error. If not, the script's own failure is classified. */
     if (comes_from_data(command, error)) return is_in_script ? FAILURE_HARMLESS : FAILURE_OF_DATA;
     if (is_in_script && is_among(error, errors_of_arguments)) return FAILURE_HARMLESS;
     return is_among(error, errors_of_path) ? FAILURE_OF_PATH : FAILURE_NOT_UNDERSTOOD;

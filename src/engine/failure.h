@@ -5,13 +5,14 @@
 #include "engine/command.h"
 
 enum failure {
-    FAILURE_HARMLESS,       /* no write is missing */
-    FAILURE_OF_DATA,        /* the writer would have failed too, with the data that are here */
-    FAILURE_OF_PATH,        /* the same, unless the writer reads a JSON path in another way */
-    FAILURE_NOT_UNDERSTOOD, /* the writer could apply it to these data, and this server cannot */
+    FAILURE_HARMLESS, /* no write is missing */
+    FAILURE_OF_DATA,  /* the writer would have failed too, with the data that are here */
+    FAILURE_OF_PATH,  /* like FAILURE_OF_DATA, unless the writer reads a JSON path differently */
+    FAILURE_NOT_UNDERSTOOD, /* the writer could apply the command to these data; Eir cannot */
 };
 
-/* `command` is NULL if it is unknown. `is_in_script`: a replayed script has called it. */
+/* Classifies the error of a replayed command. `command` is NULL if it is unknown, and
+ * `is_in_script` says that a replayed script has called it. */
 enum failure failure_classify(const struct command *command, uint32_t argc, struct bytes error,
                               bool is_in_script);
 

@@ -154,7 +154,7 @@ static const char *refused_by_row(const struct call *call)
     return NULL;
 }
 
-/* Returns true if the call was refused and answered. */
+/* Checks a script's command. Returns true if it was refused, and has got its error. */
 static bool refuse(struct engine *engine, struct call *call, struct inner_call *inner)
 {
     const char *text = coroutine_before_command(engine);

@@ -15,7 +15,8 @@
 #define INPUT_KEPT (16 * KIB)
 /* Memory that a partial request may reserve before its bytes have arrived. */
 #define AHEAD_MIN (256 * KIB)
-/* The same for a client that has sent this much before. A longer block grows without a copy. */
+/* The limit on memory reserved ahead for a partial request, if the client has sent this much
+ * before. A longer block grows without a copy. */
 #define AHEAD_EARNED_MAX (2 * MIB)
 
 struct request_limits request_limits_of(const struct engine *engine, const struct session *session)
@@ -70,8 +71,8 @@ void input_update_flow(struct engine *engine, struct session *session)
     size_t unread = session_unread(session);
     if (unread == 0) buffer_trim(&session->input, INPUT_KEPT);
     size_t limit = session->is_full ? UNREAD_LOW : UNREAD_FULL;
-    /* The end of a connection comes behind its input. Unseen, a dead client would pop an element.
-     */
+    /* Keep reading from a blocked client: its disconnect is seen only after its input, and a dead
+     * client would otherwise pop an element. */
     if (session->blocked.reason == BLOCK_KEYS || session->intercept.is_blocked)
         limit = MAX(limit, engine->settings.query_buffer_max / 2);
     bool is_full =
@@ -136,8 +137,9 @@ static size_t complete_partial(struct engine *engine, struct session *session, s
     return joined;
 }
 
-/* Keeps the first of several pieces, if it is a partial request, and returns its size; else 0. The
- * parser then knows the request's size, so the following pieces go into a block that fits it. */
+/* If the first of several reads in a turn is a partial request, buffers it and returns its size;
+ * otherwise returns 0. The parser then knows the request's size, so the following reads go into a
+ * block that fits it. */
 static size_t begin_partial(struct engine *engine, struct session *session, struct bytes bytes)
 {
     struct request *request = &engine->batch.request;
@@ -157,8 +159,8 @@ struct bytes input_keep(struct engine *engine, struct session *session, struct b
         kept = complete_partial(engine, session, bytes);
     else if (is_idle(session))
         kept = begin_partial(engine, session, bytes);
-    /* The rest is parsed in place only if this is the turn's only piece; a later piece would have
-     * to come after it. */
+    /* The remaining bytes are parsed in place only if they are the session's only read in this
+     * turn. Otherwise they are buffered, to keep the order. */
     if (kept == 0 || session->fed_pieces > 1) {
         buffer_append(&session->input, bytes_from(bytes, kept));
         kept = bytes.size;

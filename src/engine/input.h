@@ -13,7 +13,7 @@ void input_append(struct session *session, struct bytes bytes, bool is_partial);
 /* Drops `count` executed bytes. `is_partial`: what remains is a partial request. */
 void input_drop(struct session *session, size_t count, bool is_partial);
 void input_clear(struct engine *engine, struct session *session);
-/* Call it after every change: it suspends or resumes reading from the connection. */
+/* Suspends or resumes reading from the connection. Call it whenever the query buffer changes. */
 void input_update_flow(struct engine *engine, struct session *session);
 static inline struct bytes input_unread(const struct session *session)
 {

@@ -1,4 +1,4 @@
-/* What an interceptor needs of the engine's own state. */
+/* The engine's functions for the proxy, which intercepts requests (intercept.h). */
 #include "engine/intercept.h"
 
 #include "engine/internal.h"

@@ -9,27 +9,27 @@ struct tracking_mode;
 
 enum offer {
     OFFER_DECLINED,  /* the request takes its usual course */
-    OFFER_UNCHECKED, /* the same, whatever the node's state. A text in `refusal` is its error */
+    OFFER_UNCHECKED, /* runs whatever the node's state, unless `refusal` has an error */
     OFFER_TAKEN,     /* the interceptor sees to the reply */
-    OFFER_WAITS,     /* it has blocked the session, and the request is offered again */
+    OFFER_WAITS,     /* the session is blocked, and the request will be offered again */
 };
 
-/* Only `offer` and `destroy` are required. */
+/* The callbacks by which the proxy intercepts a session. `offer` and `destroy` are required. */
 struct interceptor {
-    /* For every request off the fast path. `is_valid`: the command exists, its arity is right, and
-     * the session may run it. */
+    /* Offers the interceptor each request that is off the fast path. `is_valid`: the command
+     * exists, its arity is right, and the session may run it. */
     enum offer (*offer)(struct call *call, bool is_valid, struct refusal *refusal);
-    /* A request has not run because of this error, or may block no longer. True: the interceptor
+    /* Called when `error` refuses a request, or ends its blocking. Returns true if the interceptor
      * has answered in place of the error. */
     bool (*take_refusal)(struct engine *engine, struct session *session, const char *error);
-    /* The client sends no more. */
+    /* Called when the client's input has ended. */
     void (*end_input)(struct engine *engine, struct session *session);
     /* Makes the other end send some bytes. Only for a session with `answers_ping`. */
     void (*ping)(struct engine *engine, struct session *session);
-    /* CLIENT TRACKING ON has run. True: the interceptor sees to the reply. */
+    /* Called after CLIENT TRACKING ON has run. Returns true if the interceptor will reply. */
     bool (*take_tracking)(struct call *call, const struct tracking_mode *mode);
-    /* Writes that these keys have changed here; NULL: all have. Without this function the session
-     * is not told, since this node's keys are not its client's. */
+    /* Writes the invalidation message for these keys, or for all if `keys` is NULL. Without this
+     * callback the session gets no invalidations, since this node's keys are not its client's. */
     void (*invalidate)(struct output *into, const struct bytes *keys, size_t count);
     void (*destroy)(struct engine *engine, struct session *session);
 };
@@ -39,14 +39,15 @@ void session_await_proxy(struct engine *engine, struct session *session);
 /* Counts a key that another node watches for the session, until UNWATCH or the end of a
  * transaction. */
 void session_note_remote_watch(struct engine *engine, struct session *session);
-/* Refuses a command that a subscriber may not send in RESP2. False: it may. */
+/* Refuses a command that a subscriber may not send in RESP2. Returns false if it is allowed. */
 bool refusal_of_subscriber(const struct call *call, struct refusal *refusal);
-/* The request that the session is blocked in, as it would run again; 0: there is none. */
+/* Gives the arguments with which a blocked session's request would run again. Returns their number,
+ * or 0 if there is no such request. */
 uint32_t session_blocked_request(const struct session *session, const struct bytes **argv);
 
-/* Where the client of a call has connected, also for the call of a script. */
+/* Returns how the client of a call is connected. For a script's command, its caller counts. */
 enum session_origin call_origin(const struct call *call);
-/* Whether to this caller the cluster is one primary, at the address of proxy-announce. */
+/* Whether the caller is shown the cluster as one primary, at the address of proxy-announce. */
 bool call_sees_announced_proxy(const struct call *call);
 
 static inline bool session_takes_refusal(struct engine *engine, struct session *session,

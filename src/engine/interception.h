@@ -14,24 +14,24 @@ enum session_origin {
     ORIGIN_FEED,       /* a node that subscribes for all its clients */
 };
 
-/* All zero for ORIGIN_DIRECT. */
+/* The proxy's state in a session. It is all zero for a directly connected client. */
 struct interception {
     const struct interceptor *by;
     void *state;    /* the interceptor's */
     uint8_t origin; /* enum session_origin */
 
-    /* ORIGIN_PROXY_PORT */
+    /* Fields for a client of proxy-port (ORIGIN_PROXY_PORT). */
     uint32_t forwarded_count; /* requests whose replies are not in the output yet */
-    size_t reply_bytes;       /* of those replies, as far as they have come */
-    bool is_blocked;          /* that request is a blocking command */
+    size_t reply_bytes;       /* received so far for the forwarded requests */
+    bool is_blocked;          /* the forwarded request is a blocking command */
     bool shows_loading;       /* for INFO: the primary of its pinned database is away */
     struct bytes keyspace;    /* for INFO: the lines of all shards; borrowed, for one request */
 
-    /* ORIGIN_HOP, of the current request */
-    bool answers_ping; /* its proxy does; see `ping` of struct interceptor */
-    bool has_slot;     /* if it names no key, it runs only where `slot` is served */
+    /* Fields for the current request of a proxy's hop (ORIGIN_HOP). */
+    bool answers_ping; /* the proxy answers the `ping` of struct interceptor */
+    bool has_slot;     /* a request without keys runs only where `slot` is served */
     uint16_t slot;
-    time_ms waited_ms; /* of its timeout, elsewhere */
+    time_ms waited_ms; /* how much of its timeout the request has spent elsewhere */
 };
 
 #endif

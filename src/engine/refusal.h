@@ -11,7 +11,7 @@ struct refusal {
     enum wait_reason wait; /* if there is no error: present the request again later */
     time_ms until_ms;
     int32_t slot;
-    bool is_crossing; /* of several slots */
+    bool is_crossing; /* the keys are in several slots */
     bool is_redirect; /* sent unchanged, even in reply to EXEC */
     char text[512];   /* the whole error; empty: permitted */
 };
@@ -21,19 +21,19 @@ struct slot_keys {
     int32_t slot; /* -1: no keys */
     uint32_t count;
     bool is_crossing;
-    bool is_pinned;   /* it uses a pinned database */
-    bool has_channel; /* it names a shard channel, which no pinned database brings into its slot */
-    bool is_closed;   /* it may write to one of the permit's closed databases */
+    bool is_pinned;   /* the request uses a pinned database */
+    bool has_channel; /* the request names a shard channel, whose slot is never pinned */
+    bool is_closed;   /* the request may write to one of the permit's closed databases */
 };
 /* The database that is selected after this request, if `db` was before it. */
 uint32_t database_after(const struct keyspace *keyspace, uint32_t db,
                         const struct command_entry *entry, const struct bytes *argv, uint32_t argc);
-/* For a request of valid arity in database `db`. In a pinned database, scripts and commands over
- * the whole database, such as SCAN, have its slot even without keys. */
+/* Finds the slot of a request of valid arity in database `db`. In a pinned database, scripts and
+ * commands over the whole database, such as SCAN, have its slot even without keys. */
 struct slot_keys refusal_slot_of(struct engine *engine, uint32_t db,
                                  const struct command_entry *entry, const struct bytes *argv,
                                  uint32_t argc);
-/* The same for a call. An EXEC stands for its transaction. */
+/* Like refusal_slot_of, but takes a call. For EXEC, the keys of the whole transaction count. */
 struct slot_keys refusal_slot_of_call(const struct call *call);
 bool refusal_serves(struct engine *engine, const struct call *call, const struct slot_keys *keys);
 /* The command flags that the server's state may refuse or delay. A command with none of them is
@@ -45,9 +45,10 @@ uint32_t refusal_stops(const struct engine *engine);
 void refusal_of_waiting(struct engine *engine, const struct session *session, uint32_t flags,
                         int32_t slot, struct refusal *refusal);
 
-/* Standalone client mode. NULL, or why the cluster's state lets this node serve no such command. */
+/* In standalone client mode, returns why the cluster's state forbids a read or a write on this
+ * node, or NULL if it is allowed. */
 const char *refusal_why_unserved(const struct permit *permit, bool is_write);
-/* The error for such a reason, or for this one. */
+/* Sets the error for a read or write that standalone client mode refuses for the reason `why`. */
 void refusal_set_unserved(struct refusal *refusal, bool is_write, const char *why);
 
 #endif

@@ -13,7 +13,8 @@ static bool belongs_in_aof(const struct command_entry *entry)
     return strcmp(entry->name, "script|load") == 0 || strcmp(entry->name, "cluster|syncslots") == 0;
 }
 
-/* Skipping these would bring deleted keys back, or leave keys in the wrong database. */
+/* Whether a command of an AOF cannot run in this node's cluster mode. Skipping it would bring
+ * deleted keys back, or leave keys in the wrong database. */
 static bool is_of_other_mode(const struct engine *engine, const struct command_entry *entry)
 {
     if (keyspace_is_clustered(engine->keyspace)) return strcmp(entry->name, "swapdb") == 0;
@@ -52,7 +53,7 @@ enum replay_result engine_replay(struct engine *engine, struct session *session,
     return REPLAY_DONE;
 }
 
-/* Names are short, so a loop is faster than a call. */
+/* Command names are short, so a loop is faster than a call of memcmp. */
 static inline bool is_same_name(struct bytes a, struct bytes b)
 {
     if (a.size != b.size) return false;

@@ -7,7 +7,8 @@
 
 enum replay_result { REPLAY_DONE, REPLAY_UNKNOWN_COMMAND, REPLAY_WRONG_ARITY, REPLAY_OTHER_MODE };
 
-/* `session` must be of kind SESSION_LOADING. `source` is as in struct call. */
+/* Replays one command of an AOF. `session` must be of kind SESSION_LOADING. `source` is as in
+ * struct call. */
 enum replay_result engine_replay(struct engine *engine, struct session *session,
                                  const struct bytes *argv, uint32_t argc, struct buffer *source);
 /* Replays many commands as a batch. Returns false, having run none, if any of them must go through

@@ -145,7 +145,7 @@ static void sessions_update(struct engine *engine, const struct acl_user *only)
 
 /* --- changes ----------------------------------------------------------------------------- */
 
-/* Its holders point to its selectors, so they are replaced with it. */
+/* Adds or replaces a role. Users that hold the role point to its selectors, so they are rebuilt. */
 static void role_put(struct engine *engine, struct acl_user *role)
 {
     struct acl *acl = &engine->acl;

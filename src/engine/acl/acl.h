@@ -13,7 +13,7 @@
 
 #include "engine/acl/users.h"
 
-/* Up to ACL_DENIED_CHANNEL, these are in the order in which a selector is checked. */
+/* Up to ACL_DENIED_CHANNEL, the reasons for a denial are in the order in which they are checked. */
 enum acl_reason {
     ACL_ALLOWED,
     ACL_DENIED_DATABASE,
@@ -32,7 +32,7 @@ struct acl_log {
     uint64_t denied[ACL_REASON_COUNT]; /* CONFIG RESETSTAT leaves them, as in Valkey */
 };
 
-/* Other directories may read this struct. */
+/* The engine's ACL state. Code in other directories may read this struct. */
 struct acl {
     struct acl_users users;
     const struct acl_user *default_user; /* points into `users` */
@@ -51,17 +51,17 @@ void acl_fini(struct engine *engine);
 const struct acl *engine_acl(const struct engine *engine);
 struct acl_terms acl_terms_of(const struct engine *engine);
 
-/* Adds or replaces a user or a role. This and the following changes apply to connected clients at
+/* Adds or replaces a user or a role. All changes of users and roles apply to connected clients at
  * once. A client is closed if its user is deleted, or if it is subscribed to a channel that it may
  * no longer access. */
 void acl_put(struct engine *engine, struct acl_user *user);
 /* Returns how many users were deleted. The names must not include the default user. */
 size_t acl_delete(struct engine *engine, const struct bytes *names, size_t count);
-/* Likewise for roles, none of which a user may hold. */
+/* Returns how many roles were deleted. No user may hold any of the named roles. */
 size_t acl_delete_roles(struct engine *engine, const struct bytes *names, size_t count);
-/* Replaces all users and roles with these, which must include the default user. */
+/* Replaces all users and roles with `users`, which must include the default user. */
 void acl_replace(struct engine *engine, struct acl_users *users);
-/* The same, and they count as saved. */
+/* Like acl_replace, but the new users and roles count as saved. */
 void acl_adopt(struct engine *engine, struct acl_users *users);
 /* Sets the default user's only password; an empty one means nopass. */
 void acl_require_password(struct engine *engine, struct bytes password);
@@ -73,7 +73,8 @@ void acl_session_begin(struct engine *engine, struct session *session);
 /* Returns false, and leaves the session unchanged, if authentication fails. */
 bool acl_session_log_in(struct engine *engine, struct session *session, struct bytes name,
                         struct bytes password);
-/* For a session of another node, which has authenticated the client. NULL: no user at all. */
+/* Gives a session its user without a password, because another node has authenticated the client.
+ * If `user` is NULL, the session has no user and is not restricted. */
 void acl_session_assume(struct session *session, const struct acl_user *user);
 /* Authenticates a session by its verified TLS certificate. `names` are the certificate's names,
  * each followed by a zero byte; the first that is an enabled user is taken. */
@@ -95,12 +96,13 @@ struct acl_verdict {
 
 struct acl_verdict acl_check(struct engine *engine, const struct acl_user *user,
                              const struct acl_request *request);
-/* For a subcommand that takes no keys. */
+/* Whether the user may run a subcommand that takes no keys. */
 bool acl_allows_subcommand(struct engine *engine, const struct acl_user *user, const char *name,
                            const char *subcommand);
 /* Checks a call against the user on whose behalf it runs. */
 struct acl_verdict acl_check_call(const struct call *call);
-/* For a command that reads keys which its arguments do not name (SORT ... BY). */
+/* Whether the caller may read every key, as a command must whose arguments do not name the keys
+ * that it reads (SORT ... BY). */
 bool acl_call_reads_any_key(const struct call *call);
 bool acl_allows_subscriptions(const struct acl_user *user, const struct session *session);
 /* The client on whose behalf a call runs: its session, or the caller of its script. */
@@ -113,8 +115,8 @@ const struct session *acl_caller(const struct call *call);
 void acl_refuse(struct call *call, struct acl_verdict verdict);
 /* Checks the call. If it is denied, replies with the error and returns false. */
 bool acl_permit(struct call *call);
-/* The same for a command that has the effect of another one, such as "shutdown". The other command
- * is checked without arguments. */
+/* Like acl_permit, but checks the command `name`, such as "shutdown", whose effect the call has.
+ * That command is checked without arguments. */
 bool acl_permit_also(struct call *call, const char *name);
 void acl_refuse_login(struct call *call, struct bytes name);
 /* Counts and logs a denial without replying. */

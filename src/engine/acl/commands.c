@@ -97,10 +97,10 @@ enum acl_fault acl_commands_apply(struct acl_commands *commands, const struct co
 
 /* --- compiling --------------------------------------------------------------------------- */
 
-/* What the rules after the current one have decided. */
+/* What the later ACL rules have decided, while the rules are compiled from last to first. */
 struct later {
     struct command_set decided;
-    struct command_set named; /* by their own name, or by that of their parent */
+    struct command_set named; /* commands that a rule names, directly or by their parent */
     uint32_t categories;
     struct acl_words others; /* first arguments and absent commands */
 };
@@ -126,7 +126,7 @@ static bool is_replaced(const struct later *later, const struct subject *subject
            (bar >= 0 && acl_words_marks(&later->others, bytes_of(name.data, (size_t)bar)) != 0);
 }
 
-/* Returns false if the rule is to be dropped. */
+/* Compiles one command rule. Returns false if a later rule replaces it, so it can be dropped. */
 static bool rule_compile(struct acl_commands *commands, const struct command_table *table,
                          struct bytes rule, struct later *later)
 {

@@ -22,10 +22,10 @@ enum acl_fault {
     ACL_FAULT_NOT_FOR_ROLES,
 };
 
-/* All zero is -@all. */
+/* The command rules of an ACL selector. A zeroed struct means -@all. */
 struct acl_commands {
     bool begins_with_all; /* +@all */
-    struct buffer rules;  /* the rules after that, in lower case, each preceded by a space */
+    struct buffer rules;  /* the rules after @all, in lower case, each preceded by a space */
     /* The result of acl_commands_compile. */
     struct command_set allowed;
     struct acl_words first_arguments; /* "select|0": of commands that are not allowed as a whole */
@@ -35,7 +35,7 @@ void acl_commands_fini(struct acl_commands *commands);
 /* Adds a rule that begins with + or -. It takes effect with the next acl_commands_compile. */
 enum acl_fault acl_commands_apply(struct acl_commands *commands, const struct command_table *table,
                                   struct bytes rule);
-/* Also drops the rules that later ones override. */
+/* Compiles the command rules into a bitmap, and drops the rules that later ones override. */
 void acl_commands_compile(struct acl_commands *commands, const struct command_table *table);
 bool acl_commands_are_all(const struct acl_commands *commands);
 bool acl_commands_allow_argument(const struct acl_commands *commands,

@@ -7,7 +7,7 @@
 #include "base/text.h"
 #include "engine/acl/users.h"
 
-#define INVALID_LINES_MAX 1000 /* with this many it is not an ACL file, and reading stops */
+#define INVALID_LINES_MAX 1000 /* after this many, the file is taken for no ACL file */
 #define SHOWN_MAX         128  /* bytes of a name or a rule that an error repeats */
 #define WORDS_MAX         (ACL_USER_BYTES_MAX / sizeof(struct bytes))
 
@@ -18,7 +18,7 @@ struct acl_reader {
     struct buffer *errors;
     size_t invalid;      /* lines so far */
     size_t number;       /* of the current line */
-    struct bytes *words; /* owned; of that line */
+    struct bytes *words; /* owned; of the current line */
     size_t count;
     size_t capacity;
 };
@@ -35,7 +35,7 @@ static void word_add(struct acl_reader *reader, struct bytes word)
 /* Splits at spaces and at `tab`. Returns false if there are too many words. */
 static bool line_split(struct acl_reader *reader, struct bytes line, char tab)
 {
-    /* The empty string is a valid user name, and its line is written like this. */
+    /* The empty string is a valid user name; its line has two spaces after `user`. */
     bool is_nameless =
         bytes_starts_with(line, BYTES("user  on ")) || bytes_starts_with(line, BYTES("user  off "));
     reader->count = 0;
@@ -100,7 +100,7 @@ static bool is_role_line(struct bytes line)
 
 static bool name_is_valid(struct acl_reader *reader, struct bytes name, bool is_role)
 {
-    /* Not quoted: a password may follow a tab. */
+    /* The error does not quote an invalid name, which may contain a tab and then a password. */
     if (is_role ? !acl_is_role_name(name) : !acl_is_one_word(name)) {
         buffer_printf(reader->errors, "%s:%zu: %s contains invalid characters. ", reader->path,
                       reader->number, is_role ? "role name" : "username");
@@ -138,7 +138,7 @@ static bool line_read(struct acl_reader *reader, struct bytes line)
     return is_read;
 }
 
-/* Reads either the roles or all other lines. */
+/* Reads the `role` lines of an ACL file if `of_roles` is set, and otherwise all other lines. */
 static void lines_read(struct acl_reader *reader, struct bytes text, bool of_roles)
 {
     reader->number = 0;

@@ -6,14 +6,14 @@
  * Valkey. Its cost therefore does not depend on the length of the log. */
 #define REPEAT_ENTRIES 10
 #define REPEAT_MS      60000
-/* The stored length of a key or name. A client without permissions must not be able to fill the
- * memory with denials. */
+/* ACL LOG stores at most this much of a key or name. A client without permissions must not be able
+ * to fill the memory with denials. */
 #define TEXT_MAX (16 * KIB)
 
 static const struct {
     const char *name;    /* in the log */
-    const char *error;   /* for the client: omits the name, which would end up in its logs */
-    const char *at_exec; /* the same if the command was still allowed when it was queued */
+    const char *error;   /* omits the key's name, which would end up in the client's logs */
+    const char *at_exec; /* the error if the command was still allowed when it was queued */
 } reasons[ACL_REASON_COUNT] = {
     [ACL_DENIED_DATABASE] = { "database", "No permissions to access database", "no permission" },
     [ACL_DENIED_COMMAND] = { "command", NULL,

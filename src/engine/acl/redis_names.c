@@ -1,5 +1,5 @@
-/* The names of redis_names.h: from COMMAND LIST and ACL CAT, and for the modules that come with
- * Redis 8 from their manual. */
+/* The commands and ACL categories that only Redis has. They come from COMMAND LIST and ACL CAT, and
+ * for the modules of Redis 8 from their manual. */
 #include "engine/acl/redis_names.h"
 
 #define NAME_SIZE_MAX 64
@@ -19,14 +19,16 @@ static const char *const names[] = {
     "xidmprecord", "xnack",
 };
 
-/* Of the modules' commands. A dot alone is not enough: -config.set is a misspelt -config|set. */
+/* The prefixes of the commands of Redis's modules. A dot alone is not enough: -config.set is a
+ * misspelt -config|set. */
 static const char *const prefixes[] = {
     "_ft.", "bf.", "cf.", "cms.", "ft.", "json.", "search.", "tdigest.", "timeseries.", "topk.",
     "ts.",
 };
 /* clang-format on */
 
-/* A comma or a sign would mean that two rules have run together, and the second may matter. */
+/* A comma or a sign in a command's name would mean that two ACL rules have run together, and the
+ * second must not be ignored. */
 static bool is_command_name(struct bytes text)
 {
     for (size_t i = 0; i < text.size; i++) {

@@ -7,8 +7,8 @@
 
 #include "base/bytes.h"
 
-/* `name` is as in a rule, without the sign: "xnack", "cluster|migration", "@json". If true, it is
- * short and printable. */
+/* Whether only Redis has this command or category. `name` is as in an ACL rule, without the sign:
+ * "xnack", "cluster|migration", "@bloom". A name that matches is short and printable. */
 bool acl_name_is_of_redis(struct bytes name);
 
 #endif

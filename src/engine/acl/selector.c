@@ -41,7 +41,7 @@ static enum acl_fault keys_reset(struct acl_selector *selector, bool has_all)
     return ACL_FAULT_NONE;
 }
 
-/* ~pattern, %R~pattern, %W~pattern, %RW~pattern. */
+/* Applies an ACL rule for keys: ~pattern, %R~pattern, %W~pattern or %RW~pattern. */
 static enum acl_fault key_rule(struct acl_selector *selector, struct bytes rule)
 {
     if (bytes_equal(rule, BYTES("~*"))) return keys_reset(selector, true);
@@ -84,8 +84,8 @@ static enum acl_fault databases_reset(struct acl_selector *selector, bool has_al
     return ACL_FAULT_NONE;
 }
 
-/* Valkey accepts spaces, a sign and zeros before the digits, and distinguishes a number that is too
- * large from a syntax error. */
+/* In a database number, Valkey accepts spaces, a sign and zeros before the digits, and
+ * distinguishes a number that is too large from a syntax error. */
 static enum acl_fault database_read(struct bytes text, uint32_t *db)
 {
     size_t at = 0;
@@ -214,7 +214,7 @@ static void keys_print(const struct acl_selector *selector, enum acl_style style
     for (uint32_t i = 0; i < keys->count; i++) {
         struct bytes pattern = acl_word_at(keys, i);
         uint8_t access = keys->items[i].marks;
-        /* No pattern may follow ~*, but any may follow its other spelling. */
+        /* No key pattern may follow ~*, so the equivalent %RW~* is printed if more follow. */
         bool needs_long_form = style != ACL_AS_FIELD && access == ACL_READS_AND_WRITES &&
                                i + 1 < keys->count && bytes_equal(pattern, BYTES("*"));
         word_print(needs_long_form ? "%RW~" : signs[access], pattern, style, into);

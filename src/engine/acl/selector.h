@@ -9,12 +9,12 @@
 struct acl_user;
 struct acl_users;
 
-/* Marks of key patterns. */
+/* The access that a key pattern grants, stored in the pattern's `marks`. */
 enum acl_access { ACL_READS = 1, ACL_WRITES = 2, ACL_READS_AND_WRITES = 3 };
 
 struct acl_selector {
     struct acl_commands commands;
-    bool has_all_keys; /* then `keys` is empty; likewise for the next two */
+    bool has_all_keys; /* then `keys` is empty; likewise for channels and databases */
     bool has_all_channels;
     bool has_all_databases;
     uint32_t database_count;
@@ -26,11 +26,11 @@ struct acl_selector {
 /* The context in which rules are parsed. */
 struct acl_terms {
     const struct command_table *table;
-    /* Those that role= may name. They must outlive the user. */
+    /* The roles that a role= rule may name. They must outlive the user. */
     const struct acl_users *roles;
     const struct acl_user *(*find_role)(const struct acl_users *roles, struct bytes name);
     bool opens_channels;            /* acl-pubsub-default allchannels */
-    bool ignores_missing_passwords; /* to remove one that the user lacks is no error */
+    bool ignores_missing_passwords; /* removing a password that the user lacks is no error */
     /* Collects the rules that name what only Redis has, which are then left out: a file that kept
      * them would not load in Valkey or in an earlier release. NULL: they are errors. */
     struct acl_words *redis_rules;
@@ -41,22 +41,22 @@ void acl_selector_fini(struct acl_selector *selector);
 struct acl_selector acl_selector_copy(const struct acl_selector *selector);
 enum acl_fault acl_selector_apply(struct acl_selector *selector, const struct acl_terms *terms,
                                   struct bytes rule);
-/* Call it after the last rule, before the selector is queried or printed. */
+/* A selector must be compiled after its last rule, before it is queried or printed. */
 void acl_selector_compile(struct acl_selector *selector, const struct acl_terms *terms);
 
 bool acl_selector_allows_all(const struct acl_selector *selector);
 bool acl_selector_has_database(const struct acl_selector *selector, uint32_t db);
-/* The approximate size of its rules in bytes. */
+/* The approximate size of the selector's rules in bytes. */
 size_t acl_selector_size(const struct acl_selector *selector);
 
-/* In the order in which they appear in a line of ACL LIST. */
+/* The parts of a selector, in the order in which they appear in a line of ACL LIST. */
 enum acl_part { ACL_PART_KEYS, ACL_PART_CHANNELS, ACL_PART_DATABASES, ACL_PART_COMMANDS };
 enum acl_style {
     ACL_AS_FIELD,    /* of ACL GETUSER */
     ACL_AS_RULES,    /* as rules that can be parsed again */
-    ACL_AS_ENCLOSED, /* the same between parentheses, where quotes have a meaning */
+    ACL_AS_ENCLOSED, /* as rules between parentheses, where quotes have a meaning */
 };
-/* Appends words, each preceded by a space. */
+/* Appends the rules of one part of a selector, each preceded by a space. */
 void acl_selector_print(const struct acl_selector *selector, enum acl_part part,
                         enum acl_style style, struct buffer *into);
 

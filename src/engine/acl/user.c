@@ -82,7 +82,7 @@ static bool hash_read(struct bytes text, uint8_t digest[SHA256_SIZE])
     return is_hex;
 }
 
-/* >password, <password, #hash, !hash. */
+/* Applies an ACL rule that adds (>password, #hash) or removes (<password, !hash) a password. */
 static enum acl_fault password_rule(struct acl_user *user, char sign, struct bytes text)
 {
     uint8_t digest[SHA256_SIZE];
@@ -325,7 +325,7 @@ static struct acl_user *user_compile(struct acl_user *user, const struct acl_ter
     grant_selectors(user, user);
     for (uint32_t i = 0; i < user->roles.count; i++) {
         const struct acl_user *role = terms->find_role(terms->roles, acl_word_at(&user->roles, i));
-        ensure(role != NULL); /* one that is held is never deleted */
+        ensure(role != NULL); /* a role that a user holds is never deleted */
         grant_selectors(user, role);
     }
     return user;

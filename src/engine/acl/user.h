@@ -47,13 +47,13 @@ bool acl_error_may_be_quoted(const struct acl_error *error);
 struct acl_user *acl_user_create(struct bytes name, const struct acl_user *before,
                                  struct acl_rules rules, const struct acl_terms *terms,
                                  struct acl_error *error);
-/* The same for a role. The name must satisfy acl_is_role_name. */
+/* Like acl_user_create, but creates a role. The name must satisfy acl_is_role_name. */
 struct acl_user *acl_role_create(struct bytes name, const struct acl_user *before,
                                  struct acl_rules rules, const struct acl_terms *terms,
                                  struct acl_error *error);
 typedef struct acl_user *acl_creator(struct bytes name, const struct acl_user *before,
                                      struct acl_rules rules, const struct acl_terms *terms,
-                                     struct acl_error *error); /* either of the two */
+                                     struct acl_error *error); /* creates a user or a role */
 bool acl_is_role_name(struct bytes name);
 static inline bool acl_user_holds(const struct acl_user *user, struct bytes role)
 {
@@ -72,10 +72,10 @@ static inline bool acl_user_is_open(const struct acl_user *user)
     return user->is_on && user->takes_any_password;
 }
 
-/* Prints its line of ACL LIST, with single spaces and without a line end. */
+/* Prints the user's line of ACL LIST, with single spaces and without a line end. */
 void acl_user_print(const struct acl_user *user, struct buffer *into);
 void acl_user_print_password(const struct acl_user *user, uint32_t index, struct buffer *into);
-/* A hash of that line; 0 for NULL. */
+/* Returns a hash of the user's line of ACL LIST, or 0 if `user` is NULL. */
 uint64_t acl_user_fingerprint(const struct acl_user *user);
 
 #endif

@@ -88,7 +88,7 @@ static int by_name(const void *a, const void *b)
     return strcmp(left->name, right->name);
 }
 
-/* Either table may be NULL. */
+/* Returns the roles and then the users, each sorted by name. Either table may be NULL. */
 static const struct acl_user **sort_both(struct table *roles, struct table *users)
 {
     size_t role_count = table_count(roles), count = role_count + table_count(users);

@@ -7,20 +7,20 @@
 /* All zero is a valid empty table. */
 struct acl_users {
     struct table *table; /* owned, with its users */
-    struct table *roles; /* likewise */
+    struct table *roles; /* owned, with its roles */
 };
 
 void acl_users_fini(struct acl_users *users);
 size_t acl_users_count(const struct acl_users *users);
-/* These two return NULL if there is no such user. */
+/* acl_users_find and acl_users_take return NULL if there is no such user. */
 const struct acl_user *acl_users_find(const struct acl_users *users, struct bytes name);
 struct acl_user *acl_users_take(struct acl_users *users, struct bytes name);
-/* Takes a user or a role. Its name must not be among those yet. */
+/* Adds a user or a role, and becomes its owner. Its table must not have that name yet. */
 void acl_users_put(struct acl_users *users, struct acl_user *user);
 /* Returns the users sorted by name, terminated by NULL. The caller frees the array. */
 const struct acl_user **acl_users_sorted(const struct acl_users *users);
 
-/* The same for roles, whose names are apart from those of users. */
+/* Roles are found, taken and sorted like users, but have a namespace of their own. */
 const struct acl_user *acl_roles_find(const struct acl_users *users, struct bytes name);
 struct acl_user *acl_roles_take(struct acl_users *users, struct bytes name);
 const struct acl_user **acl_roles_sorted(const struct acl_users *users);

@@ -12,7 +12,7 @@ struct acl_word {
     uint32_t size;
     /* The number of leading bytes without a wildcard. */
     uint32_t literal;
-    bool is_prefix; /* only a star follows those bytes */
+    bool is_prefix; /* the pattern is literal text followed by one star */
     uint8_t marks;  /* bits defined by the list's owner; 0: the word was removed */
 };
 
@@ -25,24 +25,24 @@ struct acl_words {
     uint32_t capacity;
 };
 
-#define ACL_WORD_PRESENT 1 /* the mark of lists that need no other */
+#define ACL_WORD_PRESENT 1 /* the mark for lists that only record presence */
 
 static inline struct bytes acl_word_at(const struct acl_words *words, uint32_t index)
 {
     return bytes_of(words->text.data + words->items[index].at, words->items[index].size);
 }
 
-/* Leaves a valid empty list. */
+/* Frees the words, and leaves a valid empty list. */
 void acl_words_fini(struct acl_words *words);
 /* Adds the word, or adds the marks to an existing one. Returns true if the word is new. */
 bool acl_words_add(struct acl_words *words, struct bytes word, uint8_t marks);
-/* Returns false if the word was not in the list. */
+/* Removes a word. Returns false if the word was not in the list. */
 bool acl_words_remove(struct acl_words *words, struct bytes word);
-/* Returns 0 if the word is not in the list. */
+/* Returns the word's `marks`, or 0 if the word is not in the list. */
 uint8_t acl_words_marks(const struct acl_words *words, struct bytes word);
 /* Returns a copy without removed words and without spare capacity. */
 struct acl_words acl_words_copy(const struct acl_words *words);
-/* The same in place; call it when editing is finished. */
+/* Frees removed words and spare capacity in place. Call it when editing is finished. */
 void acl_words_pack(struct acl_words *words);
 
 /* True if a pattern that has all of these marks matches the text. The list must be packed. */

@@ -12,7 +12,8 @@
 #include "engine/internal.h"
 #include <stdlib.h>
 
-/* So that a key with a thousandth of the samples is found, however few keys are reported. */
+/* With this many extra counters, a key with a thousandth of the samples is found, however few keys
+ * are reported. */
 #define COUNTERS_SPARE 1024
 
 struct key_counter {
@@ -78,7 +79,7 @@ static void report_counters(struct hot_keys *hot)
     }
 }
 
-/* No timer ends a window: whoever comes first after its end does. */
+/* No timer ends a sampling window: the first sample or query after its end closes it. */
 static void advance(struct hot_keys *hot, time_ms now_ms)
 {
     time_ms window_ms = hot->options.window_ms;
@@ -160,7 +161,7 @@ void hot_keys_note(struct engine *engine, const struct call *call)
     uint32_t flags = call->entry->flags;
     if (!(flags & (CMD_READ | CMD_WRITE)) || flags & CMD_RUNS) return;
     if (!is_sampled(engine->hot_keys, call->session)) return;
-    if (session_waits(call->session)) return; /* it will run again */
+    if (session_waits(call->session)) return; /* the blocked command will run again */
     advance(engine->hot_keys, call->now_ms);
     count_lookups(engine, call);
 }
@@ -178,7 +179,7 @@ void hot_keys_note_changes(struct engine *engine)
     }
 }
 
-/* --- switching and looking --------------------------------------------------------------- */
+/* --- configuration and queries ----------------------------------------------------------- */
 
 static void hot_keys_destroy(struct hot_keys *hot)
 {

@@ -23,19 +23,22 @@ struct hot_keys_window {
     time_ms duration_ms; /* 0: no window is complete */
 };
 
-/* Other options than before begin a new window. The last complete one is still reported. */
+/* Changing the options begins a new sampling window. The last complete window is still reported. */
 void hot_keys_configure(struct engine *engine, struct hot_keys_options options);
-/* Forgets both windows. Call it when a database or a slot loses all its keys at once. */
+/* Forgets the current and the last sampling window. Call it when a database or a slot loses all its
+ * keys at once. */
 void hot_keys_reset(struct engine *engine);
 struct hot_keys_window hot_keys_last_window(struct engine *engine, time_ms now_ms);
-/* Those of the last complete window, hottest first. Borrowed until the engine runs again. */
+/* Gives the hot keys of the last complete window, hottest first. They are borrowed until the engine
+ * runs again. */
 size_t hot_keys_look(struct engine *engine, time_ms now_ms, const struct hot_key **keys);
 
 /* ---- for the engine ---- */
 
-/* Only called while OBSERVER_HOT_KEYS is set. */
+/* Samples a call for HOTKEYS. It is called only while OBSERVER_HOT_KEYS is set. */
 void hot_keys_note(struct engine *engine, const struct call *call);
-/* The same, before the changes are cleared: removing a key is an access of its own. */
+/* Samples deleted keys for HOTKEYS, since a removal is an access of its own. It is called while
+ * OBSERVER_HOT_KEYS is set, before the engine clears its list of changes. */
 void hot_keys_note_changes(struct engine *engine);
 extern const struct command hot_key_commands[];
 

@@ -7,11 +7,12 @@
 
 #define REQUESTS_PER_SAMPLE 64
 #define WINDOW_MS           10000
-/* With so many samples a share of a third has a standard error of 6 points. */
+/* The busiest slot is reported from this many samples on: a share of a third then has a standard
+ * error of 6 percentage points. */
 #define SAMPLES_NEEDED 64
 
-/* From 32 to 96, with a mean of 64. A fixed distance would always meet the same request of a
- * client's loop. */
+/* The distance between two sampled requests varies from 32 to 96, with a mean of 64. A fixed
+ * distance would always meet the same request of a client's loop. */
 static uint32_t distance_after(uint64_t sample)
 {
     uint64_t scattered = (sample + 1) * 0x9e3779b97f4a7c15u;
@@ -19,7 +20,7 @@ static uint32_t distance_after(uint64_t sample)
     return REQUESTS_PER_SAMPLE / 2 + (uint32_t)(scattered >> 40) % (REQUESTS_PER_SAMPLE + 1);
 }
 
-/* The keys that a script declares are in the batch, though its item counts none. */
+/* The keys that a script declares are in the batch, although its `key_count` is 0. */
 static bool has_keys(const struct batch *batch, uint32_t at)
 {
     uint32_t end = at + 1 < batch->count ? batch->items[at + 1].key_at : batch->key_count;

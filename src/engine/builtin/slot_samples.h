@@ -15,7 +15,7 @@ struct slot_samples {
     time_ms times_ms[SLOT_SAMPLE_COUNT];
 };
 
-/* Of requests with keys, in the last seconds. */
+/* The estimated rates of requests with keys, over the last seconds. */
 struct request_rates {
     uint32_t per_s;
     uint32_t busiest_per_s; /* 0: too few requests to tell */
@@ -26,7 +26,7 @@ struct request_rates engine_request_rates(const struct engine *engine, time_ms n
 
 /* ---- for the engine ---- */
 
-/* Samples the batch that has run, which has more than `skips` requests. */
+/* Samples the slots of the batch that has just run, which must have more than `skips` requests. */
 void slot_samples_take(struct engine *engine);
 
 #endif

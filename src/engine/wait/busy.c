@@ -34,7 +34,8 @@ static bool shutdown_needs_data(const struct call *call)
     return true;
 }
 
-/* CMD_ALLOW_BUSY follows Valkey, since COMMAND shows it. Eir's additions are therefore by name. */
+/* The flag CMD_ALLOW_BUSY must match Valkey, since COMMAND shows it. The further commands that Eir
+ * allows during a script are therefore listed by name. */
 static bool passes(const struct call *call, bool is_function, bool is_late)
 {
     if (is_named(call, "info") || is_named(call, "client|list") || is_named(call, "client|kill"))

@@ -11,7 +11,7 @@ bool call_defer_reply(struct call *call)
     struct session *session = call->session;
     if (session->kind != SESSION_CLIENT || session->deferred != NULL) return false;
     if (session->flags & SESSION_EXECUTING && call->argv != session->queue_last->argv) return false;
-    /* Half a reply could not be replaced by an error. */
+    /* A synchronous transaction cannot defer: half its reply could not be replaced by an error. */
     if (session->flags & SESSION_EXECUTING && session->needs_barrier) return false;
     session_block(call->engine, session, BLOCK_HOST, TIME_NEVER, NULL);
     session->blocked.is_muted = call->writer != &session->writer;

@@ -21,7 +21,8 @@ void engine_answer_blocked(struct engine *engine, struct session *session, const
  * transaction. The rest of the transaction runs at once, and its whole reply waits for all parts.
  * `ticket` names the part, and is never used twice. */
 void call_defer_part(struct call *call, uint64_t ticket);
-/* `line` as above. The last part sends the reply and unblocks the session. */
+/* Supplies one deferred part of a reply; `line` is as for engine_answer_blocked. The last part
+ * sends the reply and unblocks the session. */
 void engine_answer_part(struct engine *engine, struct session *session, uint64_t ticket,
                         const char *line);
 

@@ -20,9 +20,9 @@ struct deferred_part {
 struct deferred_reply {
     struct deferred_part *parts; /* owned; in the order of the calls */
     size_t count, capacity;
-    size_t answered_count; /* so many at the front are answered */
+    size_t answered_count; /* how many leading parts are answered */
 
-    bool is_withheld;           /* the request has ended; the rest is valid */
+    bool is_withheld;           /* the request has ended; the fields below are valid */
     size_t from;                /* the size of the session's output before the reply */
     struct buffer rest;         /* the reply without its parts */
     uint64_t uncommitted_write; /* the last write that the reply tells of */
@@ -116,7 +116,7 @@ void call_defer_part(struct call *call, uint64_t ticket)
         deferred_reply_withhold(call->engine, session, output_mark(&session->output));
 }
 
-/* NULL if its transaction was cancelled. */
+/* Finds a deferred part of a reply by its ticket; NULL if its transaction was cancelled. */
 static struct deferred_part *find_part(const struct deferred_reply *reply, uint64_t ticket)
 {
     if (reply == NULL) return NULL;

@@ -23,9 +23,10 @@ void migration_lock_slot(struct engine *engine, unsigned slot, enum slot_lock lo
 
 /* --- for the engine ------------------------------------------------------------------------ */
 
-/* All zero: nothing is locked. */
+/* The keys and slots that migrations have locked. A zeroed struct locks nothing. */
 struct migration_locks {
-    /* By the hash of the name alone: MOVE, COPY and transactions reach into other databases. */
+    /* Locked keys go by the hash of the name alone, without the database, because MOVE, COPY and
+     * transactions reach into other databases. */
     struct number_map keys;
     uint8_t slots[SLOT_COUNT];             /* enum slot_lock */
     uint32_t slot_counts[SLOT_LOCK_KINDS]; /* the entry of SLOT_UNLOCKED has no meaning */

@@ -34,7 +34,8 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
     [WAIT_SLOT_HANDOVER] = {
         .name = "slot_handover", .stops = CMD_WRITE, .decided_by = "migration_locks_find",
         .summary = "The target of a slot migration is applying the last changes." },
-    /* These two also stop reads, which are never on the fast path in the slots concerned. */
+    /* WAIT_SLOT_UNDECIDED and WAIT_ASK_BARRIER also stop reads, which are never on the fast path in
+     * the slots concerned. */
     [WAIT_SLOT_UNDECIDED] = {
         .name = "slot_undecided", .stops = CMD_WRITE, .decided_by = "decide_slot",
         .summary = "The voters have not yet decided which node owns a migrated slot." },
@@ -42,7 +43,7 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
         .name = "ask_barrier", .stops = CMD_WRITE, .decided_by = "delay_ask",
         .summary = "An ASK redirect is delayed until the replicas have the deletion of migrated "
                    "keys." },
-    /* The deadline is a grace period: it matters only while the node has no lease. */
+    /* The deadline of WAIT_LEASE is a grace period: it matters only while the node has no lease. */
     [WAIT_LEASE] = {
         .name = "lease", .decided_by = "decide_cluster",
         .timeout = TIMEOUT_FAILS, .error = error_cluster_down,
@@ -53,7 +54,7 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
     [WAIT_SHUTDOWN] = {
         .name = "shutdown", .stops = CHANGES, .pauses = PAUSES_STREAM,
         .summary = "The node is shutting down." },
-    /* In a cluster it can stop reads too: see await_handover in refusal.c. */
+    /* In a cluster WAIT_FAILOVER can stop reads too: see await_handover in refusal.c. */
     [WAIT_FAILOVER] = {
         .name = "failover", .stops = CHANGES, .pauses = PAUSES_STREAM, .timeout = TIMEOUT_ADMITS,
         .summary = "A planned failover is in progress." },
@@ -66,7 +67,8 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
     [WAIT_SNAPSHOT] = {
         .name = "snapshot", .decided_by = "snapshot_must_wait",
         .summary = "A snapshot is encoding the large collection that the command changes." },
-    /* The deadline is a grace period, in which replicas attach to a new primary or reconnect. */
+    /* The deadline of WAIT_COPIES is a grace period, in which replicas attach to a new primary or
+     * reconnect. */
     [WAIT_COPIES] = {
         .name = "copies", .decided_by = "synchronous_admit", .timeout = TIMEOUT_FAILS,
         .error = error_few_copies,

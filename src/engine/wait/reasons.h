@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* In the order in which a request is checked. */
+/* The wait reasons, in the order in which a request is checked against them. */
 enum wait_reason {
     WAIT_NONE,
     WAIT_SCRIPT,
@@ -28,7 +28,7 @@ enum wait_reason {
     WAIT_SNAPSHOT,
     WAIT_COPIES,
     WAIT_BARRIER,
-    /* The command has run, and blocks its client. */
+    /* With the following wait reasons, a command has already run, and blocks its client. */
     WAIT_PROXY,
     WAIT_KEYS,
     WAIT_ACKS,
@@ -36,7 +36,7 @@ enum wait_reason {
     WAIT_REASON_COUNT
 };
 
-/* In place of command flags: every command, including those that have no flag. */
+/* A value of `stops` that makes every command wait, including those that have no flag. */
 #define STOPS_ALL UINT32_MAX
 
 /* What else is paused while a reason is set. Each level includes the one before it. */
@@ -59,8 +59,8 @@ struct wait_row {
     /* While the reason is set, commands with one of these flags leave the fast path and wait.
      * CMD_WRITE also covers scripts and transactions that may write. */
     uint32_t stops;
-    /* NULL: `stops` alone decides, after redirects and errors were ruled out. Otherwise the
-     * decision depends on the request's keys or slot, and this function makes it. */
+    /* The name of the function that decides whether a request waits, if that depends on its keys or
+     * slot. If NULL, `stops` alone decides, after redirects and errors were ruled out. */
     const char *decided_by;
     enum wait_pause pauses;
     enum wait_timeout timeout;

@@ -11,7 +11,8 @@ struct snapshot_wait {
     size_t pieces;
 };
 
-/* Called for a permitted request while a snapshot iterator is open. True: ask again next turn. */
+/* Whether a permitted request must wait a turn while a snapshot encodes a collection that it
+ * changes. It is called only while a snapshot iterator is open. */
 bool snapshot_must_wait(const struct call *call);
 
 #endif

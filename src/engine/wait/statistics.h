@@ -11,7 +11,7 @@ struct session;
 struct wait_totals {
     uint64_t clients;  /* waiting now */
     uint64_t requests; /* that have begun to wait */
-    time_ms waited_ms; /* by all of them together, including those that still wait */
+    time_ms waited_ms; /* by all requests together, including those that still wait */
 };
 
 struct wait_totals wait_totals(const struct engine *engine, enum wait_reason reason);
@@ -25,8 +25,8 @@ void wait_statistics_set_time(struct engine *engine, time_ms now_ms);
  * happens in every turn with some reasons, continues its wait instead of starting another. */
 struct session_wait {
     uint8_t reason;         /* enum wait_reason; WAIT_NONE while it does not wait */
-    uint8_t previous;       /* of the same request; WAIT_NONE once the slow path has taken one */
-    uint64_t command_count; /* the session's at since_ms: shows a request run on the fast path */
+    uint8_t previous;       /* the request's last reason; cleared when the slow path runs it */
+    uint64_t command_count; /* at since_ms; a change shows that the fast path ran a request */
     time_ms since_ms;
 };
 
@@ -39,7 +39,7 @@ struct wait_statistics {
     } of[WAIT_REASON_COUNT];
 };
 
-/* The session has just been blocked. */
+/* Starts counting the wait of a session that has just been blocked. */
 void wait_statistics_begin(struct engine *engine, struct session *session, enum wait_reason reason);
 void wait_statistics_end(struct engine *engine, struct session *session);
 void wait_statistics_reset(struct engine *engine);

@@ -9,7 +9,8 @@
 
 #define USES_DATA (CMD_READ | CMD_WRITE | CMD_RUNS)
 
-/* A waiting request is woken when a barrier passes. Withheld replies may also end as errors. */
+/* A request behind too many withheld replies is woken when a barrier passes. It is also checked at
+ * this interval, because those replies may end as errors instead. */
 #define RECHECK_MS 100
 
 void synchronous_session_begin(const struct engine *engine, struct session *session)
@@ -29,7 +30,7 @@ void engine_set_synchronous_default(struct engine *engine, bool is_default)
     }
 }
 
-/* These show keys or libraries, although COMMAND INFO does not call them reads. */
+/* These subcommands show keys or libraries, although COMMAND INFO does not call them reads. */
 static bool is_listing(const struct command_entry *entry)
 {
     static const char *const names[] = { "function|list", "function|dump", "cluster|getkeysinslot",
@@ -82,8 +83,8 @@ static enum wait_reason find_slot_wait(const struct call *call, int32_t slot)
     return is_locked || request_may_read_any_slot(call) ? WAIT_SLOT_HANDOVER : WAIT_NONE;
 }
 
-/* Reads wait like writes while a barrier cannot be appended to the stream, and before that, so that
- * the withheld replies can leave. */
+/* Synchronous reads wait like writes while no barrier can be appended to the replication stream.
+ * They also wait during WAIT_QUIESCE, so that the withheld replies can leave first. */
 static bool must_wait(const struct call *call, struct refusal *refusal)
 {
     static const enum wait_reason reasons[] = { WAIT_QUIESCE, WAIT_SHUTDOWN, WAIT_FAILOVER };
@@ -112,7 +113,7 @@ void synchronous_admit(const struct call *call, struct refusal *refusal)
     /* Clients send FLUSHALL or FUNCTION LOAD to every primary, also to one that has no data. */
     if (permit->sync == SYNC_NO_SLOTS && refusal->slot < 0) return;
 
-    /* If a client that is served from a blocking command waited, so would all behind it. */
+    /* A client woken from a blocking command must not wait, or all clients behind it would too. */
     bool may_wait = engine->waiting.served == NULL;
     time_ms copies_until_ms = wait_until_ms(engine, WAIT_COPIES);
     const char *error = why_refused(permit);
@@ -136,7 +137,7 @@ void synchronous_note_expiry(const struct call *call, time_ms expiry_ms, bool is
     if (caller == NULL || !caller->needs_barrier || expiry_ms <= call->wall_ms) return;
     bool is_alone = call->session == caller && !(caller->flags & SESSION_EXECUTING);
     if (is_alone && !is_conditional) return;
-    /* No reply is withheld for weeks, and the sum must not overflow. */
+    /* The TTL is capped so that the deadline cannot overflow. No reply is withheld for weeks. */
     time_ms ttl_ms = MIN(expiry_ms - call->wall_ms, (time_ms)INT32_MAX);
     time_ms until_ms = call->now_ms + MAX(ttl_ms, (time_ms)SYNCHRONOUS_EXPIRY_MIN_MS);
     if (caller->reply_expiry_ms == 0 || until_ms < caller->reply_expiry_ms)

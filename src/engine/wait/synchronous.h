@@ -10,16 +10,16 @@
 struct call;
 struct refusal;
 
-/* While a session has so many bytes of withheld replies, its next synchronous request waits. */
+/* While a session has this many bytes of withheld replies, its next synchronous request waits. */
 #define SYNCHRONOUS_WITHHELD_MAX (4 * MIB)
 
-/* A reply may be withheld for so long whatever its time to live. Otherwise one of a millisecond
- * would fail among healthy nodes. */
+/* A reply may be withheld this long even if the TTL that its command set is shorter. Otherwise
+ * setting a TTL of a millisecond would fail among healthy nodes. */
 #define SYNCHRONOUS_EXPIRY_MIN_MS 100
 
-/* The call has set a time to live, in Unix time. If that can be a lock's, a synchronous reply
- * expires with it (uncommitted.h): when the reply depends on what the key held, or the call is part
- * of a script or a transaction. */
+/* Notes that the call has set an expiry, in Unix time. If the key may be a lock, a synchronous
+ * reply expires with it (uncommitted.h). That applies when the reply depends on what the key held,
+ * or the call is part of a script or a transaction. */
 void synchronous_note_expiry(const struct call *call, time_ms expiry_ms, bool is_conditional);
 
 /* cluster-sync-default: also changes the open sessions that have not sent CLIENT SYNC. */
@@ -27,7 +27,7 @@ void engine_set_synchronous_default(struct engine *engine, bool is_default);
 
 /* ---- for the engine ---- */
 
-/* For a session that is new or reset. */
+/* Applies cluster-sync-default to a session that is new or reset. */
 void synchronous_session_begin(const struct engine *engine, struct session *session);
 /* The last check of a request of a synchronous session, when nothing else stands against it. It
  * leaves an error or a wait in `refusal`, or lets the request run. */

@@ -26,7 +26,7 @@ struct uncommitted {
     struct number_map by_hash;
     struct list keys; /* owned; ordered by write number */
 
-    uint64_t closed_barrier; /* the open one has the next number */
+    uint64_t closed_barrier; /* the open barrier has the next number */
     uint64_t passed_barrier;
     time_ms next_expiry_ms; /* no reply expires before this */
     bool wants_barrier;
@@ -175,7 +175,7 @@ void uncommitted_note_evicted(struct engine *engine, struct bytes key)
 
 /* ---- replies ------------------------------------------------------------------------------ */
 
-/* The items before `first` are committed. */
+/* A session's queue of replies that wait for a commit. The items before `first` are committed. */
 struct uncommitted_replies {
     size_t first, count, capacity;
     uint64_t last_write, last_barrier; /* the highest of the items */
@@ -202,7 +202,7 @@ static struct uncommitted_reply *reply_add(struct session *session)
     return &session->uncommitted->items[session->uncommitted->count++];
 }
 
-/* A pipeline of writes takes one item, and one allocation. */
+/* Merges a reply into the previous item, so that a pipeline of writes takes one allocation. */
 static bool reply_join(struct session *session, const struct uncommitted_reply *reply)
 {
     struct uncommitted_replies *replies = session->uncommitted;
@@ -230,7 +230,8 @@ static bool is_uncommitted(const struct engine *engine, const struct uncommitted
            reply_depends_on(engine, reply, DEPENDS_ON_BARRIER);
 }
 
-/* A request whose reply the node supplies later needs its barrier then. */
+/* Returns the barrier that a reply waits for. A deferred reply takes its barrier only when the node
+ * supplies it. */
 static uint64_t take_barrier(struct engine *engine, struct session *session, bool has_reply)
 {
     if (session->blocked.reason != BLOCK_HOST) session->needs_barrier = false;
@@ -295,7 +296,7 @@ time_ms session_uncommitted_since_ms(const struct engine *engine, const struct s
     return TIME_NEVER;
 }
 
-/* The replies that remain have moved, because those before them now have another size. */
+/* Corrects the offsets of the remaining replies, after earlier ones were replaced by errors. */
 static void shift_replies(struct uncommitted_replies *replies, uint64_t old_end, uint64_t new_end)
 {
     replies->last_write = replies->last_barrier = 0;
@@ -368,7 +369,7 @@ void engine_lose_barriers(struct engine *engine)
     }
 }
 
-/* Returns when the next of them expires. */
+/* Marks a session's uncommitted replies that have expired, and returns the next expiry time. */
 static time_ms expire_replies(const struct engine *engine, struct uncommitted_replies *replies,
                               time_ms now_ms)
 {

@@ -23,12 +23,12 @@ struct call;
 
 enum uncommitted_tracking { UNCOMMITTED_NOTHING, UNCOMMITTED_WRITES, UNCOMMITTED_READS_AND_WRITES };
 
-/* In place of a barrier that can no longer pass. */
+/* The barrier number of a reply whose barrier can no longer pass. */
 #define BARRIER_LOST UINT64_MAX
-/* In place of the barrier of a reply that has expired. */
+/* The barrier number of a reply that was withheld until a TTL that its command set ran out. */
 #define BARRIER_EXPIRED (UINT64_MAX - 1)
 
-/* What a reply may wait for. The last is the special case of a barrier that is BARRIER_EXPIRED. */
+/* What a withheld reply may wait for. With DEPENDS_ON_EXPIRED its barrier is BARRIER_EXPIRED. */
 enum dependency { DEPENDS_ON_WRITE, DEPENDS_ON_BARRIER, DEPENDS_ON_EXPIRED };
 
 /* One reply, or `count` consecutive replies of one turn. */
@@ -37,7 +37,7 @@ struct uncommitted_reply {
     uint64_t write;    /* the last write that it depends on */
     uint64_t barrier;  /* 0: none */
     time_ms since_ms;
-    time_ms expiry_ms; /* on the same clock; 0: none */
+    time_ms expiry_ms; /* on the clock of since_ms; 0: none */
     uint64_t turn;
     uint32_t count;
 };
@@ -60,14 +60,14 @@ bool engine_wants_barrier(const struct engine *engine);
 /* Returns the number of the open barrier, and opens the next. */
 uint64_t engine_close_barrier(struct engine *engine);
 void engine_pass_barriers(struct engine *engine, uint64_t barrier);
-/* No barrier so far will pass, the open one included: their replies get BARRIER_LOST. */
+/* Gives up all pending barriers, the open one included: their replies get BARRIER_LOST. */
 void engine_lose_barriers(struct engine *engine);
-/* Uncommitted replies whose time has come get BARRIER_EXPIRED. Call it before any is committed. */
+/* Gives BARRIER_EXPIRED to uncommitted replies past their expiry. Call it before committing. */
 void engine_expire_replies(struct engine *engine, time_ms now_ms);
 
 bool reply_depends_on(const struct engine *engine, const struct uncommitted_reply *reply,
                       enum dependency dependency);
-/* Whether any reply of the session still does. */
+/* Whether any reply of the session still waits for `dependency`. */
 bool session_depends_on(const struct engine *engine, const struct session *session,
                         enum dependency dependency);
 /* The number of the session's replies that wait for a barrier. */
@@ -75,7 +75,7 @@ uint64_t session_count_unconfirmed(const struct engine *engine, const struct ses
 /* The session's first reply that is still uncommitted, or NULL. */
 const struct uncommitted_reply *session_first_uncommitted(const struct engine *engine,
                                                           struct session *session);
-/* When that reply was written; TIME_NEVER: there is none. */
+/* When the session's first uncommitted reply was written, or TIME_NEVER if there is none. */
 time_ms session_uncommitted_since_ms(const struct engine *engine, const struct session *session);
 /* Replaces each uncommitted reply with this error, up to the first that does not have this
  * dependency. All output before them must have been sent. */
@@ -86,13 +86,13 @@ void session_fail_uncommitted(struct engine *engine, struct session *session,
 
 struct uncommitted *uncommitted_create(void);
 void uncommitted_destroy(struct uncommitted *uncommitted);
-/* These two are called while OBSERVER_UNCOMMITTED is set. */
+/* The engine reports calls and evictions only while OBSERVER_UNCOMMITTED is set. */
 void uncommitted_note_call(struct engine *engine, const struct call *call, struct session *caller);
 void uncommitted_note_evicted(struct engine *engine, struct bytes key);
-/* Called after every write command. */
+/* Called after every write command, to number it while only writes are tracked. */
 void uncommitted_note_write(struct engine *engine, const struct call *call, struct session *caller);
-/* True if the session has so many bytes behind a reply that waits for a barrier. Waiting requests
- * are then woken when the next barrier passes. */
+/* True if the session has at least `size_max` bytes behind a reply that waits for a barrier.
+ * Waiting requests are then woken when the next barrier passes. */
 bool uncommitted_throttles(struct engine *engine, struct session *session, size_t size_max);
 
 static inline bool session_reply_may_wait(const struct session *session)
@@ -100,7 +100,7 @@ static inline bool session_reply_may_wait(const struct session *session)
     return session->uncommitted_write != 0 || session->needs_barrier;
 }
 
-/* Called when such a request has finished; its reply began at `from`. */
+/* Records a finished request's reply, which begins at `from`, if it must wait for a commit. */
 void uncommitted_note_reply(struct engine *engine, struct session *session, uint64_t from);
 
 #endif

@@ -13,15 +13,15 @@ struct engine;
 /* Requests wait for this reason until it is lifted, or at most until the monotonic deadline
  * (TIME_NEVER: none). Setting it again replaces the deadline. */
 void wait_set(struct engine *engine, enum wait_reason reason, time_ms until_ms);
-/* The same with other command flags than the row's, as for CLIENT PAUSE ALL. */
+/* Like wait_set, but `stops` replaces the command flags of the row, as for CLIENT PAUSE ALL. */
 void wait_set_for(struct engine *engine, enum wait_reason reason, time_ms until_ms, uint32_t stops);
-/* Does nothing if the reason is not set. */
+/* Lifts a wait reason and wakes the waiting requests. Does nothing if the reason is not set. */
 void wait_lift(struct engine *engine, enum wait_reason reason);
 /* Sets the reason without a deadline, or lifts it. Cheap when nothing changes. */
 void wait_switch(struct engine *engine, enum wait_reason reason, bool is_set);
 
 bool wait_is_set(const struct engine *engine, enum wait_reason reason);
-/* Both are 0 if the reason is not set. */
+/* wait_until_ms and wait_stops return 0 if the wait reason is not set. */
 time_ms wait_until_ms(const struct engine *engine, enum wait_reason reason);
 uint32_t wait_stops(const struct engine *engine, enum wait_reason reason);
 
@@ -42,11 +42,12 @@ struct waits {
     time_ms until_ms[WAIT_REASON_COUNT];
     uint32_t stops[WAIT_REASON_COUNT];
 
-    /* Derived from the above after each change, so that no request or turn walks the table. */
+    /* The following fields are recomputed whenever a wait reason changes, so that no request or
+     * turn walks the table. */
     uint32_t mask;                  /* command flags that leave the fast path, or STOPS_ALL */
     bool has_pause;                 /* a reason with PAUSES_DATA or more is set */
-    time_ms paused_until_ms;        /* the latest deadline of those */
-    time_ms stream_paused_until_ms; /* the latest deadline of those with PAUSES_STREAM */
+    time_ms paused_until_ms;        /* the latest deadline of the reasons that pause */
+    time_ms stream_paused_until_ms; /* the latest deadline with PAUSES_STREAM */
     time_ms next_lift_ms;           /* the earliest deadline with TIMEOUT_LIFTS */
 };
 
