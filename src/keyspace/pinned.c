@@ -1,4 +1,4 @@
-/* Pinned databases: the questions that are not on the path of a request. */
+/* Queries about pinned databases that are not on the path of a request. */
 #include "keyspace/pinned.h"
 
 #include "keyspace/internal.h"

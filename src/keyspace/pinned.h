@@ -4,7 +4,7 @@
 
 #include "keyspace/keyspace.h"
 
-/* Empty without slots. */
+/* Returns the set of pinned databases, which is empty if the keyspace has no slots. */
 const struct database_set *keyspace_pinned(const struct keyspace *keyspace);
 /* The pinned database that is in this slot, or -1. */
 int32_t keyspace_pinned_in_slot(const struct keyspace *keyspace, uint32_t slot);

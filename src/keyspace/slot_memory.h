@@ -4,13 +4,14 @@
 
 #include "keyspace/keyspace.h"
 
-/* Starts as all zero but for `slot`. It holds no pointer into the keyspace. */
+/* The progress of measuring a slot's memory. It starts as all zero except for `slot`, and holds no
+ * pointer into the keyspace. */
 struct slot_memory_walk {
     uint32_t slot;
     uint32_t db;
     size_t bucket;
     uint64_t bytes;     /* so far, with the slot's tables */
-    uint64_t key_count; /* that those bytes belong to */
+    uint64_t key_count; /* measured so far */
 };
 
 /* Goes on until the slot is measured in all databases (true), or `effort` is used up (false). A

@@ -21,7 +21,8 @@
 #define PART_BITS 4
 #define ALL_PARTS UINT16_MAX
 
-/* Visiting a range counts as this many bytes, so that a slice also ends if it encodes nothing. */
+/* Visiting a range of hashes counts as this many bytes, so that a slice also ends if it encodes
+ * nothing. */
 #define RANGE_COST 16
 /* Entries are scattered in memory, so the walk prefetches those of the range this far ahead. */
 #define RANGES_AHEAD 2
@@ -37,7 +38,7 @@ struct table_progress {
 
 /* One database, as it was when the iterator opened. */
 struct snapshot_view {
-    uint32_t db;                     /* its number at that time */
+    uint32_t db;                     /* the database's number when the iterator opened */
     const struct database *database; /* its current location: in the keyspace, or `flushed` */
     struct database flushed;
     uint32_t slot; /* all earlier slots are read */
@@ -91,7 +92,7 @@ static struct snapshot_view *view_create(const struct keyspace *keyspace, uint32
     return view;
 }
 
-/* NULL when the database has no key in these slots. */
+/* Opens the snapshot's view of one database, or returns NULL if it has no key in `slots`. */
 static struct snapshot_view *view_open(struct snapshot_iterator *iterator, uint32_t db,
                                        const uint8_t *slots)
 {
@@ -147,7 +148,7 @@ static void table_done(struct snapshot_view *view, uint32_t slot)
     view->tables_left--;
 }
 
-/* At least one table must be unread. */
+/* Returns the next slot that the snapshot has not read. At least one must be left. */
 static uint32_t view_next_slot(struct snapshot_view *view)
 {
     while (view->unread[view->slot / 64] == 0) view->slot = (view->slot / 64 + 1) * 64;
@@ -221,7 +222,7 @@ static struct table_progress *progress_of(struct snapshot_iterator *iterator,
     return progress;
 }
 
-/* NULL if the table has no keys left; its unread parts were empty then. */
+/* Returns a slot's table, or NULL if it has no keys left; its unread parts were empty then. */
 static const struct table *table_now(const struct snapshot_view *view, uint32_t slot)
 {
     const struct table_progress *progress = view->tables[slot];
@@ -255,7 +256,8 @@ static void encode_cell(void *context, const struct table_cell *cell)
     iterator->progress.keys_done++;
 }
 
-/* The cell stores enough bits of the hash, unless the table has shrunk to about a hundredth. */
+/* A table cell stores enough bits of its key's hash, unless the table has shrunk to about a
+ * hundredth. Only then is the key hashed again. */
 static void encode_cell_if_wanted(void *context, const struct table_cell *cell)
 {
     const struct range_visit *visit = context;
@@ -310,7 +312,7 @@ static void range_prefetch(const struct table *table, size_t range)
 
 /* ---- The walk ---- */
 
-/* Encodes the next range. Returns false if none is left. */
+/* Encodes the keys of the next range of hashes. Returns false if none is left. */
 static bool walk_step(struct snapshot_iterator *iterator)
 {
     while (iterator->walked != NULL && iterator->walked->tables_left == 0)
@@ -471,7 +473,7 @@ size_t snapshot_iterators_drop_slot(struct keyspace *keyspace, uint32_t db, uint
     for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
          iterator = iterator->next) {
         struct snapshot_view *view = view_that_needs(iterator, db, slot);
-        if (view != NULL) progress_of(iterator, view, slot); /* while the table can be asked */
+        if (view != NULL) progress_of(iterator, view, slot); /* before its table is dropped */
     }
     struct garbage *garbage = NULL;
     size_t count = database_drop_slot(database, slot, &garbage);

@@ -35,7 +35,7 @@ struct snapshot_iterator_table {
     size_t volatile_count;
 };
 
-/* Callbacks, embedded in the owner's encoding state. */
+/* The callbacks by which a snapshot iterator encodes keys. The owner embeds them in its state. */
 struct snapshot_iterator_encoder {
     /* Encodes a whole key and returns the approximate number of bytes produced. Strings of any size
      * come here. A long one is best kept by reference (entry_string_shared), which also keeps it
@@ -59,7 +59,7 @@ struct snapshot_iterator_options {
     bool TEST_FIELD(misses_changes); /* a planted bug, for tests of the simulator */
 };
 
-/* Covers all databases. Does not call the encoder. */
+/* Opens a snapshot iterator over all databases. It does not call the encoder yet. */
 struct snapshot_iterator *snapshot_iterator_open(struct keyspace *keyspace,
                                                  const struct snapshot_iterator_options *options);
 /* Encodes about `bytes` bytes (64 KiB take 50 to 100 microseconds). Returns true when the snapshot
@@ -72,7 +72,7 @@ void snapshot_iterator_drop(struct snapshot_iterator *iterator);
 struct snapshot_iterator_progress {
     uint64_t keys;       /* in the snapshot */
     uint64_t keys_done;  /* encoded */
-    uint64_t keys_early; /* of those: encoded early because of a write */
+    uint64_t keys_early; /* encoded early because of a write; included in keys_done */
 };
 struct snapshot_iterator_progress snapshot_iterator_progress(
     const struct snapshot_iterator *iterator);
@@ -81,11 +81,13 @@ struct snapshot_iterator_progress snapshot_iterator_progress(
 
 /* The number of open, incomplete iterators. */
 size_t snapshot_iterators_count(const struct keyspace *keyspace);
-/* Must be called before editing a value that was not found by keyspace_find_for_write. */
+/* Lets open snapshots encode a value before it is edited. Call it for any value that was not found
+ * by keyspace_find_for_write. */
 void snapshot_iterators_before_edit(struct keyspace *keyspace, const struct key *key);
 /* Editing a large collection that an iterator still needs encodes all of it first, in one step. A
- * caller that can wait calls this instead, once per loop iteration, until it returns true. A call
- * encodes at most `*pieces` pieces, and subtracts them from `*pieces`. */
+ * caller that can wait calls snapshot_iterators_prepare_edit instead, once per loop iteration,
+ * until it returns true. A call encodes at most `*pieces` pieces, and subtracts them from
+ * `*pieces`. */
 #define ITERATOR_PIECES_PER_TURN 8 /* a few tenths of a millisecond */
 bool snapshot_iterators_prepare_edit(struct keyspace *keyspace, const struct key *key,
                                      size_t *pieces);

@@ -11,7 +11,7 @@
 /* Reference-counted garbage that iterators still read. The last reference frees it. */
 struct shared_garbage;
 
-/* The caller holds the first reference. */
+/* Wraps garbage in a reference count. The caller holds the first reference. */
 struct shared_garbage *shared_garbage_create(struct garbage *garbage);
 void shared_garbage_release(struct shared_garbage *shared_garbage, struct keyspace *keyspace);
 
@@ -36,7 +36,9 @@ bool preserved_add(struct preserved *preserved, const struct snapshot_iterator_k
 bool preserved_has(const struct preserved *preserved, const void *value);
 /* Encodes one piece of the first queued collection. Returns false if the queue is empty. */
 bool preserved_read(struct preserved *preserved);
-/* For a queued collection: move it to the front; encode it now; pin the garbage that holds it. */
+/* For a collection that is queued for encoding, preserved_prioritize moves it to the front,
+ * preserved_finish encodes it now, and preserved_pin_value keeps the garbage that holds it
+ * alive. */
 void preserved_prioritize(struct preserved *preserved, const void *value);
 void preserved_finish(struct preserved *preserved, const void *value);
 void preserved_pin_value(struct preserved *preserved, const void *value,

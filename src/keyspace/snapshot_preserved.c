@@ -108,7 +108,7 @@ bool preserved_add(struct preserved *preserved, const struct snapshot_iterator_k
     if (preserved->encoder->piece == NULL) return false;
     struct content content = entry_content(entry);
     ensure(content.type != VALUE_STRING);
-    /* A single allocation. */
+    /* A value that is a single allocation is always encoded whole. */
     if (value_free_effort(content.type, content.pointer) <= 1) return false;
     if (value_memory(content.type, content.pointer, PARTS_SAMPLED) <= ITERATOR_PIECE_BYTES)
         return false;
