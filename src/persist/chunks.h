@@ -10,7 +10,7 @@
 
 struct chunk_block;
 
-/* All zero is empty. */
+/* A queue of encoded snapshot bytes. A zeroed struct is empty. */
 struct chunks {
     struct chunk_block *first; /* owned */
     struct chunk_block *last;
@@ -39,7 +39,7 @@ static inline void chunks_append(struct chunks *chunks, struct bytes bytes)
 }
 
 void chunks_append_string(struct chunks *chunks, struct bytes text);
-/* Takes a reference. */
+/* Appends bytes without copying them, and holds a reference to `shared`, which owns them. */
 void chunks_append_shared(struct chunks *chunks, enum chunk_kind part, struct shared *shared,
                           struct bytes bytes);
 /* Moves at least `size` bytes (or all) from the front of `from` to the end of `to`. */

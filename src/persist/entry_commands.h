@@ -17,8 +17,8 @@
 /* Appends the commands of one key, its expiry included. */
 void entry_commands_write(const struct entry *entry, struct buffer *into);
 
-/* The same for a string whose value the caller sends without copying: the bytes before the value,
- * and those after it. */
+/* For a string key whose value the caller sends without copying, these functions append the bytes
+ * of its commands before the value, and those after it. */
 void entry_commands_write_before_value(const struct entry *entry, struct buffer *into);
 void entry_commands_write_after_value(const struct entry *entry, struct buffer *into);
 

@@ -1,4 +1,4 @@
-/* Recognizing what people take for an RDB file, so that its refusal can name the program for it. */
+/* Recognizing files that are mistaken for RDB files, so that the error can say what reads them. */
 #ifndef EIR_PERSIST_OTHER_FORMATS_H
 #define EIR_PERSIST_OTHER_FORMATS_H
 
@@ -19,10 +19,10 @@ enum other_format {
     OTHER_FORMAT_UTF16,
 };
 
-/* A tar archive shows only after this many bytes. */
+/* This many bytes from the start of a file are needed to recognize a tar archive. */
 #define OTHER_FORMAT_HEAD_SIZE 262
 
-/* From the first bytes of a file, as many as there are. */
+/* Detects a file's format from its first bytes, which may be fewer than OTHER_FORMAT_HEAD_SIZE. */
 enum other_format other_format_detect(struct bytes head);
 /* A clause that says what the file is, and what reads it. Static storage. */
 const char *other_format_text(enum other_format format);

@@ -23,7 +23,7 @@ static enum rdb_token malformed(struct rdb_cursor *cursor)
     return rdb_bad(cursor, ERR_MALFORMED, "a malformed JSON document");
 }
 
-/* Writers have used both tags of integers for both kinds. */
+/* Writers have mixed up the tags of signed and unsigned integers, so either tag is accepted. */
 static enum rdb_token take_tag(struct rdb_cursor *cursor, enum item wanted)
 {
     uint64_t tag;
@@ -139,7 +139,7 @@ static enum rdb_token take_node(struct rdb_decoder *decoder, struct rdb_cursor *
     }
 }
 
-/* A node in a place where it does not belong gives a text that the parser refuses. */
+/* A misplaced node of the JSON tree needs no check: it gives a text that the parser refuses. */
 static void print_node(const struct tree_node *node, struct buffer *text)
 {
     double real;

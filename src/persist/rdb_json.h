@@ -8,7 +8,8 @@
 #define RDB_MODULE_ENCODING_MASK UINT64_C(1023)
 #define RDB_JSON_ID              UINT64_C(0x45e25238df912c00)
 
-/* For what follows this id; NULL if that is no document, or of an encoding that we cannot read. */
+/* Returns the codec for a module id, or NULL unless the id stands for a JSON document in an
+ * encoding that Eir reads. */
 const struct rdb_codec *rdb_json_codec(uint64_t id);
 
 uint8_t rdb_json_number(const struct entry *entry);

@@ -69,7 +69,7 @@ static enum rdb_token begin_element(struct rdb_skip *skip, struct rdb_cursor *cu
     return RDB_OK;
 }
 
-/* The layout moves on only after the last item. */
+/* Skips one item of a module's data. The layout string advances only after the last item. */
 static enum rdb_token begin_module_item(struct rdb_skip *skip, struct rdb_cursor *cursor)
 {
     uint64_t tag, number;

@@ -17,13 +17,13 @@ struct rdb_skip {
     } loops[RDB_SKIP_DEPTH];
 };
 
-/* Layouts of what is no value. */
+/* Layouts (rdb_skip.c) for skipping the parts of an RDB file that are not values. */
 #define RDB_LAYOUT_MODULE_AUX   "m"
 #define RDB_LAYOUT_KEY_METADATA "(4m)"
 
-/* The layout is one of those, or that of a codec. */
+/* Begins to skip data. `layout` is an RDB_LAYOUT_ constant, or the layout of a type's codec. */
 void rdb_skip_begin(struct rdb_skip *skip, const char *layout);
-/* Takes one token, or as much of a string as there is. */
+/* Skips one token, or as much of a string as the input holds. */
 enum rdb_token rdb_skip_step(struct rdb_skip *skip, struct rdb_cursor *cursor);
 bool rdb_skip_is_done(const struct rdb_skip *skip);
 

@@ -125,7 +125,7 @@ enum rdb_token rdb_take_unsupported_type(struct rdb_cursor *cursor, const struct
     enum rdb_token token = rdb_take_length(cursor, &id);
     if (token != RDB_OK) return token;
     unsigned encoding = (unsigned)(id & RDB_MODULE_ENCODING_MASK);
-    if (id - encoding == RDB_JSON_ID) /* the type is not the obstacle */
+    if (id - encoding == RDB_JSON_ID) /* only this encoding of JSON is unsupported */
         (void)snprintf(name, UNSUPPORTED_TYPE_SIZE, "ReJSON-RL v%u", encoding);
     else
         rdb_module_name(id, name);

@@ -53,7 +53,7 @@ struct snapshot_encoder {
     struct snapshot_error error;
 };
 
-/* ---- As RDB ---- */
+/* ---- Encoding as RDB ---- */
 
 static void put_field(struct rdb_writer *out, const char *name, struct bytes value)
 {
@@ -138,7 +138,7 @@ static void refuse(struct snapshot_encoder *encoder, const struct entry *entry, 
                    encoder->version);
 }
 
-/* Writes everything that precedes the value. */
+/* Writes what precedes a value in an RDB file: expiry, idle time or frequency, type and key. */
 static void put_key(struct snapshot_encoder *encoder, const struct entry *entry)
 {
     struct rdb_writer *out = &encoder->out;
@@ -171,7 +171,7 @@ static bool put_piece(struct snapshot_encoder *encoder, const struct entry *entr
     return rdb_put_piece(&encoder->out, entry, &encoder->walk);
 }
 
-/* ---- As commands ---- */
+/* ---- Encoding as commands ---- */
 
 static void put_text(struct snapshot_encoder *encoder)
 {

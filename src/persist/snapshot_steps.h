@@ -35,7 +35,7 @@ struct snapshot_iterator_progress snapshot_encoder_progress(const struct snapsho
 
 struct snapshot_writer;
 
-/* The sink is borrowed. */
+/* Creates a snapshot writer, which borrows the sink. */
 struct snapshot_writer *snapshot_writer_create(struct sink *sink,
                                                const struct snapshot_options *options);
 /* Sets a function that snapshot_writer_run calls every few kilobytes, unless it is urgent. */
@@ -51,7 +51,7 @@ NODISCARD enum err snapshot_writer_end(struct snapshot_writer *writer);
 
 /* ---- snapshot_file.c ---- */
 
-/* A sink; the first write creates the file. */
+/* A sink that writes a snapshot to a file. The first write creates the file. */
 struct snapshot_file {
     struct sink sink;
     struct disk *disk;              /* borrowed */
@@ -63,10 +63,10 @@ struct snapshot_file {
     bool syncs_at_end; /* if false, it also syncs every few megabytes */
 };
 
-/* Written as temp-<process id>.rdb, and renamed over `name` in the end. */
+/* The snapshot is written as temp-<process id>.rdb, and renamed over `name` in the end. */
 void snapshot_file_init(struct snapshot_file *file, struct disk *disk, const char *name,
                         long process_id);
-/* Written directly under `name`. The caller renames or removes the file. */
+/* The snapshot is written directly under `name`. The caller renames or removes the file. */
 void snapshot_file_init_in_place(struct snapshot_file *file, struct disk *disk, const char *name);
 /* `err` is the result of writing. On success, makes the file durable. Otherwise removes the
  * temporary file and adds the reason to `error`. */

@@ -17,7 +17,8 @@ static enum err file_begin(struct spool *spool)
     return err ? err : disk_remove(options->disk, options->name);
 }
 
-/* A failed append leaves bytes beyond anything that is read, and nothing is appended after it. */
+/* Moves the spool's bytes from memory to its file. Bytes that a failed append leaves are never
+ * read, and nothing is appended after them. */
 static enum err spill(struct spool *spool)
 {
     if (in_file(spool) + spool->memory.size > spool->options.file_max) return ERR_TOO_LARGE;
@@ -82,7 +83,7 @@ void spool_release(struct spool *spool, uint64_t at)
 {
     ensure(at <= spool->end);
     if (at < spool->memory_start) return;
-    /* Allow a new file if this one accepted data, but not if it accepted nothing. */
+    /* Allow a new spool file if the old file accepted data, but not if it accepted nothing. */
     if (in_file(spool) > 0) spool->refusal = ERR_NONE;
     file_close(spool->file);
     spool->file = NULL;

@@ -10,9 +10,9 @@
 struct spool_options {
     struct disk *disk;   /* borrowed */
     char name[48];       /* of the file, which is unlinked right after creation */
-    size_t memory_usual; /* more than this goes to the file, */
-    uint64_t file_max;   /* unless that is this large, or the disk refuses; */
-    size_t memory_max;   /* then writing more than this fails with ERR_TOO_LARGE */
+    size_t memory_usual; /* beyond this size, the bytes in memory go to the file */
+    uint64_t file_max;   /* the file's limit; further bytes stay in memory */
+    size_t memory_max;   /* a write that needs more memory fails with ERR_TOO_LARGE */
 };
 
 /*   0 ... file_start ... memory_start ... end

@@ -56,7 +56,7 @@ static void summarize(const struct unsupported_keys *keys, size_t type_count, si
                       struct buffer *into)
 {
     buffer_clear(into);
-    /* The names come last: an event's record keeps only what stands before the first. */
+    /* The key names come last, because an event's record is redacted from the first name on. */
     buffer_printf(into,
                   "Eir does not support the type or module of %" PRIu64
                   " key%s, which 'skip-unsupported-keys yes' would drop:",

@@ -24,20 +24,21 @@ struct unsupported_type {
     struct unsupported_name examples[UNSUPPORTED_NAMES_MAX]; /* the first distinct keys */
 };
 
-/* All zero is an empty tally. */
+/* The tally of keys with unsupported types. A zeroed struct is empty. */
 struct unsupported_keys {
     uint64_t count;
     size_t type_count;
     struct unsupported_type types[UNSUPPORTED_TYPES_MAX];
 };
 
-/* `type` is plain ASCII. */
+/* Counts one key of an unsupported type. The type's name must be plain ASCII. */
 void unsupported_keys_add(struct unsupported_keys *keys, const char *type, struct bytes key);
-/* As much of the name as was kept. */
+/* Returns the start of a key's name: as much of it as was kept. */
 struct bytes unsupported_name_start(const struct unsupported_name *name);
-/* Appends the examples, quoted and escaped: "a", "b", "c", ... */
+/* Appends a type's example keys, quoted and escaped: "a", "b", "c", ... */
 void unsupported_type_list(const struct unsupported_type *type, struct buffer *into);
-/* One line for a refusal: the total, the option, and as many counts and names as fit. */
+/* Describes the unsupported keys in one line for an error: their total, the option that skips them,
+ * and as many counts and names as fit. */
 void unsupported_keys_summarize(const struct unsupported_keys *keys, char *text, size_t capacity);
 
 #endif

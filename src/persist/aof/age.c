@@ -47,16 +47,17 @@ enum aof_age aof_age_compare(const struct aof_summary *aof, int64_t created_s,
         return lineage->offset > aof->lineage.offset ? AOF_SNAPSHOT_DESCENDS : AOF_IS_NEWER;
     if (created_s > 0 && created_s < aof->written_s) return AOF_IS_NEWER;
     if (is_after_failover(lineage, &aof->lineage)) return AOF_IS_NEWER;
-    /* A primary that had restarted may have done so with the wrong options, and without data. */
+    /* A later epoch proves nothing if its primary had restarted: that may have been with the wrong
+     * options, and without data. */
     if (!has_same_id && is_after_failover(&aof->lineage, lineage) && lineage->epoch.restart_ms == 0)
         return AOF_SNAPSHOT_DESCENDS;
     /* The time is checked before a lower offset: a cluster primary of release 0.1 ignores the AOF,
      * and continues the replication id of an old snapshot. */
     if (aof->is_dated && created_s > aof->written_s) return AOF_AGE_UNKNOWN;
 
-    /* Both have the same second, or the AOF ends in records without a time. That is the AOF of a
-     * killed process next to its own snapshot. An inexact offset is off by a SELECT or by what
-     * another writer appended, and is too large in both cases. */
+    /* The AOF and the snapshot were written in the same second, or the AOF ends in records without
+     * a time. That is the AOF of a killed process next to its own snapshot. An inexact offset is
+     * off by a SELECT or by what another writer appended, and is too large in both cases. */
     if (has_same_id && lineage->offset <= aof->lineage.offset) return AOF_IS_NEWER;
     for (size_t i = 0; i < AOF_FORMER_IDS; i++)
         if (is_one_stream(&aof->former[i], lineage) && lineage->offset <= aof->former[i].offset)
@@ -75,7 +76,7 @@ enum aof_age aof_age_in_shard(const struct data_epoch *aof, const struct data_ep
                               const char *shard_id, bool is_replica)
 {
     if (snapshot->shard_id[0] == 0) return AOF_AGE_UNKNOWN;
-    /* A base that was written during the sync belongs to no history. */
+    /* An AOF base that was written during a full sync belongs to no replication history. */
     if (aof->shard_id[0] == 0) return is_replica ? AOF_SNAPSHOT_FITS_SHARD : AOF_AGE_UNKNOWN;
     if (!is_of_shard(aof, snapshot->shard_id))
         return is_of_shard(snapshot, shard_id) ? AOF_SNAPSHOT_FITS_SHARD : AOF_FITS_SHARD;

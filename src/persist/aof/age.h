@@ -5,7 +5,8 @@
 
 #include "persist/snapshot.h"
 
-/* They matter only until the AOF has a later time than the snapshot, so a few suffice. */
+/* An AOF's former replication ids matter only until it has a later time than the snapshot, so a few
+ * suffice. */
 #define AOF_FORMER_IDS 8
 
 /* What has been learned from an AOF's annotations and records so far. All zero means nothing. */
@@ -14,7 +15,7 @@ struct aof_summary {
     /* Where the previous replication ids ended, the latest first. */
     struct snapshot_lineage former[AOF_FORMER_IDS];
     int64_t written_s; /* the latest time annotated; 0: none */
-    bool is_dated;     /* no record was written after that time */
+    bool is_dated;     /* no record was written after written_s */
     uint64_t commands;
     struct database_set pinned; /* at the server that wrote the last records */
 };
@@ -26,14 +27,17 @@ enum aof_age {
     AOF_IS_NEWER,
     AOF_SNAPSHOT_DESCENDS, /* the snapshot has all data of the AOF, and later writes */
     AOF_AGE_UNKNOWN,       /* includes a later snapshot that may have a different history */
-    /* The order is unknown, but the node's place in its cluster decides. The other file is kept. */
+    /* With the next two results it is unknown which file is newer, so the node's place in its
+     * cluster decides. The other file is kept. */
     AOF_FITS_SHARD,
     AOF_SNAPSHOT_FITS_SHARD,
 };
-/* `created_s` (0: unknown) and `lineage` describe the snapshot. On a tie the AOF is newer. */
+/* Decides whether the AOF or the snapshot is newer. `created_s` (0: unknown) and `lineage` describe
+ * the snapshot. On a tie the AOF is newer. */
 enum aof_age aof_age_compare(const struct aof_summary *aof, int64_t created_s,
                              const struct snapshot_lineage *lineage);
-/* For a cluster node, after AOF_AGE_UNKNOWN. `shard_id` and `is_replica` are from nodes.conf. */
+/* Chooses between a cluster node's AOF and snapshot when aof_age_compare cannot. `shard_id` and
+ * `is_replica` are from nodes.conf. */
 enum aof_age aof_age_in_shard(const struct data_epoch *aof, const struct data_epoch *snapshot,
                               const char *shard_id, bool is_replica);
 

@@ -120,7 +120,7 @@ static bool parse_sync(struct bytes line, uint64_t at, struct aof_annotation *an
            values[CHECK] == (crc32c(0, bytes_of(line.data, CHECKED_SIZE)) & THREE_DIGITS);
 }
 
-/* Accepts only half of the range, so that adding to the count cannot overflow. */
+/* Accepts only half of the range of int64_t, so that adding to the count cannot overflow. */
 static bool parse_count(struct bytes text, int64_t *count)
 {
     return number_parse(bytes_trim(text), count) && *count >= 0 && *count < INT64_MAX / 2;
@@ -162,7 +162,7 @@ static bool parse_redis(struct bytes line, struct aof_annotation *annotation)
     return annotation->is_of_redis || bytes_equal(line, BYTES("#R:0\r\n"));
 }
 
-/* Also true for a sync line with a corrupt prefix, which would otherwise pass as a comment. */
+/* Recognizes an AOF sync line even if its prefix is corrupt, or it would pass as a comment. */
 static bool is_sync_line(struct bytes line)
 {
     if (bytes_starts_with(line, SYNC_PREFIX)) return true;

@@ -41,7 +41,8 @@ struct aof_tail {
     uint32_t checksum; /* of the bytes since the last sync line */
 };
 
-/* Call this, in order, for everything written to the file except sync lines. */
+/* Adds bytes to the file's size and checksum. Call it, in order, for everything written except sync
+ * lines. */
 void aof_tail_add(struct aof_tail *tail, struct bytes bytes);
 
 /* Each function prints a line with CRLF into AOF_ANNOTATION_MAX bytes and returns it.
@@ -58,13 +59,13 @@ struct bytes aof_annotation_time(char *line, int64_t wall_s);
 enum aof_annotation_kind {
     AOF_ANNOTATION_COMMENT,   /* not one of our annotations */
     AOF_ANNOTATION_BROKEN,    /* has one of our prefixes, but is malformed */
-    AOF_ANNOTATION_TIME,      /* wall_s */
-    AOF_ANNOTATION_ID,        /* id, offset, db */
-    AOF_ANNOTATION_EPOCH,     /* epoch */
-    AOF_ANNOTATION_REDIS,     /* is_of_redis */
-    AOF_ANNOTATION_OFFSET,    /* offset */
-    AOF_ANNOTATION_WRITE_END, /* offset, checksum */
-    AOF_ANNOTATION_SYNC,      /* synced, checksum, offset, wall_s, is_in_place */
+    AOF_ANNOTATION_TIME,      /* sets wall_s */
+    AOF_ANNOTATION_ID,        /* sets id, offset, db */
+    AOF_ANNOTATION_EPOCH,     /* sets epoch */
+    AOF_ANNOTATION_REDIS,     /* sets is_of_redis */
+    AOF_ANNOTATION_OFFSET,    /* sets offset */
+    AOF_ANNOTATION_WRITE_END, /* sets offset, checksum */
+    AOF_ANNOTATION_SYNC,      /* sets synced, checksum, offset, wall_s, is_in_place */
 };
 
 struct aof_annotation {
@@ -80,7 +81,7 @@ struct aof_annotation {
     struct data_epoch epoch;
 };
 
-/* `line` runs from '#' to LF, and begins at byte `at` of its file. */
+/* Parses an annotation. `line` runs from '#' to LF, and begins at byte `at` of its file. */
 struct aof_annotation aof_annotation_parse(struct bytes line, uint64_t at);
 
 #endif

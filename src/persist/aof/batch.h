@@ -30,14 +30,15 @@ struct aof_batch {
     time_ms since_ms; /* when its first record was added */
     bool begins_file; /* has no records; a new base ends here, so a new increment must start */
 
-    /* With these, any batch can start a new file, which is needed after a failed sync. */
+    /* With the replication id, offset and database before it, any batch can start a new file, which
+     * is needed after a failed sync. */
     char id[AOF_ID_SIZE];
     int64_t offset_before;
     int db_before; /* -1: a SELECT comes first anyway */
 
     int64_t offset;          /* replication offset after the batch */
     struct data_epoch epoch; /* epoch of the data after the batch */
-    bool is_of_redis;        /* the stream after the batch */
+    bool is_of_redis;        /* after the batch, the stream is one that Redis writes */
     uint64_t writes;         /* the node's write count after the batch */
 };
 

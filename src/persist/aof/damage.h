@@ -7,7 +7,7 @@
 
 enum aof_fault {
     AOF_FAULT_SHORT,       /* the file ends inside a record */
-    AOF_FAULT_TRANSACTION, /* it ends after MULTI, without EXEC */
+    AOF_FAULT_TRANSACTION, /* the file ends after MULTI, without EXEC */
     AOF_FAULT_FORMAT,
     AOF_FAULT_CHECKSUM, /* a sync line's checksum does not match the bytes before it */
 };
@@ -22,7 +22,7 @@ enum aof_verdict {
 struct aof_damage {
     enum aof_fault fault;
     uint64_t at;           /* start of the bad record, or of the range with the wrong checksum */
-    uint64_t end;          /* its end, according to its own lengths */
+    uint64_t end;          /* the bad record's end, according to its own lengths */
     uint64_t valid_size;   /* size to truncate to; splits no record or transaction */
     uint64_t checked_size; /* size verified by checksums */
     bool has_annotations;  /* this file's writer emits sync lines */
@@ -42,7 +42,7 @@ void aof_damage_describe(const struct aof_damage *damage, char *text);
 
 struct aof_cut {
     uint64_t size;        /* of the removed tail */
-    uint32_t checksum;    /* its CRC-32C */
+    uint32_t checksum;    /* the CRC-32C of the removed tail */
     struct aof_path kept; /* the copy of the tail; empty if the disk was full */
 };
 /* Copies the tail to PATH.cut-SIZE, then durably truncates the file to `size`. */

@@ -55,8 +55,8 @@ enum err aof_directory_open(const struct aof_location *location, struct aof_mani
     if (strcmp(location->stem, location->directory) == 0 || !exists(location->disk, location->stem))
         return ERR_NONE;
 
-    /* The manifest is saved first. If it lists only the single file, the move still has to be
-     * finished. */
+    /* When a single-file AOF moves into the directory, the manifest is saved first. So if the
+     * manifest lists only that file, an interrupted move has to be finished. */
     struct aof_path target = aof_path(location, location->stem);
     bool is_taken = exists(location->disk, target.text);
     if (manifest->count == 0) {
@@ -128,8 +128,9 @@ size_t aof_directory_clean(const struct aof_location *location)
 
 /* ---- files that no manifest lists --------------------------------------------------------- */
 
-/* The marker is the manifest's temporary file, so saving the manifest removes it. If it cannot be
- * created, a crash before the manifest is saved makes the next start refuse to load. */
+/* The marker of an unfinished first AOF is the manifest's temporary file, so saving the manifest
+ * removes it. If it cannot be created, a crash before the manifest is saved makes the next start
+ * refuse to load. */
 static void mark_unfinished(const struct aof_location *location)
 {
     struct aof_path path = aof_temporary_path(location, "manifest");
@@ -142,7 +143,7 @@ void aof_directory_mark_unfinished(const struct aof_location *location)
     if (!exists(location->disk, aof_manifest_path(location).text)) mark_unfinished(location);
 }
 
-/* Excludes truncated tails and copies made by an operator. */
+/* Whether a file is an AOF base or increment, and not a cut-off tail or an operator's copy. */
 static bool is_whole_part(const char *stem, const char *name)
 {
     const char *ending = strrchr(name, '.');
@@ -268,7 +269,8 @@ static enum err rename_unlisted(const struct aof_location *location,
     return err;
 }
 
-/* Increments go first: an unlisted increment without its base would make the next start fail. */
+/* AOF increments are renamed first: an unlisted increment without its base would make the next
+ * start fail. */
 enum err aof_directory_rename_unlisted(const struct aof_location *location,
                                        const struct aof_manifest *manifest)
 {

@@ -4,7 +4,7 @@
 
 #include "keyspace/keyspace.h"
 
-/* Uses a sample of the keys and takes at most a few milliseconds. Does not modify any key. */
+/* The estimate uses a sample of the keys, takes at most a few milliseconds, and modifies no key. */
 uint64_t aof_estimate_base_size(struct keyspace *keyspace, bool is_snapshot, bool is_compressed);
 
 #endif

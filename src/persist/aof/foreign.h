@@ -16,18 +16,18 @@ enum foreign_kind {
 struct foreign_write {
     enum foreign_kind kind;
     const char *type;  /* static */
-    uint32_t key_step; /* the first argument is a key, and so is each so many later; 0: no keys */
+    uint32_t key_step; /* the distance between key arguments, from the first on; 0: no keys */
 };
 
-/* False: it is no such command. */
+/* Whether a command writes data that Eir cannot hold. If so, `write` describes it. */
 bool aof_foreign_write(const struct bytes *argv, uint32_t argc, struct foreign_write *write);
-/* That takes every JSON write for one of Redis. It is not if Valkey or Eir wrote the file or the
- * stream, or if it is in Eir's own spelling. */
+/* aof_foreign_write takes every JSON write for a write of Redis. Callers must exclude those in a
+ * file or stream of Valkey or Eir, and those in JSON_OWN_SPELLING. */
 bool aof_is_json_write(struct bytes name);
 bool aof_json_write_is_ours(struct bytes name);
 
-/* The keys that such commands have written. Each counts once, however often it is written, and
- * even if it is deleted later. All zero is empty. */
+/* The keys of unsupported types that replayed commands have written. Each counts once, however
+ * often it is written, and even if it is deleted later. All zero is empty. */
 struct aof_foreign_keys {
     struct unsupported_keys tally;
     struct set *seen;      /* owned: each database and key; NULL: none */
@@ -36,7 +36,7 @@ struct aof_foreign_keys {
 
 void aof_foreign_keys_add(struct aof_foreign_keys *keys, const char *type, uint32_t db,
                           struct bytes key);
-/* Leaves it empty. */
+/* Frees the tally of unsupported keys, and leaves it empty. */
 void aof_foreign_keys_fini(struct aof_foreign_keys *keys);
 
 #endif

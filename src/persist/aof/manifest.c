@@ -175,7 +175,8 @@ void aof_manifest_print(const struct aof_manifest *manifest, struct buffer *text
     }
 }
 
-/* Returns NULL or an error message. Unknown pairs are ignored, for later versions. */
+/* Adds the file of one manifest line, and returns NULL or an error message. Unknown pairs of name
+ * and value are ignored, because later versions may add some. */
 static const char *take_words(struct aof_manifest *manifest, const struct request *words)
 {
     struct bytes name = BYTES_EMPTY;

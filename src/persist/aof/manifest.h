@@ -17,13 +17,13 @@ struct aof_location {
     const char *stem;      /* appendfilename */
 };
 
-/* Returned by value, so that `aof_path(location, name).text` can be an argument. */
+/* A path is returned by value, so that `aof_path(location, name).text` can be an argument. */
 struct aof_path {
     char text[AOF_PATH_SIZE];
 };
 struct aof_path aof_path(const struct aof_location *location, const char *name);
 struct aof_path aof_manifest_path(const struct aof_location *location);
-/* "DIRECTORY/temp-STEM.SUFFIX". Such files are removed at the next start. */
+/* Returns "DIRECTORY/temp-STEM.SUFFIX". Files with such names are removed at the next start. */
 struct aof_path aof_temporary_path(const struct aof_location *location, const char *suffix);
 /* "DIRECTORY/.STEM.SUFFIX". For Eir's own files, which hold no data and which Valkey lacks. */
 struct aof_path aof_hidden_path(const struct aof_location *location, const char *suffix);
@@ -48,7 +48,7 @@ void aof_manifest_fini(struct aof_manifest *manifest);
 /* To change a manifest: copy it, change the copy, save that, and keep it if the save succeeded. */
 struct aof_manifest aof_manifest_copy(const struct aof_manifest *manifest);
 
-/* Parts are borrowed until the next change. NULL: there is none. */
+/* A returned file entry is borrowed until the manifest changes, and NULL if there is none. */
 const struct aof_part *aof_manifest_base(const struct aof_manifest *manifest);
 const struct aof_part *aof_manifest_last_increment(const struct aof_manifest *manifest);
 /* Iterates in load order: the base, then the increments. Start with NULL. */
@@ -68,7 +68,7 @@ void aof_manifest_remove_history(struct aof_manifest *manifest,
 void aof_manifest_print(const struct aof_manifest *manifest, struct buffer *text);
 /* On an error the manifest is empty, and `why` (AOF_REASON_SIZE) says what and where. */
 NODISCARD enum err aof_manifest_parse(struct bytes text, struct aof_manifest *manifest, char *why);
-/* ERR_NOT_FOUND: there is no such file. */
+/* Reads and parses a manifest file. Returns ERR_NOT_FOUND if the file does not exist. */
 NODISCARD enum err aof_manifest_read(struct disk *disk, const char *path,
                                      struct aof_manifest *manifest, char *why);
 /* Saves atomically and syncs the directory, which also makes files created in it earlier durable.

@@ -88,7 +88,7 @@ static enum aof_step damaged(struct aof_reader *reader, struct aof_damage damage
     return reader->err ? AOF_READ_ERROR : AOF_READ_DAMAGE;
 }
 
-/* Reports the record that was read last, at `at`. */
+/* Reports the record that was read last, at offset `at`, as damaged. */
 static enum aof_step bad_record(struct aof_reader *reader, uint64_t at, enum aof_shape shape)
 {
     enum aof_fault fault = shape == AOF_SHORT ? AOF_FAULT_SHORT : AOF_FAULT_FORMAT;
@@ -99,8 +99,8 @@ static enum aof_step bad_record(struct aof_reader *reader, uint64_t at, enum aof
                                                 .valid_size = reader->at });
 }
 
-/* The current annotation does not show where the fault is. A power cut can explain it if part of
- * the range was not synced, but a power cut never moves a line. */
+/* A wrong checksum does not show where the fault is. A power cut can explain it if part of the
+ * range was not synced, but a power cut never moves a line. */
 static enum aof_step bad_checksum(struct aof_reader *reader)
 {
     const struct aof_annotation *annotation = &reader->annotation;
@@ -222,7 +222,7 @@ static enum aof_step take_multi(struct aof_reader *reader)
     return AOF_READ_OTHER;
 }
 
-/* It is no part of the replication stream, so the offset stays. */
+/* The record of pinned databases is not in the replication stream, so the offset stays. */
 static enum aof_step take_pinned(struct aof_reader *reader)
 {
     struct bytes text = bytes_from(reader->record.argv[0], strlen(PINNED_RECORD));
@@ -259,7 +259,8 @@ static enum aof_step take_one(struct aof_reader *reader)
     return AOF_READ_RUN;
 }
 
-/* MULTI, EXEC and PINNED_RECORD have no arguments, and SELECT has one. */
+/* Whether the AOF reader may have to handle a command itself. MULTI, EXEC and PINNED_RECORD have no
+ * arguments, and SELECT is known by its name. */
 static inline bool may_be_own(const struct bytes *argv, uint32_t argc)
 {
     return argc == 1 || (argv[0].size == 6 && bytes_is_word(argv[0], "select"));

@@ -13,13 +13,13 @@
 #include "resp/run.h"
 
 enum aof_step {
-    AOF_READ_RUN,        /* `run` */
+    AOF_READ_RUN,        /* the commands are in `run` */
     AOF_READ_COMMAND,    /* `record`, in run.db: too long, or too many arguments, for a run */
     AOF_READ_ANNOTATION, /* `annotation`, outside transactions */
     AOF_READ_OTHER,      /* nothing to do for the caller */
-    AOF_READ_END,        /* this and the following are final */
+    AOF_READ_END,        /* this result and the following ones end the reading */
     AOF_READ_DAMAGE,     /* `damage`, already classified */
-    AOF_READ_ERROR,      /* `err` */
+    AOF_READ_ERROR,      /* the error is in `err` */
 };
 
 struct aof_reader {
@@ -32,14 +32,14 @@ struct aof_reader {
     uint64_t step_at;
     uint64_t at;
     struct aof_tail tail; /* up to `at`, after a final step */
-    uint32_t run_max;     /* the caller may lower it */
+    uint32_t run_max;     /* commands in one run; the caller may lower it */
 
-    /* Private. */
+    /* The remaining fields are private to the reader. */
     struct aof_window window;
     struct aof_summary *summary; /* borrowed */
     uint64_t checked_size;       /* position after the last checksum */
-    /* The same, or the position after a later #ID. Valkey may have written the bytes before
-     * that. */
+    /* The position after the last checksum, or after a later #ID annotation. Valkey may have
+     * written the bytes before that. */
     uint64_t unchecked_at;
     uint64_t transaction_end; /* position after the EXEC found by looking ahead */
     bool has_annotations;

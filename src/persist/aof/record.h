@@ -31,7 +31,7 @@ enum aof_shape {
     AOF_BAD,   /* invalid, as detected after `size` bytes */
 };
 
-/* All zero is valid. It can be reused for many records. */
+/* A parsed AOF record. A zeroed struct is valid, and can be reused for many records. */
 struct aof_record {
     uint64_t size;
     struct bytes *argv; /* owned; the arguments point into the input */

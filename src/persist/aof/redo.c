@@ -59,7 +59,7 @@ static void close_window(struct aof_window *window)
     buffer_fini(&window->held);
 }
 
-/* Compares as far as the increment reaches, and appends from there on. */
+/* Compares the redo file with the AOF increment as far as that reaches, and appends the rest. */
 static enum err copy_rest(struct aof_window *redo, struct aof_window *increment, uint64_t offset)
 {
     ensure(offset <= increment->end);

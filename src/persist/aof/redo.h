@@ -10,14 +10,13 @@
 #include "persist/aof/manifest.h"
 
 struct aof_path aof_redo_path(const struct aof_location *location);
-/* The caller appends what the last increment shall hold from `offset` on. It closes `redo`, also
- * after an error. */
+/* Creates the redo file. The caller appends what the last increment shall hold from `offset` on. It
+ * closes `redo`, also after an error. */
 NODISCARD enum err aof_redo_create(const struct aof_location *location,
                                    const struct aof_manifest *manifest, uint64_t offset,
                                    struct file **redo);
-/* Appends what the last increment lacks of the redo file. Does nothing if there is no redo file, or
- * unless the increment ends with a beginning of it: so one that is stale or torn destroys nothing.
- */
+/* Appends the part of the redo file that the last increment lacks. It acts only if the increment
+ * ends with a prefix of the redo file, so a missing, stale or torn redo file destroys nothing. */
 NODISCARD enum err aof_redo_apply(const struct aof_location *location,
                                   const struct aof_manifest *manifest);
 

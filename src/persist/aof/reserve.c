@@ -5,8 +5,9 @@
 #include "base/ensure.h"
 
 #define RESERVE_SIZE (16 * MIB)
-#define DISK_SHARE   4 /* but at most a quarter of a tiny disk */
-/* Extra space that is released with each piece, and that must be free before a refill. */
+#define DISK_SHARE   4 /* the reserve takes at most a quarter of a tiny disk */
+/* Extra space that is released with each piece of the disk reserve, and that must be free before a
+ * refill. */
 #define SLACK (128 * KIB)
 
 static enum err create_unlinked(struct aof_reserve *reserve, const struct aof_location *location)

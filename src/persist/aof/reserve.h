@@ -8,7 +8,7 @@
 
 #include "persist/aof/manifest.h"
 
-/* All zero: none yet. */
+/* The AOF's reserved disk space. A zeroed struct has reserved nothing yet. */
 struct aof_reserve {
     struct file *file; /* owned */
     uint64_t size;

@@ -23,12 +23,12 @@
 struct file_end {
     struct aof_tail tail;
     bool has_records; /* written by this process */
-    bool has_pinned;  /* likewise, PINNED_RECORD */
+    bool has_pinned;  /* this process has written a PINNED_RECORD */
     char id[AOF_ID_SIZE];
     struct data_epoch epoch;
     bool is_of_redis; /* as last annotated by this process in this file */
     int64_t offset;
-    int64_t records_offset; /* that of the last batch with records */
+    int64_t records_offset; /* the offset of the last batch with records */
     uint64_t writes;
 };
 
@@ -44,7 +44,7 @@ struct aof_writer {
     struct aof_location location; /* its names are owned */
     long process_id;
     struct database_set pinned;
-    bool must_name_pinned; /* in each file: there are some, or the AOF that was loaded had some */
+    bool must_name_pinned; /* each file needs a PINNED_RECORD: databases are or were pinned */
     struct file *lock;     /* owned; NULL: closed */
     struct aof_manifest manifest;
     struct aof_reserve reserve;
@@ -56,17 +56,17 @@ struct aof_writer {
     bool is_listed;    /* in the manifest; otherwise it has a temporary name */
     struct file_end end;
     struct file_end good;  /* at the last sync that succeeded */
-    struct list kept;      /* owned batches: between `good` and `end`, */
-    bool has_dropped;      /* unless some of these were dropped */
+    struct list kept;      /* owned; the batches between `good` and `end` */
+    bool has_dropped;      /* some unsynced batches are no longer in `kept` */
     struct list waiting;   /* owned batches */
     bool is_dirty;         /* there are records after `good` that no running sync covers */
-    bool has_acknowledged; /* clients may have replies for some of those */
+    bool has_acknowledged; /* clients may have replies for records that are not synced */
     struct syncing syncing;
     bool has_redo_file;
     struct buffer stage;
     bool only_appends; /* during aof_writer_try_append */
 
-    /* Pending work, in this order. */
+    /* The writer's pending work, which is done in the order of these flags. */
     bool must_cut;
     bool must_redo;
     bool must_leave_file;
@@ -74,7 +74,7 @@ struct aof_writer {
 
     uint64_t size_before; /* of the AOF without the open increment */
     uint64_t size_split;  /* of the files that the coming base replaces */
-    int64_t first_kept;   /* the first increment that it does not replace */
+    int64_t first_kept;   /* the first increment that the coming base does not replace */
     struct aof_status status;
     uint64_t steps; /* atomic: see aof_writer_steps */
 };
@@ -344,7 +344,8 @@ static void append_batch(struct append *append, const struct aof_batch *batch)
         append_bytes(append,
                      aof_annotation_id(line, batch->id, batch->offset_before, batch->db_before));
     memcpy(append->end.id, batch->id, AOF_ID_SIZE);
-    /* Before the records, so that a torn batch is not taken for one without writes of Redis. */
+    /* The #R:1 annotation precedes the records, so that even a torn batch is known to have writes
+     * of Redis. */
     if (batch->is_of_redis && !append->end.is_of_redis)
         append_bytes(append, aof_annotation_redis(line, true));
     if (batch->size > 0 && !append->end.has_records && batch->db_before >= 0)
@@ -451,7 +452,7 @@ static enum err write_sync_line(struct aof_writer *writer, int64_t wall_s)
 
 /* ---- writing acknowledged records again: see redo.h ---------------------------------------- */
 
-/* Appends what follows `good`. Each call gives the same bytes. */
+/* Appends the batches written since the last successful sync. Each call gives the same bytes. */
 static struct append append_kept(struct aof_writer *writer, struct file *file)
 {
     ensure(!writer->has_dropped);
@@ -504,7 +505,8 @@ static void sync_failed(struct aof_writer *writer)
     writer->status.is_broken = writer->has_dropped || !writer->is_listed;
     if (writer->status.is_broken) return;
     if (writer->has_acknowledged) {
-        /* At once, because the kernel may evict the pages that it has failed to write. */
+        /* The records are written again at once, because the kernel may evict the pages that it has
+         * failed to write. */
         writer->must_redo = true;
         (void)redo(writer);
         return;
@@ -787,7 +789,7 @@ static bool has_other_work(const struct aof_writer *writer, const struct aof_flu
     if (flush->syncs || flush->begins_sync || flush->checks_files) return true;
     if (writer->file == NULL || writer->syncing.file != NULL) return true;
     if (writer->status.err || writer->status.is_broken || writer->reserve.is_short) return true;
-    ensure(!writer->must_redo); /* that lasts only with an error */
+    ensure(!writer->must_redo); /* a redo stays pending only after an error */
     return writer->must_cut || writer->must_leave_file || writer->must_save_manifest ||
            has_split_waiting(writer);
 }
@@ -815,7 +817,7 @@ uint64_t aof_writer_room(const struct aof_writer *writer)
 
 enum err aof_writer_try_files(const struct aof_writer *writer)
 {
-    /* A split needs an increment and a manifest, and the base is created beside them. */
+    /* A rewrite needs three new files: an increment, a manifest and a base. */
     static const char *const suffixes[] = { "try1", "try2", "try3" };
     if (!writer->is_listed || writer->status.err) return ERR_NONE; /* no append would suffer */
     struct file *files[COUNT_OF(suffixes)] = { NULL };
@@ -828,7 +830,7 @@ enum err aof_writer_try_files(const struct aof_writer *writer)
         file_close(files[i]);
         remove_quietly(writer, aof_temporary_path(&writer->location, suffixes[i]).text);
     }
-    /* A disk without blocks may refuse a name too, and the reserve is for that. */
+    /* A disk without free blocks may refuse a new file too, but the reserve covers that case. */
     bool lacks_blocks = err == ERR_NO_SPACE && writer->reserve.is_short;
     return lacks_blocks ? ERR_NONE : err;
 }
@@ -837,7 +839,7 @@ void aof_writer_make_room(struct aof_writer *writer, uint64_t size)
 {
     uint64_t room = disk_room(writer->location.disk, writer->location.directory).free;
     if (room >= size && !writer->reserve.is_short) return;
-    /* The size is only an estimate, so release the whole reserve. */
+    /* The new base's size is only an estimate, so the whole disk reserve is released. */
     (void)aof_reserve_spend(&writer->reserve, writer->reserve.size);
     writer->is_reserve_lent = true;
 }
@@ -888,8 +890,8 @@ enum err aof_writer_commit(struct aof_writer *writer, bool is_snapshot)
     aof_manifest_fini(err ? &next : &writer->manifest);
     if (err) return err;
 
-    /* After a failed save the disk may hold either manifest, so this cannot be undone from here
-     * on. */
+    /* After a failed save the disk may hold either manifest, so the switch to the new base cannot
+     * be undone from here on. */
     writer->manifest = next;
     writer->must_save_manifest = true;
     writer->size_before = size + (writer->is_listed ? writer->size_before - writer->size_split : 0);

@@ -49,11 +49,12 @@ struct aof_status {
     bool is_unsynced;            /* there are records that no sync has covered */
     bool is_sync_record_pending; /* see records_sync */
     time_ms oldest_ms;           /* of kept and waiting batches; TIME_NEVER: none has records */
-    uint64_t queued;             /* their bytes */
+    uint64_t queued;             /* bytes of the kept and waiting batches */
     uint64_t written_writes;     /* written to the kernel, in a file that a restart would load */
     uint64_t safe_writes;
     int64_t safe_offset;
-    /* What a load reaches after a power cut. Batches without records are safe without a sync. */
+    /* The replication offset that loading reaches after a power cut. Batches without records are
+     * safe without a sync. */
     int64_t loadable_offset;
     uint64_t size;
     uint64_t base_size;
@@ -61,15 +62,15 @@ struct aof_status {
     uint64_t failed_syncs;
 };
 
-/* Touches no file. Names are copied. */
+/* Creates an AOF writer without touching any file. The names in `location` are copied. */
 struct aof_writer *aof_writer_create(const struct aof_location *location, long process_id);
-/* Before anything is written: the databases that are pinned in this process. */
+/* Tells the writer which databases are pinned. Call it before anything is written. */
 void aof_writer_set_pinned(struct aof_writer *writer, const struct database_set *pinned);
 void aof_writer_destroy(struct aof_writer *writer); /* writes nothing */
-/* Constant, so any thread may call this. */
+/* The AOF's location never changes, so any thread may call this function. */
 const struct aof_location *aof_writer_location(const struct aof_writer *writer);
-/* Increases whenever a sync returns. Any thread may call this, to tell a slow disk from a hung one
- * while a call makes several syncs. */
+/* Returns a counter that increases whenever a sync returns. Any thread may call this, to tell a
+ * slow disk from a hung one while a call makes several syncs. */
 uint64_t aof_writer_steps(const struct aof_writer *writer);
 struct aof_status aof_writer_status(const struct aof_writer *writer);
 
@@ -98,13 +99,14 @@ bool aof_writer_try_append(struct aof_writer *writer, const struct aof_flush *fl
 
 struct aof_sync {
     struct file *file;     /* borrowed; NULL: there was nothing to sync, or the flush failed */
-    uint64_t uncache_size; /* 0: nothing */
+    uint64_t uncache_size; /* bytes to drop from the page cache; 0: none */
 };
 
 struct aof_sync aof_writer_sync_begun(const struct aof_writer *writer);
-/* On any thread. */
+/* Performs a background sync of the AOF. Any thread may call it. */
 NODISCARD enum err aof_sync_run(const struct aof_sync *sync);
-/* After an error the next flush should sync: it writes the records again. */
+/* Reports a background sync's result. After an error the next flush should sync, because it writes
+ * the records again. */
 void aof_writer_sync_ended(struct aof_writer *writer, enum err err);
 
 /* ---- a new base ---- */
@@ -121,8 +123,8 @@ void aof_writer_make_room(struct aof_writer *writer, uint64_t size);
 /* Makes the new base replace everything before the last batch that started a file. On an error
  * nothing is replaced. The next flush saves the manifest. */
 NODISCARD enum err aof_writer_commit(struct aof_writer *writer, bool is_snapshot);
-/* A copy for the job that deletes history files. Empty while the manifest on disk may still list
- * them as data. */
+/* Copies the manifest for the job that deletes history files. Empty while the manifest on disk may
+ * still list them as data. */
 struct aof_manifest aof_writer_copy_manifest(const struct aof_writer *writer);
 /* Ends every rewrite. With `removes`, drops the history and deletes any of its files that
  * remain. */
