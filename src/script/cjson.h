@@ -10,13 +10,13 @@ enum cjson_invalid { CJSON_REFUSE, CJSON_ALLOW, CJSON_AS_NULL };
 /* Settings. Each table that cjson.new() returns has its own. */
 struct cjson_options {
     int sparse_convert; /* encode a sparse array as an object instead of failing */
-    int sparse_ratio;   /* sparse: highest index > entries x this (0: never) ... */
-    int sparse_safe;    /* ... and highest index > this */
+    int sparse_ratio;   /* a sparse array's highest index exceeds entries x this; 0: never */
+    int sparse_safe;    /* an array whose highest index is at most this is never sparse */
     int encode_depth, decode_depth;
     int precision;      /* significant digits */
     int keep_buffer;    /* has no effect: there is no buffer to keep */
     int encode_invalid; /* enum cjson_invalid: how to encode NaN and infinity */
-    int decode_invalid; /* accept those, and also 0x10, 01, +1 */
+    int decode_invalid; /* accept NaN, infinity, 0x10, 01 and +1 */
 };
 
 /* Pushes the JSON encoding of the value at index 1. */

@@ -51,7 +51,7 @@ static enum token found_problem(struct decoder *decoder, const char *at, const c
 
 /* --- Strings --- */
 
-/* Four hexadecimal digits, or -1. */
+/* Returns the value of four hexadecimal digits, or -1 if they are invalid. */
 static int32_t read_hex(const char *text)
 {
     int32_t code = 0;
@@ -276,7 +276,7 @@ static void open_table(struct decoder *decoder, enum token token)
     if (token != TOKEN_OBJECT_BEGIN && token != TOKEN_ARRAY_BEGIN)
         expected(decoder, "value", token);
     size_t depth = decoder->levels.size / sizeof(struct decode_level) + 1;
-    /* Room for a key, a value, and what an error pushes. */
+    /* The Lua stack needs room for a key, a value, and what an error pushes. */
     if (depth > (size_t)decoder->options->decode_depth || !lua_checkstack(decoder->lua, 6))
         luaL_error(decoder->lua, "Found too many nested data structures (%d) at character %d",
                    (int)depth, (int)(decoder->at - decoder->start));

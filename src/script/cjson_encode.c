@@ -105,7 +105,7 @@ static size_t print_short(double number, int precision, char *text)
         size_t size = number < 0;
         text[0] = '-';
         size += number_print(digits / unit, text + size);
-        /* The leading 1 keeps the fraction's zeros, and the point replaces it. */
+        /* Printing the fraction after a 1 keeps its leading zeros. The point replaces the 1. */
         char fraction[NUMBER_TEXT_MAX];
         number_print(unit + digits % unit, fraction);
         fraction[0] = '.';
@@ -164,7 +164,7 @@ static uint32_t array_length(struct encoder *encoder)
 static void open_table(struct encoder *encoder)
 {
     size_t depth = encoder->levels.size / sizeof(struct encode_level) + 1;
-    /* Room for a key, a value, and what the functions here push. */
+    /* The Lua stack needs room for a key, a value, and the encoder's temporary values. */
     if (depth > (size_t)encoder->options->encode_depth || !lua_checkstack(encoder->lua, 6))
         luaL_error(encoder->lua, "Cannot serialise, excessive nesting (%d)", (int)depth);
     struct encode_level level = { .length = array_length(encoder) };

@@ -7,7 +7,7 @@
 
 #include "script/steps.h"
 
-/* The lexer counts in int (CVE-2025-46819). */
+/* Source code is limited in size, because Lua's lexer counts in int (CVE-2025-46819). */
 #define CODE_SIZE_MAX (512 * MIB)
 /* A long chain of `or` takes the parser quadratic time. So the source is fed in pieces, which count
  * as steps and can be interrupted. */

@@ -32,7 +32,7 @@ static bool compile(struct scripts *scripts, struct compilation *compilation)
     return script_prepare(&scripts->eval, compile_in_lua, compilation, COMPILE_TIMEOUT_MS);
 }
 
-/* NULL: see scripts->error. */
+/* Compiles and caches a script. On failure it returns NULL, and scripts->error says why. */
 static struct script *make(struct scripts *scripts, struct bytes text, const char *digest,
                            bool is_kept)
 {
@@ -148,8 +148,8 @@ static bool may_start(struct call *call, uint32_t declared)
         reply_error(call, "ERR Can not execute a script with write flag using *_ro command.");
         return false;
     }
-    /* Checked again, since a transaction may have loaded the script after the command was
-     * queued. */
+    /* The script's flags are checked again, since a transaction may have loaded the script after
+     * the command was queued. */
     return call_is_allowed(call, as_command(0, declared));
 }
 

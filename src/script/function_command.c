@@ -7,7 +7,7 @@
 
 /* --- changes ------------------------------------------------------------------------------- */
 
-/* A change counts towards the save points, like a change of a key. */
+/* A change of a function library counts towards the save points, like a change of a key. */
 static void note_change(struct call *call)
 {
     keyspace_dirty_add(call->keyspace, 1);
@@ -19,7 +19,8 @@ static bool is_diverted(struct call *call, struct library_command command)
     return scripts->take_change != NULL && scripts->take_change(call, &command);
 }
 
-/* Returns false if the caller has nothing more to do: it has failed, or was diverted. */
+/* Loads function libraries. Returns false if the caller must not reply: loading has failed, or
+ * `take_change` has taken over the command. */
 static bool load(struct call *call, struct load_request *request)
 {
     struct scripts *scripts = call_scripts(call);

@@ -69,7 +69,8 @@ static int on_real(lua_State *lua)
     return run_stock(lua);
 }
 
-/* If the callback is a C function, no Lua instruction runs and the hook never fires. */
+/* table.foreach counts steps itself: if its callback is a C function, no Lua instruction runs and
+ * the hook never fires. */
 static int for_each(lua_State *lua)
 {
     script_steps(lua, STEPS_BATCH);
@@ -82,7 +83,7 @@ static int not_on_view(lua_State *lua)
     return run_stock(lua);
 }
 
-/* The upvalue is the stock `next`, which is faster for a table that is not a view. */
+/* The upvalue of `pairs` is the stock `next`, which is faster for a table that is not a view. */
 static int pairs(lua_State *lua)
 {
     luaL_checktype(lua, 1, LUA_TTABLE);
@@ -185,7 +186,7 @@ static int resume(lua_State *lua)
     return count;
 }
 
-/* Upvalues: Lua's resume, and the coroutine. */
+/* The function that coroutine.wrap returns. Its upvalues are Lua's resume and the coroutine. */
 static int resume_wrapped(lua_State *lua)
 {
     lua_pushvalue(lua, lua_upvalueindex(2));
@@ -200,7 +201,7 @@ static int resume_wrapped(lua_State *lua)
     return lua_error(lua);
 }
 
-/* Its upvalue is Lua's resume. */
+/* Replaces coroutine.wrap. Its upvalue is Lua's own resume. */
 static int wrap(lua_State *lua)
 {
     luaL_argcheck(lua, lua_isfunction(lua, 1) && !lua_iscfunction(lua, 1), 1,
@@ -229,7 +230,7 @@ static int load_string(lua_State *lua)
     return script_compile(lua, script_text_at(lua, 1), name) ? 1 : load_failed(lua);
 }
 
-/* All pieces are fetched before the parser starts: see compile.c. */
+/* Lua's `load` fetches all pieces of the source before the parser starts; compile.c says why. */
 static int load_pieces(lua_State *lua)
 {
     const char *name = luaL_optstring(lua, 2, "=(load)");
@@ -271,12 +272,12 @@ static int collect_garbage(lua_State *lua)
 
 void guards_install(lua_State *lua)
 {
-    /* A row that uses another row's stock function must come before that row. */
+    /* A wrapper that uses another wrapper's stock function must come first in this table. */
     static const struct {
         const char *library;
         const char *name;
         lua_CFunction function;
-        const char *stock; /* NULL: the one that it replaces */
+        const char *stock; /* the stock function to wrap; NULL: the same as `name` */
     } guards[] = {
         { "_G", "collectgarbage", collect_garbage },
         { "_G", "getmetatable", get_metatable },

@@ -52,7 +52,7 @@ struct cache {
 void script_digest(struct bytes text, char digest[DIGEST_SIZE + 1]);
 void cache_init(struct cache *cache, struct hash_key hash_key);
 void cache_clear(struct cache *cache);
-/* Returns NULL if absent. The digest is case-insensitive. */
+/* Finds a cached script by its case-insensitive digest, or returns NULL. */
 struct script *cache_find(struct cache *cache, struct bytes digest);
 /* Takes ownership of the script. May evict the least recently used ones. */
 void cache_add(struct cache *cache, struct interpreter *interpreter, struct script *script);
@@ -68,11 +68,11 @@ void cache_keep(struct cache *cache, struct script *script);
  * failure, returns false and appends to `error`. */
 bool first_line_read(struct bytes text, uint32_t *flags, struct bytes *code, struct buffer *error);
 
-/* The same for a library's "#!lua name=...". */
+/* Like first_line_read, but parses a library's shebang, "#!lua name=...". */
 bool first_line_read_library(struct bytes text, struct buffer *name, struct bytes *code,
                              struct buffer *error);
 extern const char *const script_flag_names[SCRIPT_FLAGS_NAMED]; /* by bit number */
-/* Returns 0 for an unknown name. */
+/* Returns the bit of the script flag with this name, or 0 for an unknown name. */
 uint32_t script_flag_named(struct bytes name, bool ignores_case);
 /* Checks the name of a library or a function. */
 bool script_name_is_valid(struct bytes name);
@@ -150,7 +150,7 @@ enum server_use {
     SERVER_IN_LOADING = 1 << 2
 };
 void server_table_push(lua_State *lua, enum server_use use);
-/* register.c */
+/* register.c: the Lua function server.register_function. */
 int register_function(lua_State *lua);
 
 /* long_brackets.c: pushes the source with its level-0 long brackets raised to a higher level. */
@@ -169,14 +169,14 @@ struct load_request {
     /* LIBRARIES_LOAD is like LIBRARIES_APPEND, but checks the name before it compiles the code. */
     enum library_action policy;
     bool was_accepted;   /* by a primary, or before a restart */
-    library_visit visit; /* not NULL: they are only shown to this, and not kept */
+    library_visit visit; /* if set, the libraries are only passed to it, and not kept */
     void *context;
 };
 bool libraries_load(struct scripts *scripts, const struct load_request *request);
 
 /* invoke.c: the Lua side of a run, including the reply. */
 void script_invoke(struct interpreter *interpreter, struct script_run *run);
-/* Its entry point and error handler, which a new interpreter stores in its registry. */
+/* The entry point and error handler of a script run, which an interpreter keeps in its registry. */
 int run_in_lua(lua_State *lua);
 int run_on_error(lua_State *lua);
 

@@ -139,7 +139,7 @@ void interpreter_stop(struct interpreter *interpreter)
     ensure(interpreter->memory == 0);
 }
 
-/* Lifts the limit, because a Lua 5.1 table that fails to grow may lose entries. */
+/* Lifts the memory limit, because a Lua 5.1 table that fails to grow may lose entries. */
 int interpreter_keep(lua_State *lua)
 {
     struct scripts *scripts = interpreter_of(lua)->scripts;
@@ -156,8 +156,8 @@ void interpreter_forget(struct interpreter *interpreter, int reference)
     interpreter->scripts->limit_lifts--;
 }
 
-/* Lifts the limit, because the collector allocates a smaller string table before it frees the
- * old. */
+/* Runs Lua's collector without the memory limit, because it allocates a smaller string table before
+ * it frees the old one. */
 static int run_collector(lua_State *lua, int what, int amount)
 {
     struct scripts *scripts = interpreter_of(lua)->scripts;
@@ -174,8 +174,8 @@ void interpreter_collect(lua_State *lua)
         run_collector(lua, LUA_GCCOLLECT, 0);
         return;
     }
-    /* A gigabyte takes seconds, so yield between steps. Two cycles are needed, because the current
-     * one may have marked objects that are garbage now. */
+    /* Collecting a gigabyte takes seconds, so yield between steps. Two cycles are needed, because
+     * the current one may have marked objects that are garbage now. */
     for (int cycles = 0; cycles < 2; coroutine_yield_if_due(interpreter->scripts->engine))
         cycles += run_collector(lua, LUA_GCSTEP, 0);
 }
@@ -214,7 +214,8 @@ void interpreter_tidy(struct interpreter *interpreter)
         lua_gc(lua, LUA_GCRESTART, 0);
         interpreter->is_retuned = false;
     }
-    /* The factor is 3 because the incremental collector lets memory slightly more than double. */
+    /* A full collection runs only once memory has tripled, because the incremental collector lets
+     * it slightly more than double. */
     bool has_grown = interpreter->memory > 3 * interpreter->memory_settled + GARBAGE_TOLERATED;
     if (!has_grown && !scripts->has_lacked_memory) return;
     if (!interpreter->is_for_functions) drop_arguments(lua);

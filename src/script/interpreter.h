@@ -23,7 +23,7 @@ enum kept {
     KEPT_MAP,
     KEPT_SET,
     KEPT_GLOBALS,         /* the real table behind the view _G */
-    KEPT_LOADING_GLOBALS, /* the same while a library loads */
+    KEPT_LOADING_GLOBALS, /* the real table behind _G while a library loads */
     KEPT_STRING_METATABLE,
     KEPT_RUN,
     KEPT_ON_ERROR,
@@ -43,7 +43,7 @@ struct interpreter {
     bool is_retuned; /* a script has changed the settings of the collector */
     struct spares spares;
     size_t memory;         /* as Lua counts it */
-    size_t footprint;      /* the same, rounded up to size classes */
+    size_t footprint;      /* `memory`, rounded up to size classes */
     bool has_grown_array;  /* the last allocation may have been the first half of a rehash */
     size_t memory_settled; /* after the last full collection */
 };

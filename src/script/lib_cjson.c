@@ -117,7 +117,7 @@ static int decode_invalid_numbers(lua_State *lua)
     return 1;
 }
 
-/* --- The table --- */
+/* --- The library's table --- */
 
 static int new_library(lua_State *lua)
 {

@@ -292,7 +292,7 @@ static bool store_value(struct msgpack_unpacker *unpacker)
     return true;
 }
 
-/* Pushes a whole value. */
+/* Decodes one MessagePack value, with all that is nested in it, onto the Lua stack. */
 static void unpack_value(struct msgpack_unpacker *unpacker)
 {
     for (;;) {

@@ -129,8 +129,8 @@ static int string_gmatch(lua_State *lua)
 
 /* --- gsub --- */
 
-/* Kept in a userdata to save C stack: the script's callback may call gsub again, up to two hundred
- * levels deep. */
+/* The state of a gsub is kept in a userdata to save C stack: the script's callback may call gsub
+ * again, up to two hundred levels deep. */
 struct substitution {
     struct pattern_match match;
     struct text result;

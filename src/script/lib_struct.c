@@ -30,7 +30,7 @@ struct format {
 struct format_field {
     char letter;
     size_t size;
-    size_t padding; /* before it */
+    size_t padding; /* bytes before the field */
 };
 
 static struct format format_of(lua_State *lua)
@@ -148,7 +148,7 @@ static void append_integer(struct text *text, const struct format *format, uint6
     text->size += size;
 }
 
-/* Returns the low 64 bits. */
+/* Reads an integer of `size` bytes, and returns its low 64 bits. */
 static uint64_t read_integer(const struct format *format, const char *bytes, size_t size)
 {
     uint64_t value = 0;
@@ -210,7 +210,7 @@ static int pack(lua_State *lua)
         } else if (field.letter == 's' || field.letter == 'c') {
             size_t size;
             const char *data = luaL_checklstring(lua, argument++, &size);
-            /* Reports the number of the next argument, as the original library does. */
+            /* The error gives the number of the next argument, as the original library does. */
             luaL_argcheck(lua, size >= field.size, argument, "string too short");
             text_append(&text, data, field.size == 0 ? size : field.size);
             if (field.letter == 's') text_append_byte(&text, '\0');
@@ -229,14 +229,14 @@ static void check_data(lua_State *lua, size_t offset, size_t size, size_t data_s
                   "data string too short");
 }
 
-/* Pops the previous value, which is the size of a `c0`. */
+/* Pops the previously unpacked value, which gives the length for the format `c0`. */
 static size_t take_size(lua_State *lua, int *count)
 {
     if (*count == 0 || !lua_isnumber(lua, -1)) luaL_error(lua, "format 'c0' needs a previous size");
     double size = lua_tonumber(lua, -1);
     lua_pop(lua, 1);
     --*count;
-    /* SIZE_MAX fails the bounds check. */
+    /* An invalid size becomes SIZE_MAX, which fails the caller's bounds check. */
     return size > -1 && size < 0x1p63 ? (size_t)size : SIZE_MAX;
 }
 
@@ -247,7 +247,7 @@ static int unpack(lua_State *lua)
     struct format_field field;
     size_t data_size;
     const char *data = luaL_checklstring(lua, 2, &data_size);
-    /* A negative one fails the bounds check. */
+    /* A negative offset wraps around, and then fails the bounds check. */
     size_t offset = (size_t)luaL_optinteger(lua, 3, 1) - 1;
     luaL_argcheck(lua, offset != SIZE_MAX, 3, "offset must be 1 or greater");
     lua_settop(lua, 2);

@@ -103,7 +103,7 @@ static bool is_quickly_sorted(lua_State *lua)
         steps += steps_of_value(lua, -1);
         lua_pop(lua, 1);
     }
-    if (count > 16) script_steps(lua, (uint32_t)count); /* it may be called in a loop */
+    if (count > 16) script_steps(lua, (uint32_t)count); /* a script may sort in a loop */
     return steps < STEPS_BATCH;
 }
 

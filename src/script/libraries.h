@@ -43,12 +43,12 @@ void libraries_init(struct libraries *set, struct interpreter *interpreter, stru
 void libraries_clear(struct libraries *set);
 
 struct library *libraries_find(const struct libraries *set, struct bytes name);
-/* The name is case-insensitive. */
+/* Finds a function by its case-insensitive name. */
 struct function *libraries_find_function(const struct libraries *set, struct bytes name);
 /* Returns the source of each library; borrowed until the set changes. */
 const struct bytes *libraries_codes(struct libraries *set);
 
-/* These copy the strings. The names must not be in the set yet. */
+/* Adding a library or a function copies its strings. Its name must not be in the set yet. */
 struct library *libraries_add(struct libraries *set, struct bytes name, struct bytes code);
 void libraries_add_function(struct libraries *set, const struct function *model);
 void libraries_remove(struct libraries *set, struct library *library);

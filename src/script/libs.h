@@ -15,7 +15,7 @@
 #include "base/units.h"
 #include <lua.h>
 
-/* These push a table. */
+/* Each of these functions pushes its library's table onto the Lua stack. */
 void script_open_cjson(lua_State *lua);
 void script_open_cmsgpack(lua_State *lua);
 void script_open_struct(lua_State *lua);

@@ -21,7 +21,8 @@ static int load_in_lua(lua_State *lua)
     return 0;
 }
 
-/* A Lua function keeps the globals it was created with, so this retargets the view instead. */
+/* Switches the globals by pointing their read-only view at another table, because a Lua function
+ * keeps the globals that it was created with. */
 static void show_globals(lua_State *lua, enum kept globals)
 {
     push_kept(lua, globals);

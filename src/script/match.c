@@ -146,7 +146,7 @@ static bool is_frontier(const struct pattern_match *match, const struct pattern_
 
 /* The current path through the pattern. The first path that reaches ITEM_END is the match. */
 struct path {
-    const struct pattern_item *item; /* the next one */
+    const struct pattern_item *item; /* the next item to match */
     const char *at;
     struct choice *choice; /* one past the last open choice point */
 };
@@ -178,7 +178,7 @@ static bool take_repeat(struct pattern_match *match, struct path *path)
     return true;
 }
 
-/* Matches an item that has no alternatives. */
+/* Matches a pattern item that has no alternatives. */
 static bool take_special(struct pattern_match *match, struct path *path)
 {
     const struct pattern_item *item = path->item;

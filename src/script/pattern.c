@@ -149,7 +149,7 @@ static const char *set_end(const char *text)
     return text;
 }
 
-/* Reads a set after its `[`. */
+/* Reads a pattern's character set, after its `[`. */
 static void read_set(struct pattern_reader *reader, struct pattern_item *item)
 {
     const char *at = reader->text;
@@ -175,7 +175,7 @@ static void read_set(struct pattern_reader *reader, struct pattern_item *item)
     item->number = reader->set_count++;
 }
 
-/* Reads what follows a `%`. */
+/* Reads what follows a `%` in a pattern: a character class or an escaped byte. */
 static void read_escaped(struct pattern_reader *reader, struct pattern_item *item)
 {
     uint8_t byte = (uint8_t)*reader->text;

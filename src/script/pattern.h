@@ -62,7 +62,7 @@ struct choice {
     const struct pattern_item *item;
     const char *at; /* where the item ends on the current path */
     union {
-        const char *lowest;      /* its earliest possible end */
+        const char *lowest;      /* the item's earliest possible end */
         struct capture *capture; /* ITEM_CLOSE */
     };
 };
@@ -101,7 +101,7 @@ bool pattern_set_has(const struct set *set, uint8_t byte);
 /* Raises the error of an ITEM_ERROR. */
 void pattern_raise(lua_State *lua, const struct pattern_item *item);
 
-/* Uses one slot of the Lua stack. */
+/* Prepares the search for a pattern, which uses one slot of the Lua stack. */
 void match_init(struct pattern_match *match, lua_State *lua, const struct pattern *pattern,
                 struct bytes subject);
 /* Returns the end of the match that starts exactly at `from`, or NULL. */

@@ -68,7 +68,7 @@ static void read_named(lua_State *lua, uint32_t *flags)
             "server.register_function must get a callback argument");
 }
 
-/* These errors are reported without the usual "Error registering functions" prefix. */
+/* Errors about a function's name lack the usual "Error registering functions" prefix. */
 static void check_name(lua_State *lua, struct scripts *scripts, struct bytes name)
 {
     const struct function *other = libraries_find_function(scripts->loading->set, name);

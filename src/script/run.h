@@ -15,7 +15,7 @@ struct script_run {
     int function;    /* reference in the interpreter */
     uint32_t key_at; /* index of the first key; other arguments follow the keys */
     uint32_t key_count;
-    int ended_line; /* the line at which it was killed; 0: unknown */
+    int ended_line; /* the line at which the script was killed; 0: unknown */
 };
 
 /* Runs the script that `run` describes, and replies to its call. */

@@ -29,7 +29,7 @@ static void script_show(struct call *call)
         reply_bytes(call, bytes_of(script->text, script->size));
 }
 
-/* Also destroys the interpreter, and so any state that scripts left in it. */
+/* SCRIPT FLUSH also destroys the interpreter, and so any state that scripts left in it. */
 static void script_flush(struct call *call)
 {
     struct scripts *scripts = call_scripts(call);

@@ -10,14 +10,14 @@
 
 struct scripts;
 
-/* Also registers the scripting commands with the engine. */
+/* Creates the state of scripting, and registers the scripting commands with the engine. */
 struct scripts *scripts_create(struct engine *engine, struct hash_key hash_key,
                                uint64_t (*ticks)(void));
 void scripts_destroy(struct scripts *scripts);
 
-/* Limits the memory of interpreters and sources. 0 means 1 GiB, or a quarter of `memory_total` if
- * that is less, but at least `cache_bytes`. Those bound the sources that EVAL has cached, by
- * eviction; 0 adds no bound. */
+/* Limits the memory of interpreters and sources to `bytes`. 0 means 1 GiB, or a quarter of
+ * `memory_total` if that is less, but at least `cache_bytes`. Sources that EVAL has cached are
+ * evicted beyond `cache_bytes`, unless that is 0. */
 void scripts_limit_memory(struct scripts *scripts, size_t bytes, size_t cache_bytes,
                           size_t memory_total);
 
@@ -46,12 +46,12 @@ bool scripts_add_library(struct scripts *scripts, struct bytes code, struct buff
 
 /* A FUNCTION command that changes libraries, parsed. */
 enum library_action {
-    LIBRARIES_LOAD, /* one code */
+    LIBRARIES_LOAD, /* `words` has one library's code */
     LIBRARIES_LOAD_REPLACE,
-    LIBRARIES_APPEND, /* RESTORE, with any number */
+    LIBRARIES_APPEND, /* FUNCTION RESTORE, with any number of libraries */
     LIBRARIES_REPLACE,
-    LIBRARIES_FLUSH,  /* FUNCTION FLUSH has none */
-    LIBRARIES_DELETE, /* a name */
+    LIBRARIES_FLUSH,  /* for FUNCTION FLUSH, `words` is empty */
+    LIBRARIES_DELETE, /* `words` has the library's name */
 };
 
 struct library_command {
@@ -60,7 +60,8 @@ struct library_command {
     size_t count;
 };
 
-/* Each such command is offered to `take` first. If that returns true, it sees to the reply. */
+/* Offers each FUNCTION command that changes libraries to `take` first. If `take` returns true, it
+ * is responsible for the reply. */
 void scripts_divert_changes(struct scripts *scripts,
                             bool (*take)(struct call *call, const struct library_command *command));
 typedef void (*library_visit)(void *context, struct bytes name, struct bytes code);
@@ -75,7 +76,7 @@ bool scripts_replace_libraries(struct scripts *scripts, const struct bytes *code
 bool scripts_delete_library(struct scripts *scripts, struct bytes name); /* false: there is none */
 
 struct scripts_view {
-    size_t eval_memory; /* of the two interpreters */
+    size_t eval_memory; /* of the interpreter for EVAL */
     size_t functions_memory;
     size_t texts_memory; /* of the cached sources */
     size_t libraries_memory;

@@ -136,7 +136,7 @@ static int set_resp(lua_State *lua)
     return 0;
 }
 
-/* --- the rest ---------------------------------------------------------------------------- */
+/* --- other functions of the script API --------------------------------------------------- */
 
 static int sha1hex(lua_State *lua)
 {
@@ -194,7 +194,7 @@ static int replicate_commands(lua_State *lua)
     return 1;
 }
 
-/* Does nothing, since there is no debugger. */
+/* server.breakpoint does nothing, since there is no debugger. */
 static int breakpoint(lua_State *lua)
 {
     lua_pushboolean(lua, false);
@@ -230,7 +230,7 @@ static int acl_check_cmd(lua_State *lua)
 static const struct {
     const char *name;
     unsigned uses;          /* enum server_use */
-    lua_CFunction function; /* NULL: it is a number */
+    lua_CFunction function; /* NULL: the member is a number */
     int number;
 } members[] = {
     { "acl_check_cmd", IN_RUNS, acl_check_cmd },
@@ -257,7 +257,7 @@ static const struct {
     { "REPL_ALL", IN_RUNS, .number = INNER_ALL_READERS },
 };
 
-/* "9.1.2" as 0x090102. */
+/* Converts a version such as "9.1.2" to the number 0x090102. */
 static int version_number(const char *version)
 {
     int number = 0;

@@ -10,7 +10,7 @@
 #include "script/steps.h"
 #include <math.h>
 
-#define COUNT_MIN 8 /* fewer do not repay the allocation */
+#define COUNT_MIN 8 /* a shorter array does not repay the allocation */
 #define SIGN_BIT  (UINT64_C(1) << 63)
 
 struct sort_item {
@@ -20,7 +20,7 @@ struct sort_item {
     int index; /* in the table, before the sort */
 };
 
-/* Describes the top value. Returns false if it cannot be sorted here. */
+/* Reads the top Lua value into a sort item. Returns false if only the stock sort can handle it. */
 static bool read_item(lua_State *lua, int type, struct sort_item *item)
 {
     if (lua_type(lua, -1) != type) return false;
@@ -61,7 +61,7 @@ static void merge(const struct sort_item *from, size_t middle, size_t end, struc
     }
 }
 
-/* Returns whichever of the two arrays holds the result. */
+/* Sorts the items, and returns whichever of `items` and `spare` holds the result. */
 static struct sort_item *merge_sort(struct sort_item *items, struct sort_item *spare, size_t count,
                                     struct steps *steps)
 {
@@ -137,6 +137,6 @@ bool sort_plain_array(lua_State *lua)
     }
     if (is_possible) rearrange(lua, merge_sort(items, items + count, count, &steps), (int)count);
     lua_pop(lua, 1);
-    steps_flush(&steps); /* it may be called in a loop */
+    steps_flush(&steps); /* a script may sort in a loop */
     return is_possible;
 }

@@ -5,8 +5,8 @@
 #include "base/units.h"
 #include <lua.h>
 
-/* Sorts the table at index 1. Returns false, with the table unchanged, if it is not such an array
- * or if memory is short. */
+/* Sorts the table at index 1. Returns false, with the table unchanged, if it is not an array of
+ * only strings or only numbers, or if memory is short. */
 bool sort_plain_array(lua_State *lua);
 
 #endif

@@ -14,7 +14,7 @@
 #include <limits.h>
 
 #define SAMPLED_SIZE_MIN 32  /* below this, Lua's hash reads every byte */
-#define NAME_SIZE_MAX    127 /* up to this, it reads at least every fourth */
+#define NAME_SIZE_MAX    127 /* up to this, Lua's hash reads at least every fourth byte */
 #define WHITES           3   /* the two bits of a color that take turns in marking garbage */
 #define SWEEPING_STRINGS 2   /* the phase in which the collector walks the buckets */
 
@@ -29,7 +29,7 @@ struct interned *string_table_intern(lua_State *lua, const char *data,
                                      size_t size) __asm__("__wrap_luaS_newlstr");
 void string_table_resize(lua_State *lua, int bucket_count) __asm__("__wrap_luaS_resize");
 
-/* Gives the same value as Lua 5.1. */
+/* Computes the same string hash as Lua 5.1, which skips bytes of long strings. */
 static uint32_t sampled_hash(struct bytes text)
 {
     size_t stride = text.size / SAMPLED_SIZE_MIN + 1;
@@ -39,8 +39,8 @@ static uint32_t sampled_hash(struct bytes text)
     return hash;
 }
 
-/* The last word overlaps the one before, since the CPU's instruction takes whole words. A CRC is
- * linear, so it is mixed before its low bits choose a bucket. */
+/* Hashes every byte of a string. The last word overlaps the one before, since the CPU's instruction
+ * takes whole words. A CRC is linear, so it is mixed before its low bits choose a bucket. */
 static uint32_t full_hash(struct bytes text)
 {
     const size_t word = sizeof(uint64_t);
@@ -79,7 +79,7 @@ static void add_to_bucket(struct string_table *table, struct interned *string, u
 __attribute__((used)) void string_table_resize(lua_State *lua, int bucket_count)
 {
     struct string_table *table = string_table_of(lua);
-    if (table->collector_phase == SWEEPING_STRINGS) return; /* it would miss strings that moved */
+    if (table->collector_phase == SWEEPING_STRINGS) return; /* the sweep would miss moved strings */
     struct interned **old = table->buckets;
     size_t old_count = (size_t)table->bucket_count;
     size_t size = (size_t)bucket_count * sizeof(void *);
@@ -99,7 +99,7 @@ __attribute__((used)) void string_table_resize(lua_State *lua, int bucket_count)
 static struct interned *create(lua_State *lua, struct bytes text, uint32_t hash)
 {
     struct string_table *table = string_table_of(lua);
-    /* The sum cannot overflow: the bytes have just been read. */
+    /* The allocation's size cannot overflow, because the string's bytes are in memory already. */
     struct interned *string = lua_reallocate(lua, NULL, 0, sizeof(*string) + text.size + 1);
     *string = (struct interned){
         .type = LUA_TSTRING,
@@ -125,7 +125,7 @@ __attribute__((used)) struct interned *string_table_intern(lua_State *lua, const
     for (struct interned *string = *bucket_of(table, hash); string != NULL; string = string->next) {
         if (string->size != size || (string->key_hash != hash && !has_two_hashes(size))) continue;
         if (memcmp(string + 1, text.data, size) != 0) continue;
-        /* Garbage that is not swept yet is in use again. */
+        /* A string that is garbage, but not swept yet, is marked as live again. */
         if (string->color & ~table->white & WHITES) string->color ^= WHITES;
         return string;
     }

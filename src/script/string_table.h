@@ -13,7 +13,7 @@
 #include "base/units.h"
 #include <lua.h>
 
-/* A string. Its bytes and a terminating zero follow. */
+/* The header of a Lua string. Its bytes and a terminating zero follow. */
 struct interned {
     _Alignas(double) struct interned *next; /* in its bucket */
     uint8_t type;
@@ -45,7 +45,8 @@ static inline struct string_table *string_table_of(lua_State *lua)
     return start->shared;
 }
 
-/* Aborts unless a new interpreter has the layout above. Does nothing with a shared Lua. */
+/* Aborts unless a new interpreter's memory layout matches the structs of this header. Does nothing
+ * if Lua is a shared library. */
 void string_table_verify(lua_State *lua);
 
 #endif

@@ -13,8 +13,8 @@ void text_init(struct text *text, lua_State *lua)
     text->slot = lua_gettop(lua);
 }
 
-/* The old block becomes garbage. The capacity at least doubles, so all garbage together is smaller
- * than the last block. */
+/* When the buffer grows, its old block becomes garbage. The capacity at least doubles, so all
+ * garbage together is smaller than the last block. */
 char *text_grow(struct text *text, size_t size)
 {
     if (size > SIZE_MAX / 4 - text->size) luaL_error(text->lua, "resulting string too large");

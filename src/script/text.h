@@ -20,12 +20,12 @@ struct text {
     int slot;
 };
 
-/* Uses the next slot of the Lua stack. `text` must not move afterwards. */
+/* Creates an empty buffer in the next slot of the Lua stack. `text` must not move afterwards. */
 void text_init(struct text *text, lua_State *lua);
 /* Makes room for `size` more bytes and returns it. Raises a Lua error if memory runs out. */
 char *text_grow(struct text *text, size_t size);
 void text_append(struct text *text, const void *data, size_t size);
-/* Pushes a string of all bytes. */
+/* Pushes the buffer's content as a Lua string. */
 void text_push(struct text *text);
 
 static inline char *text_reserve(struct text *text, size_t size)

@@ -74,7 +74,8 @@ static void write_big_number(struct reply_writing *writing, struct bytes digits)
     resp_big_number(writing->writer, buffer_bytes(line));
 }
 
-/* { format = "txt", string = "..." } is on top, and stays there. */
+/* Replies with the verbatim string { format = "txt", string = "..." }, which stays on top of the
+ * Lua stack. */
 static bool write_verbatim(struct reply_writing *writing)
 {
     lua_State *lua = writing->lua;
