@@ -48,7 +48,7 @@ void stream_references_fini(struct stream_references *references)
     memory_free(references->heap);
 }
 
-/* Moves the lowest cursor to its group's first pending id that is not below this one. */
+/* Moves the lowest cursor to its group's first pending id that is not below `id`. */
 static void advance_lowest(struct stream_references *references, struct stream_id id)
 {
     struct stream_reference_cursor *lowest = &references->heap[0];
@@ -62,7 +62,7 @@ static void advance_lowest(struct stream_references *references, struct stream_i
     sift_down(references, 0);
 }
 
-/* If so, the lowest cursor stands at it. */
+/* Whether the id is pending in any consumer group. If so, the heap's lowest cursor stands at it. */
 static bool is_pending(struct stream_references *references, struct stream_id id)
 {
     while (references->count > 0) {

@@ -29,7 +29,7 @@ static inline size_t json_block_size(size_t header_size, size_t text_size)
     return (size + step - 1) & ~(step - 1);
 }
 
-/* Of the long block whose text ends here. */
+/* Returns the summary of escapes that a long block stores after its text, which ends at `end`. */
 static inline struct json_escapes json_block_escapes(const char *end)
 {
     struct json_escapes escapes;

@@ -11,7 +11,7 @@ struct json_document {
     char text[];
 };
 
-/* Documents are created on one thread, and freed on any. */
+/* The count and memory totals are atomic: documents are created on one thread, but freed on any. */
 static struct json_totals totals;
 
 struct json_totals json_totals_read(void)
@@ -41,7 +41,7 @@ static size_t document_memory(const void *value, size_t samples)
     return slabs_class(block_size(document->text_size)) + (node ? json_node_memory(node) : 0);
 }
 
-/* Of a text, or else of a node, which it adopts. */
+/* Creates a document from a text, or from a root node if one is given, which it adopts. */
 static struct json_document *document_create(struct bytes text, void *node)
 {
     struct json_document *document = slabs_alloc(block_size(text.size));
@@ -108,7 +108,7 @@ void json_document_edit(struct json_document **document, struct json_edits *edit
     struct json_document *old = *document;
     struct json_node *node = node_of(old);
     struct buffer buffer = { 0 };
-    struct bytes text = BYTES_EMPTY; /* of the document that takes its place */
+    struct bytes text = BYTES_EMPTY; /* of the document that replaces the old one */
     if (edits->next->offset == 0) {
         text = bytes_of(edits->texts + edits->next->text_start, edits->next->text_size);
         edits->next++;
@@ -128,7 +128,7 @@ void json_document_edit(struct json_document **document, struct json_edits *edit
     buffer_fini(&buffer);
 }
 
-/* A snapshot may hold on to a large document, but to nothing in it. */
+/* A snapshot may point to a large document, so compaction moves only the blocks inside it. */
 size_t json_document_vacate(struct json_document **document, size_t offset)
 {
     struct json_document *old = *document;
@@ -139,7 +139,7 @@ size_t json_document_vacate(struct json_document **document, size_t offset)
     return *document != old;
 }
 
-/* ---- As a kind of value ---- */
+/* ---- The callbacks of the JSON value type ---- */
 
 static void document_destroy(void *value)
 {

@@ -16,10 +16,10 @@
 struct json_document;
 struct json_node;
 
-/* Of canonical text. The key is for the indexes of large objects. */
+/* Creates a document from canonical JSON text. `key` seeds the hashes that index large objects. */
 struct json_document *json_document_create(struct bytes text, const struct hash_key *key);
 void json_document_destroy(struct json_document *document);
-/* Of its text. */
+/* Returns the size of the document's JSON text. */
 size_t json_document_size(const struct json_document *document);
 
 /* Compaction: moves the blocks of the next JSON_VACATE_BYTES of text from `offset` on, if they
@@ -27,26 +27,26 @@ size_t json_document_size(const struct json_document *document);
 #define JSON_VACATE_BYTES (64 * KIB)
 size_t json_document_vacate(struct json_document **document, size_t offset);
 
-/* Of all documents in this process. */
+/* The totals of all JSON documents in this process. */
 struct json_totals {
     size_t count;
     size_t memory;
-    uint64_t created; /* since its start; an edit may count too */
+    uint64_t created; /* since the process started; an edit may count too */
 };
 struct json_totals json_totals_read(void);
 
-/* Borrowed: valid until the document changes. */
+/* A value in a JSON document. It is borrowed, and valid until the document changes. */
 struct json_value {
-    const char *text;             /* if it has a node, only the opening bracket */
-    const struct json_node *node; /* or NULL */
+    const char *text;             /* only the opening bracket if `node` is set */
+    const struct json_node *node; /* NULL unless the value is a large container */
     uint32_t offset;
     uint32_t size;
     uint32_t name_size; /* of a member: its name and colon, which stand right before `text` */
-    uint32_t depth;     /* the containers around it */
+    uint32_t depth;     /* how many containers enclose the value */
 };
 
 struct json_value json_root(const struct json_document *document);
-/* Canonical text that is in no document. */
+/* Makes a value from canonical JSON text that is in no document. */
 struct json_value json_value_of(struct bytes text);
 
 static inline enum json_type json_value_type(const struct json_value *value)
@@ -59,22 +59,22 @@ static inline bool json_is_container(const struct json_value *value)
     return json_is_opener(*value->text);
 }
 
-/* Of a value without a node, such as any scalar. */
+/* Returns the text of a value whose `node` is NULL, as that of any scalar is. */
 static inline struct bytes json_value_text(const struct json_value *value)
 {
     return bytes_of(value->text, value->size);
 }
 
-/* Of a member, as a string. */
+/* Returns the name of an object's member as a JSON string, with its quotes. */
 static inline struct bytes json_value_name(const struct json_value *value)
 {
     return bytes_of(value->text - value->name_size, value->name_size - 1);
 }
 
-/* Into the order of their document's text, in which a value follows those around it. */
+/* Sorts values by their offset in the document, so a container precedes the values inside it. */
 void json_values_sort(struct json_value *values, size_t count);
 
-/* Append its text, or `size` bytes of that from `start` on. */
+/* These functions append a value's JSON text: all of it, or `size` bytes from `start` on. */
 void json_value_print(const struct json_value *value, struct buffer *into);
 void json_value_print_part(const struct json_value *value, size_t start, size_t size,
                            struct buffer *into);
@@ -82,18 +82,18 @@ void json_value_print_part(const struct json_value *value, size_t start, size_t 
 /* Like json_string_length, without reading a long string. The value must come from a document, not
  * from json_value_of. */
 size_t json_stored_string_length(const struct json_value *string);
-/* Like json_text_has_zero, for such a value. */
+/* Like json_text_has_zero, for a string value that comes from a document. */
 bool json_stored_string_has_zero(const struct json_value *string);
 
-/* The children of a container. Counting and finding one reads a few kilobytes at most. */
+/* Counting a container's children, or finding a child, reads a few kilobytes at most. */
 size_t json_count(const struct json_value *container);
 bool json_element(const struct json_value *array, size_t index, struct json_value *element);
-/* `name` is a canonical string. */
+/* Finds an object's member. `name` is a canonical JSON string, with its quotes. */
 bool json_member(const struct json_value *object, struct bytes name, struct json_value *member);
 
 struct json_cursor {
     const struct json_node *node;
-    const char *at; /* what is left of the piece at hand */
+    const char *at; /* the unread part of the current piece of text */
     const char *end;
     uint32_t next_run;
     uint32_t offset;
@@ -101,7 +101,7 @@ struct json_cursor {
     bool is_object;
 };
 
-/* Begins at the child of that index, which may be behind the last. */
+/* Starts iterating over a container at child `index`, which may be past the last child. */
 void json_cursor_init(struct json_cursor *cursor, const struct json_value *container, size_t index);
 bool json_cursor_next(struct json_cursor *cursor, struct json_value *child);
 

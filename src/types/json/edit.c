@@ -76,7 +76,7 @@ void json_text_edit(struct bytes text, uint32_t start, struct json_edits *edits,
 struct edit_pass {
     struct json_node *node;
     struct json_edits *edits;
-    struct buffer text; /* what the run at hand becomes */
+    struct buffer text; /* the new text of the current run */
 };
 
 static void replace_run(struct edit_pass *pass, uint32_t id)
@@ -106,7 +106,8 @@ static void edit_text_run(struct edit_pass *pass, uint32_t id, uint32_t start)
     bool keeps_children = only_replaces(pass->edits, start + size);
     json_text_edit(bytes_of(run->text, size), start, pass->edits, &pass->text);
     struct bytes text = buffer_bytes(&pass->text);
-    /* Usually neither the count nor the index changes, so the text need not be read. */
+    /* Usually an edit changes neither the number of children nor their names, so the new text need
+     * not be scanned. */
     if (keeps_children && text.size <= (run->count == 1 ? BLOCK_SIZE_MAX : 2 * RUN_SIZE))
         json_block_fill(json_node_resize_run(node, id, text.size), text);
     else
@@ -138,7 +139,7 @@ static void edit_child_run(struct edit_pass *pass, uint32_t id, uint32_t start)
     replace_run(pass, id);
 }
 
-/* The next edit is an insertion, and gets runs of its own. */
+/* Applies the next edit, an insertion, as new runs of text before the run `next`. */
 static void insert_before(struct edit_pass *pass, uint32_t next)
 {
     const struct json_edit *edit = pass->edits->next++;

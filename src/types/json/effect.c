@@ -10,8 +10,8 @@
 #include "types/json/internal.h"
 #include "types/json/path.h"
 
-#define WRITE_OVERHEAD 64  /* about what its name and framing add to a write */
-#define SIZE_TOLERATED 256 /* by so much the writes in a container may exceed setting it */
+#define WRITE_OVERHEAD 64  /* about what the command's name and framing add to a write */
+#define SIZE_TOLERATED 256 /* bytes by which separate writes may exceed setting their container */
 #define STEPS_FEW      64  /* children that are stepped over before bisection is quicker */
 
 /* ---- Finding children by offset ---- */
@@ -89,8 +89,8 @@ struct pending {
     size_t numbers[2];
     uint32_t number_count;
     bool needs_quotes;
-    struct bytes text;       /* the last word, if it is not empty; in the plan */
-    struct json_value value; /* or else, if there are edits, this value after them */
+    struct bytes text;       /* the last argument, unless empty; points into the plan */
+    struct json_value value; /* if there are `edits`: the last argument, once edited */
     struct json_edits edits;
 };
 
@@ -100,7 +100,7 @@ struct effect {
     struct buffer path; /* of the value at hand */
     struct buffer paths;
     struct buffer pendings;
-    size_t size; /* of the writes in a stream, about */
+    size_t size; /* the approximate size of the writes in the replication stream */
 };
 
 static struct bytes text_of(const struct json_edits *edits)
@@ -108,7 +108,7 @@ static struct bytes text_of(const struct json_edits *edits)
     return bytes_of(edits->texts + edits->next->text_start, edits->next->text_size);
 }
 
-/* Without the commas that come or go. */
+/* Returns a value's size after the edits, ignoring the commas that they add or remove. */
 static size_t size_after(const struct json_value *value, struct json_edits edits)
 {
     size_t size = value->size;
@@ -127,7 +127,7 @@ static void add(struct effect *effect, struct pending pending)
                     size_after(&pending.value, pending.edits);
 }
 
-/* Extends the path to a child of this container. False: no path may name it. */
+/* Extends the JSON path to a container's child. Returns false if no path may name the child. */
 static bool enter(struct effect *effect, const struct json_value *container,
                   const struct json_value *child, size_t index)
 {
@@ -145,13 +145,13 @@ static bool enter(struct effect *effect, const struct json_value *container,
     return true;
 }
 
-/* ---- Edits of one container. False: it has to be set as a whole. ---- */
+/* ---- Edits of one container. These functions return false if it must be set as a whole. ---- */
 
 struct level {
     struct walk walk;
     struct json_edits edits;
     size_t shift;    /* what earlier writes add to an index; wraps if they remove */
-    size_t size_max; /* for `size` of the effect */
+    size_t size_max; /* the limit for `size` of struct effect */
 };
 
 static bool add_insertion(struct effect *effect, struct level *level)
@@ -207,7 +207,7 @@ static bool add_removal(struct effect *effect, struct level *level)
 static void add_value(struct effect *effect, const struct json_value *value,
                       struct json_edits edits);
 
-/* Takes the next edit, or all in the next edited child. */
+/* Turns a container's next edit, or all edits inside its next edited child, into writes. */
 static bool add_next(struct effect *effect, struct level *level)
 {
     struct walk *walk = &level->walk;
@@ -255,7 +255,7 @@ static bool add_extension(struct effect *effect, const struct json_value *string
     return true;
 }
 
-/* The edits replace the value at the effect's path, or lie inside it. */
+/* Adds the writes for edits that replace the value at the current path, or lie inside it. */
 static void add_value(struct effect *effect, const struct json_value *value,
                       struct json_edits edits)
 {

@@ -8,7 +8,7 @@
 
 struct json_write {
     const char *command;   /* "json.set" */
-    struct bytes words[3]; /* those behind the key, beginning with the path */
+    struct bytes words[3]; /* the arguments after the key, beginning with the path */
     uint32_t word_count;
 };
 
@@ -19,8 +19,9 @@ struct json_effect_sink {
     void *context;
 };
 
-/* Of a checked plan that is not applied yet. Together the writes are not much larger than the
- * smallest value that will hold all changes. Returns about their size in a stream. */
+/* Gives the sink simple writes that have the effect of a checked, not yet applied plan. Together
+ * they are not much larger than the smallest value that will hold all changes. Returns their
+ * approximate size in the replication stream. */
 size_t json_plan_effect(const struct json_plan *plan, const struct json_document *document,
                         const struct json_effect_sink *sink);
 

@@ -14,7 +14,7 @@ static void put(struct printer *printer, struct bytes bytes, size_t times)
     size_t size = bytes.size * times;
     printer->size += size;
     if (printer->into == NULL || size == 0) return;
-    /* Doubling keeps a deep indent of one byte as cheap as any other text of its size. */
+    /* Repeating the text by doubling makes a deep indent as cheap as any other text of its size. */
     char *text = buffer_reserve(printer->into, size);
     memcpy(text, bytes.data, bytes.size);
     for (size_t done = bytes.size; done < size; done *= 2)

@@ -6,11 +6,11 @@
 
 struct json_format {
     struct bytes newline; /* before each child, and before the bracket behind the last */
-    struct bytes indent;  /* behind that, once for each level */
+    struct bytes indent;  /* after each `newline`, once for each level */
     struct bytes space;   /* behind each colon */
 };
 
-/* Appends the text. False, and no memory is taken, if it would be larger than `size_max`. */
+/* Appends the formatted text. Returns false, without allocating, if it would exceed `size_max`. */
 bool json_format(struct bytes text, const struct json_format *format, size_t size_max,
                  struct buffer *into);
 

@@ -48,7 +48,7 @@ struct json_index *json_index_copy(const struct json_index *index)
 
 size_t json_index_memory(const struct json_index *index)
 {
-    /* Sizes that are powers of two are not rounded. */
+    /* The size of the slot array is a power of two, which the allocator does not round up. */
     return sizeof(*index) + slots_size(index);
 }
 
@@ -77,7 +77,8 @@ static void slot_add(struct json_index *index, struct slot slot)
     slot_put(index, slot);
 }
 
-/* Later slots move up into the hole, unless that would put them before their home. */
+/* Removes an entry from the hash table. Later entries move into the hole, unless that would put
+ * them before the position that they hash to. */
 static void slot_remove(struct json_index *index, struct slot slot)
 {
     struct slot *slots = index->slots;
@@ -95,7 +96,7 @@ static void slot_remove(struct json_index *index, struct slot slot)
 }
 
 /* A table that has just doubled is 6/16 full. It halves below 5/16, so that a number of edits in
- * proportion to its size lies between the two. */
+ * proportion to its size lies between two resizes. */
 void json_index_shrink(struct json_index *index)
 {
     uint32_t mask = index->mask;

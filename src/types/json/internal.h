@@ -33,7 +33,7 @@ struct json_run {
     struct json_node *child; /* owned; or NULL */
     uint32_t text_size;
     uint16_t count; /* of its children */
-    /* Only tree.c writes the rest. */
+    /* Only tree.c writes the remaining fields. */
     uint8_t height;
     struct json_sums sums; /* of this run and its left subtree */
     uint32_t below[2];     /* its subtrees, by side */
@@ -51,16 +51,16 @@ struct json_tree {
 struct json_node {
     struct json_tree tree;
     size_t runs_memory;
-    struct json_index *index; /* owned; NULL: it is an array */
+    struct json_index *index; /* owned; NULL: the node is an array */
 };
 
-/* Of all its runs. */
+/* Returns the total size and number of a large container's children. */
 static inline struct json_sums json_node_sums(const struct json_node *node)
 {
     return node->tree.runs[NO_RUN].sums;
 }
 
-/* Of its text. */
+/* Returns the size of a large container's JSON text. */
 static inline uint32_t json_node_size(const struct json_node *node)
 {
     return node->tree.count == 0 ? 2 : 1 + json_node_sums(node).size;
@@ -74,10 +74,10 @@ static inline uint32_t json_run_size(const struct json_run *run)
 /* ---- tree.c: the order of the runs ---- */
 
 void json_tree_init(struct json_tree *tree);
-/* Adds a run with the same content before the run `next`, and returns its id. */
+/* Inserts `run` before the run `next`, without copying its text, and returns its id. */
 uint32_t json_tree_insert(struct json_tree *tree, uint32_t next, const struct json_run *run);
 void json_tree_remove(struct json_tree *tree, uint32_t id);
-/* Must follow each change of a run's size or count. */
+/* Updates the sums in the tree. Call it after each change of a run's size or number of children. */
 void json_tree_adjust(struct json_tree *tree, uint32_t id, struct json_sums change);
 /* Moves the runs into a smaller array if theirs is half empty. Returns their new ids by their old
  * ones, which the caller frees, or NULL if nothing has moved. */
@@ -88,19 +88,20 @@ static inline uint32_t json_tree_next(const struct json_tree *tree, uint32_t id)
     return tree->runs[id].beside[RIGHT];
 }
 
-/* A run, and the sums of those before it. */
+/* A run of text, with the total size and number of children of the runs before it. */
 struct json_place {
     uint32_t id;
     struct json_sums before;
 };
-/* `offset` counts from behind the opening bracket. Behind all runs these find NO_RUN. */
+/* These functions locate a run in a large container. `offset` counts from after the opening
+ * bracket. An offset or index past the last run gives NO_RUN. */
 struct json_place json_tree_find_offset(const struct json_tree *tree, size_t offset);
 struct json_place json_tree_find_index(const struct json_tree *tree, size_t index);
 struct json_place json_tree_place(const struct json_tree *tree, uint32_t id);
 
 /* ---- node.c ---- */
 
-/* Of the container that begins at `at`, and ends at `end` or before. */
+/* Creates the node for the JSON container that begins at `at`, and ends at `end` or before. */
 struct json_node *json_node_create(const char *at, const char *end, const struct hash_key *key);
 void json_node_destroy(struct json_node *node);
 struct json_node *json_node_copy(const struct json_node *node);
@@ -113,26 +114,26 @@ size_t json_node_vacate(struct json_node *node, size_t start, size_t size);
 void json_node_insert(struct json_node *node, uint32_t next, struct bytes children,
                       const struct hash_key *key);
 void json_node_remove(struct json_node *node, uint32_t id);
-/* Gives a run a block for so much text, and returns it for the caller to complete. */
+/* Resizes a run's block for `text_size` bytes, and returns it for the caller to fill. */
 char *json_node_resize_run(struct json_node *node, uint32_t id, size_t text_size);
-/* Joins the neighbours that fit into one run, from `first` to `last`. Either may be NO_RUN. */
+/* Joins neighbouring runs that fit into one, from `first` to `last`. Either may be NO_RUN. */
 void json_node_join(struct json_node *node, uint32_t first, uint32_t last);
-/* Frees spare room in the tree and the index. Ids may change. */
+/* Frees spare room in the tree and the index. The ids of runs may change. */
 void json_node_shrink(struct json_node *node);
 
-/* ---- index.c: which run of an object has a name ---- */
+/* ---- index.c: finding the run that holds an object's member ---- */
 
 struct json_index *json_index_create(const struct hash_key *key);
 void json_index_destroy(struct json_index *index);
 struct json_index *json_index_copy(const struct json_index *index);
 size_t json_index_memory(const struct json_index *index);
-/* These enter and remove the names of a run, under this id. */
+/* These functions add a run's member names to an object's index under `id`, and remove them. */
 void json_index_add(struct json_index *index, const struct json_run *run, uint32_t id);
 void json_index_remove(struct json_index *index, const struct json_run *run, uint32_t id);
 void json_index_renumber(struct json_index *index, const uint32_t *new_ids);
 void json_index_shrink(struct json_index *index);
 
-/* The ids of the runs that may have a name; nearly always one, or none. */
+/* An iterator over the runs that may hold a member's name; there is nearly always one, or none. */
 struct json_probe {
     uint32_t hash;
     uint32_t slot;
@@ -157,7 +158,7 @@ struct json_edit {
     enum json_edit_kind kind;
 };
 
-/* In the order of their offsets, and none inside another. Applying them uses them up. */
+/* A list of edits, sorted by offset, with none inside another. Applying an edit consumes it. */
 struct json_edits {
     struct json_edit *next;
     struct json_edit *end;
@@ -166,7 +167,7 @@ struct json_edits {
 };
 
 void json_document_edit(struct json_document **document, struct json_edits *edits);
-/* These take the edits that fall into a text or a node, which begins at offset `start`. */
+/* These functions apply the edits that fall into a text or node beginning at offset `start`. */
 void json_text_edit(struct bytes text, uint32_t start, struct json_edits *edits,
                     struct buffer *into);
 void json_node_edit(struct json_node *node, uint32_t start, struct json_edits *edits);
@@ -174,7 +175,7 @@ void json_node_edit(struct json_node *node, uint32_t start, struct json_edits *e
 bool json_edits_take_append(struct json_edits *edits, uint32_t start, uint32_t text_size,
                             struct bytes *more);
 
-/* A node this small becomes text again, as it would be in a new document. */
+/* A container this small is stored as plain text again, as it would be in a new document. */
 static inline bool json_node_is_small(const struct json_node *node)
 {
     return json_node_size(node) <= BLOCK_SIZE_MAX;

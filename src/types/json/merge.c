@@ -1,11 +1,10 @@
 /* Merge patches (RFC 7396) as edits, so that a small patch costs little in a large document. */
 #include "types/json/plan.h"
 
-/* Bytes of a patch that may be compared with targets, beyond four times their own size. */
+/* Merging may compare this many bytes of a patch with its targets, plus four times their size. */
 #define PATCH_BYTES_ALLOWED (32 * MIB)
 
-/* A patch, and the same without the members that are null. Each text that an edit needs is a part
- * of the latter. */
+/* A merge patch, and a copy without its null members. Edits take all their texts from the copy. */
 struct patch {
     struct json_value whole;
     struct json_value stripped; /* its offset is that in the plan's texts */
@@ -85,8 +84,9 @@ static struct patch patch_of(struct json_plan *plan, struct json_span whole,
 
 /* ---- Targets inside other targets ----
  *
- * The outer one must be merged with what the inner ones have become, which edits of the same text
- * cannot express. So it is worked out in a document of its own, and then replaced as a whole. */
+ * An outer target must be merged with what the inner targets have become, which edits of the same
+ * text cannot express. So it is worked out in a document of its own, and then replaced as a
+ * whole. */
 
 struct nest {
     const struct json_value *next; /* the targets, by their offsets */
@@ -100,7 +100,7 @@ static bool next_is_inside(const struct nest *nest, const struct json_value *tar
     return nest->next != nest->end && nest->next->offset < target->offset + target->size;
 }
 
-/* Takes the next target and those inside it, and appends what it becomes. */
+/* Merges the patch into the next target and the targets inside it, and appends the result. */
 static enum json_fault print_merged(struct nest *nest, struct buffer *into)
 {
     const struct json_value *target = nest->next++;

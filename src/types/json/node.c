@@ -42,7 +42,7 @@ static void run_fini(struct json_run *run)
     slabs_free(run->text, run_block_size(run));
 }
 
-/* The index must no longer refer to the run. */
+/* Removes and frees a run of text. The object's index must no longer refer to the run. */
 static void run_remove(struct json_node *node, uint32_t id)
 {
     struct json_run run = node->tree.runs[id];
@@ -178,7 +178,8 @@ struct text_range {
     size_t size;
 };
 
-/* What falls into the next `size` bytes; the range goes on behind them. */
+/* Takes the part of the range that lies in the next `size` bytes. The rest of the range then counts
+ * from the end of those bytes. */
 static struct text_range range_take(struct text_range *range, size_t size)
 {
     struct text_range part = { .start = MIN(range->start, size) };
@@ -188,7 +189,8 @@ static struct text_range range_take(struct text_range *range, size_t size)
     return part;
 }
 
-/* For a range from behind the opening bracket: its first run, from which it counts then. */
+/* Returns the first run of a range that counts from after the opening bracket, and makes the range
+ * count from that run. */
 static uint32_t range_seek(struct text_range *range, const struct json_node *node)
 {
     struct json_place place = json_tree_find_offset(&node->tree, range->start);

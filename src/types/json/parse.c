@@ -19,7 +19,7 @@
 #define MEMBERS_FEW  64  /* the names of larger objects are sorted to find duplicates */
 #define DIGITS_SMALL 200 /* with an exponent below 100, such a number is far below 1e308 */
 
-/* A value takes a few dozen instructions, to which a call would add as many. */
+/* The parser is inlined: a value takes a few dozen instructions, and a call would add as many. */
 #define INLINED inline __attribute__((always_inline))
 
 struct parsed_member {
@@ -34,8 +34,8 @@ struct json_parser {
     char *kept;
     unsigned depth_max;
     unsigned depth_reached;
-    enum json_fault fault;         /* says why, if a function returns NULL */
-    const char *stop;              /* and where */
+    enum json_fault fault;         /* why parsing failed, if a function returns NULL */
+    const char *stop;              /* where parsing failed */
     struct parsed_member *members; /* of the objects that are open; owned unless it is `few` */
     size_t member_count;
     size_t member_capacity;
@@ -176,8 +176,8 @@ static inline struct bytes name_of(const struct parsed_member *member)
     return bytes_of(member->name, member->name_size);
 }
 
-/* A filter of 1024 bits spares nearly all comparisons. Names that are chosen to defeat it cost no
- * more than comparing all of the few. */
+/* Looks for duplicate names in a small object. A filter of 1024 bits spares nearly all comparisons;
+ * names that are chosen to defeat it only cause all pairs to be compared. */
 static bool has_duplicates(const struct parsed_member *members, size_t count)
 {
     uint64_t seen[16] = { 0 };
@@ -209,7 +209,7 @@ static int by_name(const void *left, const void *right)
     return order != 0 ? order : by_place(left, right);
 }
 
-/* The members are the end of the output. */
+/* Removes duplicate names from an object, whose members must be at the end of the output. */
 static void remove_duplicates(struct json_parser *parser, struct parsed_member *members,
                               size_t count)
 {
@@ -251,7 +251,7 @@ static void grow_members(struct json_parser *parser)
 
 static char *parse_container(struct json_parser *parser, char *at, unsigned depth);
 
-/* With the space around it. */
+/* Parses a JSON value, and the white space around it. */
 static INLINED char *parse_value(struct json_parser *parser, char *at, unsigned depth)
 {
     at = skip_space(parser, at);
@@ -269,7 +269,7 @@ static INLINED char *parse_value(struct json_parser *parser, char *at, unsigned 
     return at == NULL ? NULL : skip_space(parser, at);
 }
 
-/* With its colon. */
+/* Parses the name of an object's member, and its colon. */
 static INLINED char *parse_name(struct json_parser *parser, char *at)
 {
     at = skip_space(parser, at);

@@ -69,7 +69,7 @@ static void skip_spaces(struct compiler *compiler)
     while (take(compiler, ' ')) continue;
 }
 
-/* With the spaces around it. */
+/* Consumes `token` and the spaces around it, if it comes next in the path. */
 static bool take_token(struct compiler *compiler, const char *token)
 {
     skip_spaces(compiler);
@@ -146,8 +146,8 @@ static bool add_string(struct json_path *path, struct bytes text, bool has_escap
     return !fault;
 }
 
-/* In either kind of quotes. Between single ones, a text that has a backslash which begins no escape
- * is taken literally, as 'C:\dir\new' is meant. */
+/* Parses a string in single or double quotes. In single quotes, a text with a backslash that begins
+ * no escape is taken literally, so that 'C:\dir\new' works. */
 static struct json_range take_string(struct compiler *compiler)
 {
     struct json_path *path = compiler->path;
@@ -185,12 +185,13 @@ static int64_t take_index(struct compiler *compiler)
     for (int byte; (byte = peek(compiler)) >= '0' && byte <= '9'; advance(compiler, 1))
         index = MIN(MAX(index, 0) * 10 + (byte - '0'), INDEX_MAX);
     if (index < 0) fail(compiler, JSON_BAD_INDEX);
-    if (index == INDEX_MAX) compiler->path->is_unclear = true; /* it may overflow there */
+    if (index == INDEX_MAX) compiler->path->is_unclear = true; /* valkey-json may overflow */
     skip_spaces(compiler);
     return is_negative ? -index : index;
 }
 
-/* Nothing else may be added to the selectors until the range is complete. */
+/* Appends a name or index to a range of the path's selectors. A range is contiguous, so it must be
+ * complete before the next one begins. */
 static void add_selector(struct compiler *compiler, struct json_range *range,
                          struct json_selector selector)
 {
@@ -213,7 +214,7 @@ static uint32_t add_test(struct compiler *compiler, struct json_test test)
     return (uint32_t)(tests->size / sizeof(test) - 1);
 }
 
-/* `.name`, `['name']` or `.['name']`, if one comes next. */
+/* Parses `.name`, `['name']` or `.['name']`, if that comes next in the path. */
 static bool take_member(struct compiler *compiler, struct json_range *range)
 {
     struct bytes before = compiler->rest;
@@ -230,7 +231,7 @@ static bool take_member(struct compiler *compiler, struct json_range *range)
     return true;
 }
 
-/* `[index]`, if one comes next. */
+/* Parses `[index]`, if that comes next in the path. */
 static bool take_element(struct compiler *compiler, struct json_range *range)
 {
     struct bytes before = compiler->rest;
@@ -260,7 +261,7 @@ static void take_value(struct compiler *compiler, struct json_test *test)
     }
 }
 
-/* 0 if no comparison comes next. */
+/* Parses a comparison operator into bits of enum json_order. Returns 0 if none comes next. */
 static unsigned take_orders(struct compiler *compiler)
 {
     if (take_token(compiler, "==")) return ORDER_EQUAL;
@@ -283,7 +284,7 @@ static bool are_equal(const struct compiler *compiler, struct json_range a, stru
     return a.count == b.count;
 }
 
-/* For syntax that release 0.4 lacks, and that valkey-json is not known to have. */
+/* Marks a path with syntax that release 0.4 lacks, and that valkey-json is not known to have. */
 static void note_extension(struct compiler *compiler)
 {
     compiler->path->is_new = compiler->path->is_unclear = true;
@@ -412,7 +413,7 @@ static void join_steps(struct compiler *compiler, struct json_step *step, bool h
 {
     struct json_path *path = compiler->path;
     const struct json_step *last = (void *)(path->steps.data + path->steps.size - sizeof(*step));
-    /* An index behind a filter might count the matches of the filter. */
+    /* In valkey-json, an index after a filter might select among the filter's matches. */
     if (last->kind == STEP_FILTER && step->kind == STEP_CHILDREN && !has_dot)
         path->is_unclear |= selector_at(compiler, step->selectors.first)->name.count == 0;
     if (step->kind != STEP_FILTER || last->kind != STEP_WILDCARD) return;
@@ -441,7 +442,7 @@ static void add_step(struct compiler *compiler, struct json_step *step, bool has
     buffer_append(&path->steps, bytes_of(step, sizeof(*step)));
 }
 
-/* Before a name or `*` that follows no dot. */
+/* Checks a name or `*` without a dot before it, which is valid only at the start or after `]`. */
 static void check_missing_dot(struct compiler *compiler)
 {
     struct json_path *path = compiler->path;

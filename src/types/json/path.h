@@ -18,7 +18,7 @@ struct json_range {
     uint32_t count;
 };
 
-/* A name or an index. */
+/* One choice in a JSON path: a member's name or an array index. */
 struct json_selector {
     struct json_range name; /* in `texts`, as a canonical string; empty: it is an index */
     int64_t index;
@@ -35,18 +35,18 @@ enum json_step_kind {
 struct json_step {
     enum json_step_kind kind;
     bool descends;               /* it follows `..` */
-    bool has_wildcard;           /* FILTER: it was `[*][?(...)]`, which is one step */
-    uint32_t test;               /* FILTER */
-    struct json_range selectors; /* CHILDREN */
-    int64_t start, end, stride;  /* SLICE */
+    bool has_wildcard;           /* STEP_FILTER: `[*][?(...)]`, which is one step */
+    uint32_t test;               /* for STEP_FILTER */
+    struct json_range selectors; /* for STEP_CHILDREN */
+    int64_t start, end, stride;  /* for STEP_SLICE */
 };
 
 enum json_test_kind {
-    TEST_ANY,     /* of the tests from `inner` on */
-    TEST_ALL,     /* of those */
-    TEST_EXISTS,  /* the operand */
+    TEST_ANY,     /* one of the tests from `inner` on passes */
+    TEST_ALL,     /* all tests from `inner` on pass */
+    TEST_EXISTS,  /* the operand exists */
     TEST_ELEMENT, /* some element of the operand passes `inner` */
-    TEST_COMPARE, /* the operand with `constant`, or else with the value at `root` */
+    TEST_COMPARE, /* compares the operand with `constant`, or else with the value at `root` */
 };
 
 enum json_order { ORDER_LESS = 1, ORDER_EQUAL = 2, ORDER_GREATER = 4 };
@@ -67,8 +67,8 @@ struct json_path {
     bool is_legacy;
     bool is_root;    /* `$` or `.`, which alone can create or delete a key */
     bool is_plain;   /* the root, or a few single names and indexes that every server reads alike */
-    bool is_new;     /* release 0.4 refuses it, or reads it otherwise */
-    bool is_unclear; /* what a write at it does in valkey-json is not known */
+    bool is_new;     /* release 0.4 refuses the path, or reads it differently */
+    bool is_unclear; /* what a write at this path does in valkey-json is unknown */
     unsigned descent_count;
     struct buffer steps;
     struct buffer selectors;
@@ -86,14 +86,14 @@ enum json_syntax {
     JSON_SYNTAX_RELEASE_4, /* `[*].[?(...)]` is `[*][?(...)]` */
 };
 
-/* The path is to be finished after a fault too. */
+/* Compiles a JSON path. The caller must call json_path_fini even after a fault. */
 enum json_fault json_path_init(struct json_path *path, struct bytes text, enum json_syntax syntax);
 void json_path_fini(struct json_path *path);
 
 /* Whether a write of valkey-json may go astray at a member of this name, a canonical string. It
  * takes `/` and `~` as a JSON Pointer does. */
 bool json_name_is_misread(struct bytes name);
-/* Whether the name is not misread, and needs no escape either. */
+/* Whether valkey-json reads a member's name correctly, and the name needs no escape. */
 bool json_name_is_plain(struct bytes name);
 
 static inline bool json_path_is_legacy(struct bytes text)

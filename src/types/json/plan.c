@@ -118,7 +118,7 @@ struct json_edits json_plan_edits(const struct json_plan *plan)
                                 plan->key };
 }
 
-/* Insertions at one place keep the order of their texts. */
+/* Orders edits by offset. Insertions at the same offset keep the order of their texts. */
 static int by_offset(const void *left, const void *right)
 {
     const struct json_edit *a = left, *b = right;

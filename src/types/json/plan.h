@@ -26,40 +26,42 @@ struct json_plan {
     bool is_checked;
 };
 
-/* Canonical text in a plan's `texts`. */
+/* The location of a piece of canonical JSON text in a plan's `texts` buffer. */
 struct json_span {
     uint32_t start;
     uint32_t size;
-    unsigned depth; /* the containers that nest in it */
+    unsigned depth; /* how deep containers nest in the text */
 };
 
 void json_plan_init(struct json_plan *plan, struct json_limits limits, const struct hash_key *key);
 void json_plan_fini(struct json_plan *plan);
 
-/* Keeps these values, with commas between them. */
+/* Parses JSON values and stores them in the plan, with commas between them. */
 enum json_fault json_plan_parse(struct json_plan *plan, const struct bytes *values, size_t count,
                                 struct json_span *span);
-/* Keeps a canonical scalar. */
+/* Stores the canonical text of a scalar in the plan. */
 struct json_span json_plan_keep(struct json_plan *plan, struct bytes scalar);
-/* Keeps the member with this name, a canonical string, and this value. */
+/* Stores the text `name:value` of an object's member in the plan. `name` is a canonical string. */
 struct json_span json_plan_member(struct json_plan *plan, struct bytes name,
                                   struct json_span value);
-/* Valid until the plan keeps another text. */
+/* Returns a text that the plan has stored. It is valid until the plan stores another text. */
 struct bytes json_plan_text(const struct json_plan *plan, struct json_span span);
 
 void json_plan_replace(struct json_plan *plan, const struct json_value *value,
                        struct json_span span);
-/* Appends to a string what the string in the span holds. */
+/* Plans to append the content of the JSON string in `span` to a string of the document. */
 void json_plan_extend(struct json_plan *plan, const struct json_value *string,
                       struct json_span span);
-/* Before that child; NULL: at the end. An object must not have such names yet. */
+/* Plans to insert children before the child `before`, or at the end if that is NULL. An object must
+ * not have members with their names yet. */
 void json_plan_insert(struct json_plan *plan, const struct json_value *container,
                       const struct json_value *before, struct json_span children);
-/* The children of one container from the first to the last. */
+/* Plans to remove the children of one container from `first` to `last`, inclusive. */
 void json_plan_remove(struct json_plan *plan, const struct json_value *first,
                       const struct json_value *last);
 
-/* RFC 7396, in merge.c. The patch as it is stored where there is nothing to merge it with. */
+/* Returns a merge patch (RFC 7396) without its null members, as it is stored where there is no
+ * value to merge it with. */
 struct json_span json_patch_strip(struct json_plan *plan, struct json_span patch);
 /* Merges a patch into each of these distinct values, the innermost first. It sorts them. */
 enum json_fault json_plan_merge(struct json_plan *plan, struct json_value *targets, size_t count,
@@ -70,15 +72,16 @@ static inline bool json_plan_is_empty(const struct json_plan *plan)
     return plan->edits.size == 0;
 }
 
-/* Whether the result is within the limits. One that is not larger than before always fits. */
+/* Checks that the edited document would be within the limits. A document that does not grow always
+ * passes the size limit. */
 enum json_fault json_plan_check(struct json_plan *plan, const struct json_document *document);
-/* For a checked plan that only replaces, and inserts once at the end of containers: makes the
- * checked plan that takes it back once it is applied. */
+/* Makes the checked plan that undoes `plan` once that is applied. `plan` must be checked, and may
+ * only replace values and insert once at the end of each container. */
 void json_plan_invert(const struct json_plan *plan, const struct json_document *document,
                       struct json_plan *inverse);
-/* For the files of this directory: see internal.h. */
+/* Returns a plan's list of edits. Only files of this directory may use it: see internal.h. */
 struct json_edits json_plan_edits(const struct json_plan *plan);
-/* Uses up a checked plan. The document may move. */
+/* Applies a checked plan, and clears its edits. The document may move in memory. */
 void json_plan_apply(struct json_plan *plan, struct json_document **document);
 
 #endif

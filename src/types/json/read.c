@@ -47,7 +47,8 @@ size_t json_stored_string_length(const struct json_value *string)
     return string->size - 2 - escapes_size;
 }
 
-/* A long block also counts a zero byte in the member's name, so only its "no" is final. */
+/* The `has_zero` flag of a long block also covers the member's name. So if the flag is set, the
+ * string itself must be searched. */
 bool json_stored_string_has_zero(const struct json_value *string)
 {
     bool may_have = !json_block_is_long(string->size) ||
@@ -62,7 +63,7 @@ static inline __attribute__((always_inline)) void prefetch_run(const struct json
         __builtin_prefetch(run->text + at);
 }
 
-/* `place` is of the run to begin with, if the container has runs. */
+/* Starts a cursor over a container's children; in a large container, at the run `place`. */
 static void cursor_begin(struct json_cursor *cursor, const struct json_value *container,
                          struct json_place place)
 {
@@ -132,7 +133,7 @@ bool json_element(const struct json_value *array, size_t index, struct json_valu
     return json_cursor_next(&cursor, element);
 }
 
-/* Among the members of a text, or of one run. */
+/* Searches for a member by name, in a small object or in one run of a large object. */
 static bool find_member(const struct json_value *object, struct json_place place, struct bytes name,
                         struct json_value *member)
 {

@@ -14,9 +14,9 @@
 #define BYTES_PER_WORK       32
 #define TESTS_PER_WORK       4 /* without finding and reading their operands */
 #define EQUAL_BYTES_PER_WORK 256
-#define ORDER_BYTES_PER_WORK 8 /* strings are decoded byte by byte for that */
+#define ORDER_BYTES_PER_WORK 8 /* ordering decodes strings byte by byte */
 
-/* A comparison takes about twenty instructions, to which calls would add twice as many. */
+/* Comparisons are inlined: each takes about twenty instructions, and calls would add forty. */
 #define INLINED inline __attribute__((always_inline))
 
 int64_t json_work_allowed(size_t size)
@@ -46,12 +46,12 @@ static struct scalar scalar_of(const struct json_value *value)
     return scalar;
 }
 
-/* An enum json_order; 0 for values of different types. */
+/* Compares two scalars. Returns an enum json_order, or 0 if their types differ. */
 static unsigned order_of(const struct scalar *a, const struct scalar *b)
 {
     enum json_type type = json_value_type(&a->value);
     if (type != json_value_type(&b->value)) return 0;
-    int order = *a->value.text - *b->value.text; /* f, t; or n */
+    int order = *a->value.text - *b->value.text; /* false < true, and null equals null */
     if (type == JSON_NUMBER) order = json_numeric_compare(a->numeric, b->numeric);
     if (type == JSON_STRING)
         order = json_string_compare(json_value_text(&a->value), json_value_text(&b->value));
@@ -103,7 +103,8 @@ static int by_number(const void *left, const void *right)
 
 enum repeats { DROP_REPEATED, DROP_NESTED_TOO };
 
-/* Keeps the order, and the first of equal values. */
+/* Removes repeated matches from a list, and nested ones if asked. Each first occurrence stays, in
+ * its order. */
 static void values_drop(struct json_values *values, enum repeats which)
 {
     if (values->count < 2) return;
@@ -132,7 +133,8 @@ static void values_drop(struct json_values *values, enum repeats which)
 
 /* ---- An evaluation ---- */
 
-/* The operand of the last comparison. A list of ids compares the same one many times. */
+/* The operand of a filter's last comparison. It is cached, because a filter that lists ids compares
+ * the same operand many times. */
 struct operand {
     const char *of; /* the text of the tested value; NULL: there was none yet */
     struct json_range selectors;
@@ -186,7 +188,7 @@ static struct bytes path_text(const struct json_path *path, struct json_range ra
     return bytes_of(path->texts.data + range.first, range.count);
 }
 
-/* The fault says why there is no such child. */
+/* Finds the child with a selector's name or index. A returned fault says why there is none. */
 static enum json_fault child_of(struct path_search *search, const struct json_value *value,
                                 const struct json_selector *selector, struct json_value *child)
 {
@@ -216,7 +218,7 @@ static bool follow(struct path_search *search, struct json_range selectors,
 
 /* ---- Filters ---- */
 
-/* What operands are compared with is the same for all of them, so it is found and read once. */
+/* The constants that a filter compares with are the same for all values, so they are read once. */
 static void find_constants(struct path_search *search, const struct json_value *root)
 {
     size_t count = search->path->tests.size / sizeof(struct json_test);
@@ -294,7 +296,7 @@ static INLINED bool passes(struct path_search *search, uint32_t index,
     return comparison_passes(search, index, value);
 }
 
-/* Any test but a comparison. */
+/* Evaluates a filter's test that is not a comparison. */
 static bool other_passes(struct path_search *search, const struct json_test *test,
                          const struct json_value *value)
 {
@@ -356,7 +358,7 @@ static void select_slice(struct path_search *search, const struct json_step *ste
     }
 }
 
-/* A wildcard; or a filter, which tests the elements of an array, and any other value itself. */
+/* Selects all children of a container for a wildcard, or those that pass the test of a filter. */
 static void select_each(struct path_search *search, const struct json_step *step,
                         const struct json_value *value)
 {
@@ -410,7 +412,8 @@ static bool names_one_child(const struct json_step *step)
     return step->kind == STEP_CHILDREN && step->selectors.count == 1 && !step->descends;
 }
 
-/* `parents` may be NULL. */
+/* Applies one step of a path to each value in `from`. Unless `parents` is NULL, it collects the
+ * objects that lack the step's member. */
 static void take_step(struct path_search *search, const struct json_step *step,
                       struct json_values *from, struct json_values *parents)
 {
@@ -430,7 +433,7 @@ static void take_step(struct path_search *search, const struct json_step *step,
         values_drop(&search->found, DROP_REPEATED);
 }
 
-/* Leaves the matches in `search->found`. */
+/* Applies all steps of the path, and leaves the matches in `search->found`. */
 static void take_steps(struct path_search *search, enum json_purpose purpose,
                        struct json_selection *selection)
 {
@@ -469,7 +472,7 @@ enum json_fault json_select(const struct json_document *document, const struct j
         .path = path,
         .selectors = (const void *)path->selectors.data,
         .tests = (const void *)path->tests.data,
-        /* A value takes two bytes at least, with its comma. */
+        /* A value takes at least two bytes with its comma, which bounds the number of values. */
         .found_max = JSON_EXTRA_MATCHES_MAX + root.size / 2 - selection->matches.count,
         .work = work_max,
         .operand = &operand,

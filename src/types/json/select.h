@@ -8,9 +8,9 @@
 #include "types/json/document.h"
 #include "types/json/path.h"
 
-/* Matches beyond the number of values that a document of its size can have. */
+/* A path may have this many more matches than a document of that size can have values. */
 #define JSON_EXTRA_MATCHES_MAX (256 * KIB)
-/* The text of all matches together, and so of a reply. */
+/* The limit on the text of all matches together, and so on a reply. */
 #define JSON_SELECTED_SIZE_MAX (2 * JSON_SIZE_MAX)
 
 struct json_values {
@@ -22,20 +22,20 @@ struct json_values {
 enum json_purpose {
     JSON_TO_READ,
     JSON_TO_WRITE, /* no value is matched twice */
-    JSON_TO_ADD,   /* the same, and `parents` is filled */
+    JSON_TO_ADD,   /* no value is matched twice, and `parents` is filled */
 };
 
-/* All zero is empty. */
+/* The values that paths have matched in a document. A zeroed struct is empty. */
 struct json_selection {
     struct json_values matches;
-    size_t size; /* of their texts */
-    /* If the path names one place, and nothing is there: why. Else JSON_OK. */
+    size_t size; /* of the texts of all matches */
+    /* Why a path that names a single place has found nothing there; otherwise JSON_OK. */
     enum json_fault miss;
     struct json_values parents; /* the objects that lack the member in which the path ends */
-    struct bytes name;          /* of that member; borrowed from the path */
+    struct bytes name;          /* of the missing member; borrowed from the path */
     bool has_misfit_in_union; /* a step behind `[a,b]` has met a value of another type or length */
     int64_t work;             /* of the last path */
-    int64_t work_saved;       /* what release 0.4 counts on top of that, at most */
+    int64_t work_saved;       /* what release 0.4 counts on top of `work`, at most */
 };
 
 #define JSON_ANY_WORK INT64_MAX
@@ -46,10 +46,11 @@ enum json_fault json_select(const struct json_document *document, const struct j
                             struct json_selection *selection);
 void json_selection_fini(struct json_selection *selection);
 
-/* Work, in units of about 30 ns: a tenth of a second, and several readings of so much text. */
+/* Returns the work budget for documents of `size` bytes, in units of about 30 ns: a tenth of a
+ * second, plus enough to read their text several times. */
 int64_t json_work_allowed(size_t size);
-/* Deep equality: 3 equals 3.0, and the order of members does not count. It subtracts its work, and
- * says false when none is left. */
+/* Deep equality: 3 equals 3.0, and the order of members does not count. It subtracts its cost from
+ * `*work`, and returns false when none is left. */
 bool json_equal(const struct json_value *a, const struct json_value *b, int64_t *work);
 
 #endif

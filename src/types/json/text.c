@@ -187,7 +187,7 @@ enum json_fault json_numeric_multiply(struct json_numeric a, struct json_numeric
     return JSON_OK;
 }
 
-/* Without an exponent from 1e-6 up to 1e21, as in JavaScript. */
+/* Doubles from 1e-6 up to 1e21 are printed without an exponent, as in JavaScript. */
 void json_double_print(double value, struct buffer *into)
 {
     static const char zeros[] = "000000000000000000000";

@@ -8,9 +8,10 @@
 
 #include "base/buffer.h"
 
-/* Of a document's text. It is the largest argument of a request, which must be able to carry it. */
+/* The limit on a document's text. It equals the largest argument of a request, because a request
+ * must be able to carry a whole document. */
 #define JSON_SIZE_MAX (512 * MIB)
-/* Nested containers, whatever json.max-path-limit says. No recursion here goes deeper. */
+/* The limit on nested containers, whatever json.max-path-limit says. It also bounds recursion. */
 #define JSON_DEPTH_MAX 1000
 
 enum json_type {
@@ -22,7 +23,7 @@ enum json_type {
     JSON_OBJECT,
 };
 
-/* What a user can get wrong. commands/json.c has the texts. */
+/* The errors that a user can cause with JSON commands. commands/json.c has their texts. */
 enum json_fault {
     JSON_OK,
     JSON_BAD_TEXT,
@@ -89,13 +90,13 @@ const char *json_skip(const char *at, const char *end);
 /* ---- Strings. A "string" is text with its quotes; "bytes" are what it stands for. ---- */
 
 #define JSON_ESCAPE_MAX 6
-/* How one byte is spelled; returns the length. */
+/* Writes one byte as it appears in a JSON string, escaped if necessary, and returns the length. */
 size_t json_byte_spell(unsigned char byte, char text[JSON_ESCAPE_MAX]);
 void json_string_encode(struct bytes bytes, struct buffer *into);
 void json_string_decode(struct bytes string, struct buffer *into);
 struct json_escapes {
-    uint32_t size : 31;    /* by so much they are longer than the bytes that they stand for */
-    uint32_t has_zero : 1; /* one of them stands for a zero byte */
+    uint32_t size : 31;    /* how many bytes the escapes add to the text */
+    uint32_t has_zero : 1; /* an escape stands for a zero byte */
 };
 struct json_escapes json_escapes_in(struct bytes text);
 
@@ -104,23 +105,23 @@ static inline bool json_text_has_zero(struct bytes text)
     return json_escapes_in(text).has_zero;
 }
 
-/* The number of bytes that a string stands for. */
+/* Returns the length of a JSON string once its quotes and escapes are decoded. */
 size_t json_string_length(struct bytes string);
-/* Like memcmp on their bytes. */
+/* Compares the decoded bytes of two JSON strings, like memcmp. */
 int json_string_compare(struct bytes a, struct bytes b);
 
 /* ---- Numbers ---- */
 
 struct json_numeric {
-    bool is_integer; /* it has no point and no exponent, and fits */
+    bool is_integer; /* no point and no exponent, and fits an int64_t */
     int64_t integer;
-    double real; /* of integers too */
+    double real; /* also set for integers */
 };
 
 struct json_numeric json_numeric_of(struct bytes number);
 int json_numeric_compare(struct json_numeric a, struct json_numeric b);
-/* These append the result. Its digits are valkey-json's, because a replica of either kind computes
- * them again. */
+/* These functions append a sum or a product, with the same digits as valkey-json, because a replica
+ * computes them again, whether it runs Eir or Valkey. */
 enum json_fault json_numeric_add(struct json_numeric a, struct json_numeric b, struct buffer *into);
 enum json_fault json_numeric_multiply(struct json_numeric a, struct json_numeric b,
                                       struct buffer *into);

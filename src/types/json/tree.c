@@ -62,7 +62,7 @@ struct json_place json_tree_place(const struct json_tree *tree, uint32_t id)
     return place;
 }
 
-/* The first run with which the sums exceed one of these. */
+/* Finds the first run at which the running total exceeds `size` bytes or `count` children. */
 static inline struct json_place find(const struct json_run *runs, size_t size, size_t count)
 {
     struct json_place place = { .id = NO_RUN };
@@ -108,7 +108,7 @@ static void update_height(struct json_run *runs, uint32_t id)
     runs[id].height = (uint8_t)(1 + MAX(left, right));
 }
 
-/* The run on that side below `id` takes its place, and is returned. */
+/* Rotates the AVL tree: the child of `id` on `side` takes its place, and is returned. */
 static uint32_t rotate(struct json_run *runs, uint32_t id, enum json_side side)
 {
     uint32_t risen = runs[id].below[side];
@@ -124,7 +124,7 @@ static uint32_t rotate(struct json_run *runs, uint32_t id, enum json_side side)
     return risen;
 }
 
-/* A subtree of this run has become higher or lower by one. */
+/* Restores the AVL balance after the height of a subtree of `id` has changed by one. */
 static void rebalance(struct json_run *runs, uint32_t id)
 {
     for (; id != NO_RUN; id = runs[id].parent) {
@@ -194,7 +194,7 @@ static void subtract_run(struct json_tree *tree, uint32_t id)
     json_tree_adjust(tree, id, sums_subtract((struct json_sums){ 0 }, sums_of(&tree->runs[id])));
 }
 
-/* Takes a run out of the tree that has one subtree at most. */
+/* Takes a run that has at most one subtree out of the tree. */
 static void detach(struct json_run *runs, uint32_t id)
 {
     const struct json_run *run = &runs[id];
@@ -212,7 +212,7 @@ void json_tree_remove(struct json_tree *tree, uint32_t id)
     if (run->below[LEFT] == NO_RUN || run->below[RIGHT] == NO_RUN) {
         detach(runs, id);
     } else {
-        /* The next run has no left subtree, so it can leave its place and take this one. */
+        /* The next run has no left subtree, so it can be detached to replace the removed run. */
         subtract_run(tree, next);
         detach(runs, next);
         attach(runs, run->parent, side_of(runs, id), next);
@@ -229,8 +229,8 @@ void json_tree_remove(struct json_tree *tree, uint32_t id)
     tree->count--;
 }
 
-/* A new array is at least 70% full (an eighth to spare, and a quarter for its size class). So many
- * removals come before it is half empty, and they pay for the next one. */
+/* A new array of runs is at least 70% full (an eighth to spare, and a quarter for its size class).
+ * Many removals therefore come before it is half empty, which amortizes the cost of shrinking. */
 uint32_t *json_tree_shrink(struct json_tree *tree)
 {
     if (tree->count + SPARE_RUNS >= tree->capacity / 2) return NULL;
