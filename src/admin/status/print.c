@@ -1,4 +1,4 @@
-/* A status as JSON; docs/internals/status-page.md lists the fields. What is unknown is null, never
+/* A status as JSON; docs/reference/status-page.md lists the fields. What is unknown is null, never
  * zero. */
 #include "admin/status/internal.h"
 

@@ -74,7 +74,7 @@ class Compose(eirtest.TestCase):
             self.assertEqual(node.call("CONFIG", "GET", "cluster-member-name")[1], name.encode())
 
     def test_a_password_is_a_matter_of_the_environment(self):
-        """As docs/internals/packaging.md says."""
+        """As docs/reference/packaging.md says."""
         for service in self.services.values():
             service["environment"] = {
                 "VALKEY_EXTRA_FLAGS": "--requirepass secret",
