@@ -9,11 +9,9 @@
 #include "node/auth/admission_rule.h"
 #include "node/auth/key_round.h"
 #include "node/auth/secret.h"
-#include "node/core/effects.h"
 #include "node/core/events.h"
 #include "node/core/options.h"
 #include "node/core/state.h"
-#include <stdio.h>
 
 /* A link that has nothing more to prove is held so long: gossip may be about to name its node. It
  * also keeps a stranger from connecting ten times a second. */
@@ -126,16 +124,11 @@ static void begin_check(struct node *node, const struct link *link)
 {
     struct admission *admission = admission_of(node);
     const struct address *address = &link->admission->address;
-    struct link *check = node_link_create(node, CONNECTION_BUS);
+    const char *ip = address->ip[0] != 0 ? address->ip : link->names.remote_ip;
+    struct link *check = node_link_connect(node, CONNECTION_BUS, ip, address->bus_port, false);
     check->bus_link = UINT64_MAX - 2 * admission->next_check++;
     check->takes_logins = true;
     state_of(node, check)->checks = link->number;
-    struct node_effect *connect = node_add_effect(node, NODE_CONNECT);
-    connect->connection = check->number;
-    connect->kind = CONNECTION_BUS;
-    connect->port = address->bus_port;
-    (void)snprintf(connect->host, sizeof(connect->host), "%.*s", ADDRESS_IP_SIZE - 1,
-                   address->ip[0] != 0 ? address->ip : link->names.remote_ip);
 }
 
 /* False when it has ended. The cron then admits the link that it was for. */

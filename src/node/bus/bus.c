@@ -100,17 +100,13 @@ static void bus_send(struct node *node, const struct cluster_effect *effect)
 
 static void bus_connect(struct node *node, const struct cluster_effect *effect)
 {
-    struct link *link = node_link_create(node, CONNECTION_BUS);
+    struct link *link = node_link_connect(node, CONNECTION_BUS, effect->address.ip,
+                                          effect->address.bus_port, false);
     link->bus_link = effect->link;
     link->is_for_heartbeats = effect->is_for_heartbeats;
     if (link->is_for_heartbeats) node->links.bus_count--; /* tools expect two for each node */
     number_map_put(&node->bus->bus_links, effect->link, link);
     admission_on_created(node, link, &effect->node);
-    struct node_effect *connect = node_add_effect(node, NODE_CONNECT);
-    connect->connection = link->number;
-    connect->kind = CONNECTION_BUS;
-    connect->port = effect->address.bus_port;
-    snprintf(connect->host, sizeof(connect->host), "%s", effect->address.ip);
 }
 
 static void bus_close(struct node *node, const struct cluster_effect *effect)

@@ -136,6 +136,10 @@ static inline bool connection_kind_is_relay(enum connection_kind kind)
 void node_links_init(struct node *node);
 void node_links_fini(struct node *node);
 struct link *node_link_create(struct node *node, enum connection_kind kind);
+/* Creates a link and issues NODE_CONNECT. Only a hop chooses TLS here; for the other kinds of
+ * connection the shell follows the configuration. */
+struct link *node_link_connect(struct node *node, enum connection_kind kind, const char *host,
+                               uint16_t port, bool is_tls_hop);
 struct link *node_link_find(const struct node *node, connection_number number);
 /* Between CLIENT and RELAYED. The other kind's service has its inputs from now on. */
 void node_link_change_kind(struct node *node, struct link *link, enum connection_kind kind);

@@ -2,18 +2,11 @@
  * all that the target sends. */
 #include "node/migrate/outbound.h"
 
-#include "node/core/effects.h"
 #include "node/core/state.h"
 
 connection_number outbound_connect(struct node *node, const char *host, uint16_t port)
 {
-    struct link *link = node_link_create(node, CONNECTION_TARGET);
-    struct node_effect *connect = node_add_effect(node, NODE_CONNECT);
-    connect->connection = link->number;
-    connect->kind = CONNECTION_TARGET;
-    connect->port = port;
-    bytes_to_text(bytes_text(host), connect->host, sizeof(connect->host));
-    return link->number;
+    return node_link_connect(node, CONNECTION_TARGET, host, port, false)->number;
 }
 
 void outbound_disconnect(struct node *node, connection_number connection)

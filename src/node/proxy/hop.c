@@ -9,7 +9,6 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "cluster/view.h"
-#include "node/core/effects.h"
 #include "node/proxy/proxy.h"
 #include "node/relay/protocol.h"
 
@@ -52,18 +51,6 @@ static struct address address_of(const struct node *node, const struct cluster_p
     return address;
 }
 
-static struct link *connect_to(struct node *node, const struct address *address, bool is_tls)
-{
-    struct link *link = node_link_create(node, CONNECTION_HOP);
-    struct node_effect *effect = node_add_effect(node, NODE_CONNECT);
-    effect->connection = link->number;
-    effect->kind = CONNECTION_HOP;
-    effect->port = is_tls ? address->port_other : address->port;
-    effect->is_tls = is_tls;
-    bytes_to_text(bytes_text(address->ip), effect->host, sizeof(effect->host));
-    return link;
-}
-
 /* Clients that have begun to open their hops need the last free connections, and a hop to this node
  * takes two. */
 bool proxy_hops_have_room(const struct node *node)
@@ -101,8 +88,10 @@ struct proxy_hop *proxy_hop_create(struct node *node, struct proxy_peer *peer,
     }
     if (peer->retry_ms != 0) peer->retry_ms = node->clock.now_ms + RETRY_MS;
 
+    uint16_t port = is_tls ? address.port_other : address.port;
+    struct link *link = node_link_connect(node, CONNECTION_HOP, address.ip, port, is_tls);
     struct proxy_hop *hop = memory_alloc(sizeof(*hop));
-    *hop = (struct proxy_hop){ .link = connect_to(node, &address, is_tls),
+    *hop = (struct proxy_hop){ .link = link,
                                .peer = peer,
                                .incarnation = view.incarnation,
                                .active_ms = node->clock.now_ms,

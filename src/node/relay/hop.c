@@ -36,14 +36,10 @@ static uint16_t port_of(const struct cluster_peer_view *primary, bool is_tls)
 static struct link *connect_to(struct node *node, struct relayed *relayed,
                                const struct cluster_peer_view *primary, bool is_tls)
 {
-    struct link *link = node_link_create(node, CONNECTION_RELAY);
+    uint16_t port = port_of(primary, is_tls);
+    struct link *link =
+        node_link_connect(node, CONNECTION_RELAY, primary->address.ip, port, is_tls);
     link->relayed = relayed;
-    struct node_effect *effect = node_add_effect(node, NODE_CONNECT);
-    effect->connection = link->number;
-    effect->kind = CONNECTION_RELAY;
-    effect->port = port_of(primary, is_tls);
-    effect->is_tls = is_tls;
-    bytes_to_text(bytes_text(primary->address.ip), effect->host, sizeof(effect->host));
     return link;
 }
 

@@ -12,7 +12,6 @@
 
 #include "base/number.h"
 #include "node/core/commit.h"
-#include "node/core/effects.h"
 #include "node/core/events.h"
 #include "node/core/state.h"
 #include "node/repl/follow.h"
@@ -219,18 +218,14 @@ void cutover_start(struct node *node, time_ms timeout_ms)
     ensure(cutover->state == CUTOVER_IDLE && node->follow->is_from_source);
     struct link *link = node_link_find(node, cutover->connection);
     if (link != NULL) node_link_close(node, link); /* left by a source that never answered QUIT */
-    link = node_link_create(node, CONNECTION_SOURCE);
+    const struct source *source = &node->follow->source;
+    link = node_link_connect(node, CONNECTION_SOURCE, source->host, source->port, false);
     *cutover = (struct cutover){ .state = CUTOVER_PAUSING,
-                                 .source = node->follow->source,
+                                 .source = *source,
                                  .connection = link->number,
                                  .timeout_ms = timeout_ms,
                                  .until_ms = node->clock.now_ms + timeout_ms,
                                  .offset = NO_OFFSET };
-    struct node_effect *connect = node_add_effect(node, NODE_CONNECT);
-    connect->connection = link->number;
-    connect->kind = CONNECTION_SOURCE;
-    connect->port = cutover->source.port;
-    (void)snprintf(connect->host, sizeof(connect->host), "%s", cutover->source.host);
 }
 
 enum cutover_state cutover_state(const struct node *node)

@@ -145,16 +145,12 @@ void follow_retry_refused(struct node *node)
 
 void follow_connect(struct node *node, const struct repl_effect *effect)
 {
-    struct link *link = node_link_create(node, CONNECTION_PRIMARY);
+    struct link *link =
+        node_link_connect(node, CONNECTION_PRIMARY, effect->host, effect->port, false);
     link->repl_link = effect->link;
     node->follow->primary_link = link->number;
     node->follow->is_unchecked = false;
     node->follow->login = (struct login){ 0 };
-    struct node_effect *connect = node_add_effect(node, NODE_CONNECT);
-    connect->connection = link->number;
-    connect->kind = CONNECTION_PRIMARY;
-    connect->port = effect->port;
-    snprintf(connect->host, sizeof(connect->host), "%s", effect->host);
 }
 
 /* The link of this number of the replica core, or NULL. */
