@@ -134,12 +134,7 @@ static bool introduce(struct node *node, struct proxy_hop *hop, struct bytes cha
         names->has_certificate =
             own->is_tls && node->config->tls_auth_clients == CONFIG_TLS_AUTH_YES;
     }
-    memcpy(introduction.challenge, challenge.data, RELAY_CHALLENGE_SIZE);
-    struct buffer bytes = { 0 };
-    introduction_write(&introduction, key, &bytes);
-    output_append(&hop->link->output, buffer_bytes(&bytes));
-    node_link_wants_send(node, hop->link);
-    buffer_fini(&bytes);
+    relay_introduce(node, hop->link, challenge, &introduction, key);
     hop->phase = HOP_INTRODUCED;
     return true;
 }
@@ -364,27 +359,19 @@ static void become_open(struct node *node, struct proxy_hop *hop)
 
 static void take_answer(struct node *node, struct proxy_hop *hop)
 {
-    struct bytes input = buffer_bytes(&hop->link->input);
-    struct relay_answer answer;
-    enum relay_read result = relay_answer_read(input, &answer);
-    if (result == RELAY_READ_MORE) return;
-    bool is_read = result == RELAY_READ_DONE;
-    bool is_refused = is_read && answer.is_error &&
-                      !bytes_starts_with(answer.text, BYTES("ERR unknown")) &&
-                      !bytes_starts_with(answer.text, BYTES("NOAUTH"));
-    if (is_refused) {
-        bool has_code = bytes_starts_with(answer.text, BYTES(RELAY_AGAIN));
-        fail_attempt(node, hop, bytes_from(answer.text, has_code ? strlen(RELAY_AGAIN) : 0));
-    } else if (hop->phase == HOP_INTRODUCED && bytes_starts_with(input, RELAY_ACCEPTED)) {
+    struct bytes input = buffer_bytes(&hop->link->input), text = BYTES_EMPTY;
+    enum handshake_step step = relay_handshake_read(input, hop->phase == HOP_INTRODUCED, &text);
+    if (step == HANDSHAKE_INCOMPLETE) return;
+    bool is_unknown =
+        bytes_starts_with(text, BYTES("ERR unknown")) || bytes_starts_with(text, BYTES("NOAUTH"));
+    if (step == HANDSHAKE_ACCEPTED)
         become_open(node, hop);
-    } else if (!is_read || answer.is_error || hop->phase != HOP_CONNECTING ||
-               answer.text.size != RELAY_CHALLENGE_SIZE || answer.size != input.size) {
+    else if (step == HANDSHAKE_UNEXPECTED || (step == HANDSHAKE_REFUSED && is_unknown))
         fail_attempt(node, hop, BYTES("the primary runs a release without proxy-port"));
-    } else if (introduce(node, hop, answer.text)) {
-        buffer_clear(&hop->link->input);
-    } else {
+    else if (step == HANDSHAKE_REFUSED || step == HANDSHAKE_TRY_AGAIN)
+        fail_attempt(node, hop, text);
+    else if (!introduce(node, hop, text))
         fail_attempt(node, hop, bytes_text(why_no_key));
-    }
 }
 
 static void hop_received(struct node *node, struct link *link, struct bytes bytes)

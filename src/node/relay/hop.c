@@ -77,6 +77,18 @@ static void hop_connected(struct node *node, struct link *hop)
     node_link_wants_send(node, hop);
 }
 
+void relay_introduce(struct node *node, struct link *hop, struct bytes challenge,
+                     struct relay_introduction *introduction, const struct auth *key)
+{
+    memcpy(introduction->challenge, challenge.data, RELAY_CHALLENGE_SIZE);
+    struct buffer bytes = { 0 };
+    introduction_write(introduction, key, &bytes);
+    output_append(&hop->output, buffer_bytes(&bytes));
+    buffer_fini(&bytes);
+    node_link_wants_send(node, hop);
+    buffer_clear(&hop->input);
+}
+
 static void introduce(struct node *node, struct relayed *relayed, struct bytes challenge)
 {
     const struct auth *key = login_find_key(node, &relayed->primary, &node->relay->asked_ms);
@@ -90,14 +102,8 @@ static void introduce(struct node *node, struct relayed *relayed, struct bytes c
         .user_field = relayed->user_field,
         .users = buffer_bytes(&relayed->users),
     };
-    memcpy(introduction.challenge, challenge.data, RELAY_CHALLENGE_SIZE);
     memcpy(relayed->challenge, challenge.data, RELAY_CHALLENGE_SIZE);
-    struct buffer bytes = { 0 };
-    introduction_write(&introduction, key, &bytes);
-    output_append(&relayed->hop->output, buffer_bytes(&bytes));
-    buffer_fini(&bytes);
-    node_link_wants_send(node, relayed->hop);
-    buffer_clear(&relayed->hop->input);
+    relay_introduce(node, relayed->hop, challenge, &introduction, key);
     relayed_move(node, relayed, RELAYED_INTRODUCED);
 }
 
@@ -118,22 +124,16 @@ static void begin_passing(struct node *node, struct relayed *relayed, struct byt
 
 static void take_answer(struct node *node, struct relayed *relayed)
 {
-    struct bytes input = buffer_bytes(&relayed->hop->input);
-    struct relay_answer answer;
-    enum relay_read result = relay_answer_read(input, &answer);
-    if (result == RELAY_READ_MORE) return;
-    bool is_read = result == RELAY_READ_DONE;
-    if (is_read && answer.is_error) {
-        if (bytes_starts_with(answer.text, BYTES(RELAY_AGAIN)))
-            hop_try_later(node, relayed, bytes_from(answer.text, strlen(RELAY_AGAIN)));
-        else
-            give_up(node, relayed, "", answer.text);
-    } else if (is_read && relayed->state == RELAYED_CONNECTING &&
-               answer.text.size == RELAY_CHALLENGE_SIZE && answer.size == input.size) {
-        introduce(node, relayed, answer.text);
-    } else if (relayed->state == RELAYED_INTRODUCED && bytes_starts_with(input, RELAY_ACCEPTED)) {
+    struct bytes input = buffer_bytes(&relayed->hop->input), text = BYTES_EMPTY;
+    switch (relay_handshake_read(input, relayed->state == RELAYED_INTRODUCED, &text)) {
+    case HANDSHAKE_INCOMPLETE: break;
+    case HANDSHAKE_CHALLENGED: introduce(node, relayed, text); break;
+    case HANDSHAKE_ACCEPTED:
         begin_passing(node, relayed, bytes_from(input, RELAY_ACCEPTED.size));
-    } else {
+        break;
+    case HANDSHAKE_TRY_AGAIN: hop_try_later(node, relayed, text); break;
+    case HANDSHAKE_REFUSED: give_up(node, relayed, "", text); break;
+    case HANDSHAKE_UNEXPECTED:
         hop_try_later(node, relayed, BYTES("the primary does not accept relayed clients"));
     }
 }

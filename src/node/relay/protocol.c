@@ -137,3 +137,17 @@ enum relay_read relay_answer_read(struct bytes input, struct relay_answer *answe
                                      .size = end + 2 };
     return RELAY_READ_DONE;
 }
+
+enum handshake_step relay_handshake_read(struct bytes input, bool is_introduced, struct bytes *text)
+{
+    struct relay_answer answer;
+    enum relay_read result = relay_answer_read(input, &answer);
+    if (result == RELAY_READ_MORE) return HANDSHAKE_INCOMPLETE;
+    if (result != RELAY_READ_DONE) return HANDSHAKE_UNEXPECTED;
+    bool is_again = answer.is_error && bytes_starts_with(answer.text, BYTES(RELAY_AGAIN));
+    *text = bytes_from(answer.text, is_again ? strlen(RELAY_AGAIN) : 0);
+    if (answer.is_error) return is_again ? HANDSHAKE_TRY_AGAIN : HANDSHAKE_REFUSED;
+    if (is_introduced && bytes_starts_with(input, RELAY_ACCEPTED)) return HANDSHAKE_ACCEPTED;
+    bool is_challenge = text->size == RELAY_CHALLENGE_SIZE && answer.size == input.size;
+    return !is_introduced && is_challenge ? HANDSHAKE_CHALLENGED : HANDSHAKE_UNEXPECTED;
+}

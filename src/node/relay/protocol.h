@@ -71,4 +71,16 @@ struct relay_answer {
 };
 enum relay_read relay_answer_read(struct bytes input, struct relay_answer *answer);
 
+enum handshake_step {
+    HANDSHAKE_INCOMPLETE,
+    HANDSHAKE_CHALLENGED, /* `text` is the challenge: call relay_introduce */
+    HANDSHAKE_ACCEPTED,   /* the input begins with RELAY_ACCEPTED, and replies may follow */
+    HANDSHAKE_TRY_AGAIN,  /* `text` is the error without RELAY_AGAIN */
+    HANDSHAKE_REFUSED,    /* `text` is the error */
+    HANDSHAKE_UNEXPECTED,
+};
+/* Decides what the primary's answer means to a relay or a proxy that is opening a hop. */
+enum handshake_step relay_handshake_read(struct bytes input, bool is_introduced,
+                                         struct bytes *text);
+
 #endif

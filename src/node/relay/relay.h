@@ -8,6 +8,7 @@
 
 struct auth;
 struct node_id;
+struct relay_introduction;
 struct session;
 
 struct relay_view {
@@ -21,6 +22,9 @@ struct relay_view relay_look(const struct node *node);
 enum hop_trust { TRUST_NONE, TRUST_REQUIREPASS, TRUST_SECRET };
 /* As login_find_key, and also for this node itself. */
 const struct auth *relay_find_key(struct node *node, const struct node_id *peer, time_ms *asked_ms);
+/* Answers the challenge with the signed introduction, and clears the hop's input. */
+void relay_introduce(struct node *node, struct link *hop, struct bytes challenge,
+                     struct relay_introduction *introduction, const struct auth *key);
 /* The next hop of a proxy that has been introduced, or NULL. It is a client now, and awaits
  * RELAY_ACCEPTED unless it was refused as such. */
 struct session *relay_take_hop(struct node *node, enum hop_trust *trust);
