@@ -1,8 +1,8 @@
 /* Fuzzes both ends of the proxy's hops: its parsers and merging, and then two primaries.
  *
  * For the nodes the input is a script. Clients of proxy-port send requests. Both ends of their hops
- * and feeds get messages, frames, replies and raw bytes in any order, in addition to the true ones
- * or in their place. Whatever happens, nothing is left when all clients have gone. */
+ * and subscription links get messages, frames, replies and raw bytes in any order, in addition to
+ * the true ones or in their place. Whatever happens, nothing is left when all clients have gone. */
 #include "node/proxy/merge.h"
 #include "node/proxy/protocol.h"
 #include "node/proxy/proxy.h"
@@ -74,12 +74,12 @@ static void check_replies(struct bytes input)
     size_t count = 0, variant = input.size, size;
     for (; count < VALUES_MAX && resp_skip(input, &size) == RESP_READY; count++) {
         struct hop_frame frame;
-        struct fed_message message;
+        struct published_message message;
         values[count] = bytes_of(input.data, size);
         input = bytes_from(input, size);
         if (frame_read(values[count], &frame))
             ensure(frame_is(values[count]) && frame.text.size + frame.request.size < size);
-        if (fed_message_read(values[count], &message))
+        if (published_message_read(values[count], &message))
             ensure(message.channel.size + message.payload.size < size);
     }
     for (enum merge merge = MERGE_NONE; count > 0 && merge <= MERGE_TRANSACTION; merge++)
@@ -349,7 +349,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     pass(4, 1);
     close_clients();
-    /* Feeds outlive their subscribers for a second or two. */
+    /* Subscription links outlive their subscribers for a second or two. */
     for (int left = 100; left > 0 && is_anything_left(); left--) {
         /* A client that has gone stays for its replies, which a damaged hop may never bring. */
         for (struct end *end = world.ends; end < world.ends + ENDS_MAX; end++)

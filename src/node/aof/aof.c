@@ -53,7 +53,7 @@ static void aof_init(struct node *node)
 
 static void aof_fini(struct node *node)
 {
-    aof_feed_stop(node);
+    aof_recorder_stop(node);
     LIST_EACH(&node->aof->deferred, struct node_job, job, link) job->destroy(job);
     aof_writer_destroy(node->aof->writer);
 }
@@ -71,9 +71,9 @@ enum err aof_resume(struct node *node, struct aof_loaded *found)
     }
     aof_set_state(node, AOF_ON);
     aof->is_relied_on = true;
-    aof_feed_start(node);
+    aof_recorder_start(node);
     aof_writer_end_rewrite(aof->writer, !node->config->aof_disable_auto_gc);
-    aof_writer_put(aof->writer, aof_feed_take(node));
+    aof_writer_put(aof->writer, aof_recorder_take(node));
     /* If this fails, the data are still served and the flush is retried. */
     struct aof_flush flush = { .syncs = true,
                                .records_sync = true,
@@ -114,7 +114,7 @@ static uint64_t written_writes(const struct node *node)
 {
     const struct aof *aof = node->aof;
     bool has_all = aof->state == AOF_ON && !aof->status.err && aof_unwritten(node) == 0;
-    return has_all || aof->state == AOF_OFF ? aof->fed_writes : aof->status.written_writes;
+    return has_all || aof->state == AOF_OFF ? aof->recorded_writes : aof->status.written_writes;
 }
 
 /* At the end of a turn, when the batch has all that was written. */
@@ -126,8 +126,8 @@ static void report_progress(struct node *node)
                                      .written_write = written_writes(node),
                                      .is_all_synced = aof_is_all_synced(node) };
     if (progress.is_all_synced) {
-        progress.synced_offset = aof->feed.cursor.offset;
-        progress.synced_write = MAX(progress.synced_write, aof->fed_writes);
+        progress.synced_offset = aof->recorder.cursor.offset;
+        progress.synced_write = MAX(progress.synced_write, aof->recorded_writes);
     }
     commit_on_aof_progress(node, &progress);
 }
@@ -172,7 +172,7 @@ static time_ms sync_due_ms(const struct node *node)
 {
     const struct aof *aof = node->aof;
     if (aof->is_syncing) return TIME_NEVER;
-    if (!aof->status.is_unsynced && aof->feed.batch->size == 0) return TIME_NEVER;
+    if (!aof->status.is_unsynced && aof->recorder.batch->size == 0) return TIME_NEVER;
     enum config_fsync policy = aof->policy;
     if (commit_is_sync_requested(node) || policy == CONFIG_FSYNC_ALWAYS) return 0;
     if (policy == CONFIG_FSYNC_NO) return TIME_NEVER;
@@ -194,24 +194,24 @@ static time_ms sync_record_due_ms(const struct node *node)
 static bool is_append_awaited(const struct node *node)
 {
     const struct aof *aof = node->aof;
-    return aof->policy != CONFIG_FSYNC_ALWAYS && aof->feed.batch->size > 0 &&
-           aof->fed_writes > aof->status.written_writes &&
-           !commit_is_write_released(node, aof->fed_writes);
+    return aof->policy != CONFIG_FSYNC_ALWAYS && aof->recorder.batch->size > 0 &&
+           aof->recorded_writes > aof->status.written_writes &&
+           !commit_is_write_released(node, aof->recorded_writes);
 }
 
 static time_ms aof_deadline(const struct node *node)
 {
     const struct aof *aof = node->aof;
-    if (aof->feed.batch == NULL || aof->jobs > 0) return TIME_NEVER;
+    if (aof->recorder.batch == NULL || aof->jobs > 0) return TIME_NEVER;
     if (aof->status.err) return aof->moved_ms + RETRY_PERIOD_MS;
-    if (aof->policy == CONFIG_FSYNC_ALWAYS && aof->feed.batch->size > 0 &&
-        group_commit_waits(&aof->group_commit, node->options.ticks(), aof->fed_writes))
+    if (aof->policy == CONFIG_FSYNC_ALWAYS && aof->recorder.batch->size > 0 &&
+        group_commit_waits(&aof->group_commit, node->options.ticks(), aof->recorded_writes))
         return node->clock.now_ms + 1;
     if (is_append_awaited(node)) return 0;
     time_ms due_ms = MIN(sync_due_ms(node), sync_record_due_ms(node));
-    if (aof->feed.batch->size > 0 || aof->saves_recorded != node->snapshots->saves)
+    if (aof->recorder.batch->size > 0 || aof->saves_recorded != node->snapshots->saves)
         return MIN(due_ms, aof->handed_ms + WRITE_PERIOD_MS);
-    if (aof->status.is_short || aof_feed_has_news(node))
+    if (aof->status.is_short || aof_recorder_has_news(node))
         return MIN(due_ms, aof->handed_ms + IDLE_PERIOD_MS);
     return due_ms;
 }
@@ -298,17 +298,17 @@ static void aof_turn(struct node *node)
         aof_stop_recording(node);
         return;
     }
-    aof->fed_writes =
-        MAX(aof->fed_writes, engine_last_write(node->engine, !node_keyspace_is_consistent(node)));
+    aof->recorded_writes = MAX(aof->recorded_writes,
+                               engine_last_write(node->engine, !node_keyspace_is_consistent(node)));
     if (aof->move != AOF_STAYS) aof_move_turn(node);
     if (aof->move == AOF_STAYS && node->config->appendonly != (aof->state != AOF_OFF))
         follow_option(node);
-    if (aof->feed.batch != NULL) {
-        aof_feed_collect(node);
+    if (aof->recorder.batch != NULL) {
+        aof_recorder_collect(node);
         if (must_restart(node)) restart_by_rewrite(node);
     }
     /* The backlog stays allocated after the AOF that started it has stopped. */
-    if (aof->feed.batch != NULL || aof->run > 0)
+    if (aof->recorder.batch != NULL || aof->run > 0)
         backlog_set_idle(node->backlog,
                          primary_count_online(node->primary) == 0 && !node_is_replica(node));
     /* CONFIG SET appendonly no must succeed on a stalled disk, since it is the way to recover. */
@@ -345,7 +345,7 @@ enum aof_flushing aof_flush(struct node *node)
 {
     struct aof *aof = node->aof;
     if (aof->state == AOF_OFF) return AOF_FLUSHED;
-    if (aof->feed.batch != NULL) aof_feed_collect(node);
+    if (aof->recorder.batch != NULL) aof_recorder_collect(node);
     if (aof_is_all_synced(node)) return AOF_FLUSHED;
     bool has_no_base = aof->state == AOF_NEEDS_BASE && aof->rewrite.last_err;
     if (aof->status.err || has_no_base || aof_is_stalled(node)) return AOF_FLUSH_FAILED;
@@ -355,7 +355,7 @@ enum aof_flushing aof_flush(struct node *node)
 
 void aof_finish(struct node *node)
 {
-    if (node->aof->feed.batch != NULL) log_notice("Calling fsync() on the AOF file.");
+    if (node->aof->recorder.batch != NULL) log_notice("Calling fsync() on the AOF file.");
     node->aof->has_finished = true;
 }
 
@@ -365,9 +365,9 @@ void aof_finish(struct node *node)
 static bool aof_append_records(struct node *node)
 {
     bool is_local = node->aof->state != AOF_OFF && node_is_replica(node);
-    bool is_recording = node->aof->feed.batch != NULL;
+    bool is_recording = node->aof->recorder.batch != NULL;
     if (!is_local && !is_recording) return false;
-    propagate_to_backlog(node, is_local, is_recording ? aof_feed_element : NULL);
+    propagate_to_backlog(node, is_local, is_recording ? aof_recorder_propagate : NULL);
     return true;
 }
 

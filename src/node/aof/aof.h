@@ -1,16 +1,16 @@
 /* The AOF service: its state on the event loop, and what other services call.
  *
- *     backlog -> feed.c: a batch -> jobs.c: a job -> persist/aof/writer.c, on QUEUE_AOF
+ *     backlog -> recorder.c: a batch -> jobs.c: a job -> persist/aof/writer.c, on QUEUE_AOF
  *                                        aof.c: scheduling, progress reports  <- its status
  *                                        rewrite.c: a new base */
 #ifndef EIR_NODE_AOF_AOF_H
 #define EIR_NODE_AOF_AOF_H
 
 #include "config/config.h"
-#include "node/aof/feed.h"
 #include "node/aof/group_commit.h"
 #include "node/aof/inline_writes.h"
 #include "node/aof/move.h"
+#include "node/aof/recorder.h"
 #include "node/core/commit.h"
 #include "persist/aof/writer.h"
 
@@ -52,13 +52,13 @@ struct aof {
     bool is_relied_on;         /* it has been AOF_ON, or was enabled at startup */
     struct aof_writer *writer; /* owned; used by the worker while a job runs */
     struct aof_replay *replay; /* borrowed; set while its commands run, else NULL */
-    struct aof_feed feed;
+    struct aof_recorder recorder;
     struct group_commit group_commit;
     struct inline_writes inline_writes;
     struct aof_rewrite rewrite;
     uint64_t
         /* The last write (engine/wait/uncommitted.h) that is in the stream or the batch. */
-        fed_writes;
+        recorded_writes;
 
     /* Jobs in progress. */
     unsigned jobs;

@@ -13,7 +13,8 @@
 uint64_t aof_queued(const struct node *node)
 {
     const struct aof *aof = node->aof;
-    return aof->status.queued + aof->out_bytes + (aof->feed.batch ? aof->feed.batch->size : 0);
+    return aof->status.queued + aof->out_bytes +
+           (aof->recorder.batch ? aof->recorder.batch->size : 0);
 }
 
 uint64_t aof_unwritten(const struct node *node)
@@ -25,7 +26,7 @@ time_ms aof_oldest_age_ms(const struct node *node)
 {
     const struct aof *aof = node->aof;
     time_ms oldest_ms = MIN(aof->status.oldest_ms, aof->out_oldest_ms);
-    if (aof->feed.batch != NULL) oldest_ms = MIN(oldest_ms, aof->feed.batch->since_ms);
+    if (aof->recorder.batch != NULL) oldest_ms = MIN(oldest_ms, aof->recorder.batch->since_ms);
     return oldest_ms == TIME_NEVER ? 0 : node->clock.now_ms - oldest_ms;
 }
 

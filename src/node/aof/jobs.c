@@ -39,7 +39,7 @@ static void job_done(struct node *node, struct node_job *work)
     ensure(aof->jobs > 0);
     if (job->flush.syncs) {
         aof->sync_jobs--;
-        group_commit_sync_ended(&aof->group_commit, node->options.ticks(), aof->fed_writes);
+        group_commit_sync_ended(&aof->group_commit, node->options.ticks(), aof->recorded_writes);
         aof->sync_took_ms = node->clock.now_ms - aof->sync_began_ms;
     }
     if (job->ticks != NULL)
@@ -81,7 +81,7 @@ static struct aof_job *job_create(struct node *node, bool syncs, bool records_sy
     if (aof->jobs++ == 0) aof->moved_ms = node->clock.now_ms;
     if (syncs) {
         aof->sync_jobs++;
-        group_commit_sync_begins(&aof->group_commit, node->options.ticks(), aof->fed_writes);
+        group_commit_sync_begins(&aof->group_commit, node->options.ticks(), aof->recorded_writes);
         if (!aof->is_syncing) aof->sync_began_ms = node->clock.now_ms;
     }
     return job;
@@ -94,8 +94,8 @@ static void job_take_batch(struct node *node, struct aof_job *job)
     job->flush.records_time = aof->saves_recorded != node->snapshots->saves;
     aof->saves_recorded = node->snapshots->saves;
     aof->handed_ms = node->clock.now_ms;
-    if (aof->feed.batch == NULL) return;
-    job->batch = aof_feed_take(node);
+    if (aof->recorder.batch == NULL) return;
+    job->batch = aof_recorder_take(node);
     aof->out_bytes += job->batch->size;
     aof->out_oldest_ms = MIN(aof->out_oldest_ms, job->batch->since_ms);
 }
@@ -207,7 +207,7 @@ static bool run_inline(struct node *node, struct aof_job *job)
 void aof_append(struct node *node, bool begins_sync, bool records_sync, bool may_be_inline)
 {
     struct aof *aof = node->aof;
-    ensure(aof->jobs == 0 && aof->feed.batch != NULL);
+    ensure(aof->jobs == 0 && aof->recorder.batch != NULL);
     ensure(!begins_sync || !aof->is_syncing);
     struct aof_job *job = job_create(node, false, records_sync);
     job_take_batch(node, job);
@@ -240,12 +240,12 @@ void aof_stop_recording(struct node *node)
 {
     struct aof *aof = node->aof;
     if (aof->state == AOF_ON) aof_set_state(node, AOF_NEEDS_BASE);
-    if (aof->feed.batch == NULL) return;
+    if (aof->recorder.batch == NULL) return;
     aof->run++;
     struct aof_job *job = aof_job_submit(node, true);
     job->act = act_stop;
     job->then = then_stopped;
-    aof_feed_stop(node);
+    aof_recorder_stop(node);
     aof->status.is_broken = aof->status.lacks_files = false;
     aof->status.safe_offset = -1;
 }
@@ -257,7 +257,7 @@ static void act_close(struct aof_job *job)
 
 struct aof_job *aof_job_submit_close(struct node *node)
 {
-    ensure(node->aof->feed.batch == NULL);
+    ensure(node->aof->recorder.batch == NULL);
     struct aof_job *job = aof_job_submit(node, false);
     job->act = act_close;
     return job;

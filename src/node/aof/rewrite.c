@@ -248,12 +248,12 @@ static void split(struct node *node)
     /* An AOF that cannot be written is replaced, not continued. */
     if (aof->status.err) aof_stop_recording(node);
     if (!node_is_replica(node)) backlog_forget_db(node->backlog);
-    if (aof->feed.batch != NULL)
+    if (aof->recorder.batch != NULL)
         (void)aof_job_submit(node, false);
     else
-        aof_feed_start(node);
+        aof_recorder_start(node);
     aof_job_submit(node, false)->batch->begins_file = true;
-    aof->feed.stamped_s = 0;
+    aof->recorder.stamped_s = 0;
 }
 
 static void begin(struct node *node)
@@ -410,8 +410,8 @@ enum err aof_rewrite_now(struct node *node)
     struct aof_flush flush = { .syncs = true, .wall_s = node->clock.wall_ms / 1000 };
     struct aof_path path = aof_writer_base_path(aof->writer);
     log_notice("Creating AOF base file on server start");
-    aof_feed_start(node);
-    struct aof_batch *first = aof_feed_take(node);
+    aof_recorder_start(node);
+    struct aof_batch *first = aof_recorder_take(node);
     first->begins_file = true;
     aof_writer_put(aof->writer, first);
     enum err err = snapshots_base_now(node, path.text, is_snapshot);
@@ -421,7 +421,7 @@ enum err aof_rewrite_now(struct node *node)
     if (err) {
         enum err ignored = disk_remove(node->options.disk, path.text);
         (void)ignored;
-        aof_feed_stop(node);
+        aof_recorder_stop(node);
         aof_writer_stop(aof->writer);
         return err;
     }

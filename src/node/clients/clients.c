@@ -303,7 +303,7 @@ bool clients_are_heard(void *host, uint64_t *offset)
 {
     const struct node *node = host;
     *offset = (uint64_t)backlog_lineage(node->backlog)->offset;
-    if (node->aof->feed.batch != NULL) return true; /* the log hears a replica, too */
+    if (node->aof->recorder.batch != NULL) return true; /* the log hears a replica, too */
     bool has_reader = backlog_is_started(node->backlog) || slot_jobs_run(&node->migrations->jobs) ||
                       events_await_write(node->events);
     return has_reader && !node_is_replica(node);

@@ -1,9 +1,9 @@
 /* Contact with each member: since when it has been silent, and the verdict (relay/verdict.h).
  *
  * A request may block, so a quiet hop proves nothing. Silence begins with a question that a member
- * answers at once: a new hop, a feed's HOP_SYNC, or a PING of the bus. It ends with any byte on any
- * hop. While something is awaited from a quiet member, and while it is silent, a probe asks again:
- * a hop without a client, which is closed once it has opened.
+ * answers at once: a new hop, a subscription link's HOP_SYNC, or a PING of the bus. It ends with
+ * any byte on any hop. While something is awaited from a quiet member, and while it is silent, a
+ * probe asks again: a hop without a client, which is closed once it has opened.
  *
  * Safety does not rest on any of this. A member runs a request only under its lease. */
 #include "node/proxy/internal.h"

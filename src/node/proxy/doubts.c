@@ -1,5 +1,5 @@
 /* Which members may have had the events of slots that have changed hands (struct slot_doubt).
- * feeds.c resolves each doubt, by a sync or by closing subscribers. */
+ * subscriptions.c resolves each doubt, by a sync or by closing subscribers. */
 #include "node/proxy/internal.h"
 
 #include "base/memory.h"
@@ -23,7 +23,7 @@ static void add_doubt(struct proxy *proxy, struct proxy_peer *peer, unsigned slo
     slot_set_add(&peer->doubt->slots, slot);
     peer->doubt->sync = 0;
     peer->doubt->is_only_losing &= is_losing;
-    proxy->feeds.has_doubts = true;
+    proxy->subscriptions.has_doubts = true;
 }
 
 static void doubt_owners(struct node *node, struct proxy_peer *const *peers)
@@ -60,7 +60,8 @@ void doubts_note_changes(struct node *node, struct proxy_peer *const *peers, boo
 {
     struct proxy *proxy = node->proxy;
     uint64_t version = doubts_metadata_version(node);
-    if (proxy->feeds.count > 0 && has_new_owners) doubt_owners(node, peers);
-    if (proxy->feeds.count > 0 && version > proxy->metadata_version + 1) doubt_all(node, peers);
+    if (proxy->subscriptions.count > 0 && has_new_owners) doubt_owners(node, peers);
+    if (proxy->subscriptions.count > 0 && version > proxy->metadata_version + 1)
+        doubt_all(node, peers);
     proxy->metadata_version = version;
 }

@@ -1,7 +1,8 @@
 /* Gaps in the messages of subscribers: whom they concern, and closing those subscribers.
  *
  * A subscriber of a stand-alone server learns of a gap by losing its connection, and so it does
- * here. A gap is on a member's feed (feeds.c) or on the bus (node/bus/proxy_reports.h). */
+ * here. A gap is on a member's subscription link (subscriptions.c) or on the bus
+ * (node/bus/proxy_reports.h). */
 #include "node/proxy/internal.h"
 
 #include "base/digest.h"
@@ -18,7 +19,7 @@ static bool may_begin_with(struct bytes name, bool is_pattern, struct bytes pref
     return true;
 }
 
-bool gaps_needs_feeds(enum pubsub_kind kind, struct bytes name)
+bool gaps_needs_subscription_links(enum pubsub_kind kind, struct bytes name)
 {
     bool is_pattern = kind == PUBSUB_PATTERN;
     return kind == PUBSUB_SHARD ||
@@ -55,7 +56,7 @@ static bool is_concerned(const struct node *node, struct gap gap, const struct c
 {
     struct bytes name = channel_name(channel);
     if (gap.is_on_bus) return needs_bus(channel->kind, name);
-    if (!gaps_needs_feeds(channel->kind, name)) return false;
+    if (!gaps_needs_subscription_links(channel->kind, name)) return false;
     int32_t slot = gaps_slot_of_name(node, channel->kind, name);
     return gap.peer == NULL || proxy_peer_owns(node->proxy, gap.peer, slot) ||
            is_doubted(gap.peer, slot);

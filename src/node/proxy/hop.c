@@ -115,7 +115,7 @@ static void hop_connected(struct node *node, struct link *link)
     node_link_wants_send(node, link);
 }
 
-/* A feed or a probe has no client, and stands for itself. */
+/* A subscription link or a probe has no client, and stands for itself. */
 static bool introduce(struct node *node, struct proxy_hop *hop, struct bytes challenge)
 {
     const struct auth *key = relay_find_key(node, &hop->peer->id, &hop->peer->asked_ms);

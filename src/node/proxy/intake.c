@@ -444,11 +444,11 @@ static enum offer subscribe(const struct intake *intake)
     struct node *node = intake->node;
     struct proxy_client *client = intake->client;
     if (must_wait(intake, FORWARD_ALONE)) return OFFER_WAITS;
-    const char *why = feeds_prepare(node, intake->call);
+    const char *why = proxy_subscriptions_prepare(node, intake->call);
     if (client->subscribing_ms == 0) client->subscribing_ms = node->clock.now_ms;
     if (why != NULL && node_waited_ms(node, client->subscribing_ms) < proxy_timeout_ms(node)) {
         list_remove(&client->in_subscribing);
-        list_append(&node->proxy->feeds.subscribing, &client->in_subscribing);
+        list_append(&node->proxy->subscriptions.subscribing, &client->in_subscribing);
         session_await_proxy(node->engine, client->session);
         return OFFER_WAITS;
     }

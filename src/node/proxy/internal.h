@@ -1,18 +1,18 @@
 /* What the files of the proxy share. Each calls only those below it:
  *
- *   proxy.c     the service: accepts clients, and gives the others their turns
- *   served.c    at a member: runs what comes on a hop, or says that it has not
- *   intake.c    decides what becomes of a client's request
- *   feeds.c     brings keyspace notifications and shard channels from all members
- *   gaps.c      closes the subscribers that may have missed a message
- *   forward.c   sends a client's parts, and sends them again
- *   tracking.c  CLIENT TRACKING on a client's hops
- *   replies.c   passes the replies on, in order
- *   fanout.c    requests for several members; what WAIT is about
- *   peers.c     the members and the slot map
- *   doubts.c    which members may have had the events of slots that have changed hands
- *   contact.c   since when a member has been silent, and when it counts as gone
- *   hop.c       one connection to a member, up to whole replies
+ *   proxy.c          the service: accepts clients, and gives the others their turns
+ *   served.c         at a member: runs what comes on a hop, or says that it has not
+ *   intake.c         decides what becomes of a client's request
+ *   subscriptions.c  brings keyspace notifications and shard channels from all members
+ *   gaps.c           closes the subscribers that may have missed a message
+ *   forward.c        sends a client's parts, and sends them again
+ *   tracking.c       CLIENT TRACKING on a client's hops
+ *   replies.c        passes the replies on, in order
+ *   fanout.c         requests for several members; what WAIT is about
+ *   peers.c          the members and the slot map
+ *   doubts.c         which members may have had the events of slots that have changed hands
+ *   contact.c        since when a member has been silent, and when it counts as gone
+ *   hop.c            one connection to a member, up to whole replies
  *
  * and the pure ones: pipeline, route, split, merge, request and protocol. */
 #ifndef EIR_NODE_PROXY_INTERNAL_H
@@ -84,7 +84,7 @@ void contact_note_refusal(struct node *node, struct proxy_peer *peer);
 /* Whether the member has been silent or has refused for proxy-timeout, so that no request waits for
  * it any more. A NULL `peer` stands for a slot without an owner. */
 bool contact_is_lost(const struct node *node, const struct proxy_peer *peer);
-/* Returns why no client or feed may try to open a hop to the member, or NULL. */
+/* Returns why no client or subscription link may try to open a hop to the member, or NULL. */
 const char *contact_why_no_hop(const struct proxy_peer *peer);
 /* Whether this node reaches no majority of the voters, on any port. */
 bool contact_is_cut_off(const struct proxy *proxy);
@@ -169,26 +169,28 @@ void forward_fini(struct node *node, struct proxy_client *client);
 
 /* ---- gaps.c ---- */
 
-/* Where messages may have been lost. With neither field set, the gap may be on any feed. */
+/* Where messages may have been lost. With neither field set, the gap may be on any subscription
+ * link. */
 struct gap {
     bool is_on_bus;
     const struct proxy_peer *peer;
 };
 
-bool gaps_needs_feeds(enum pubsub_kind kind, struct bytes name);
+bool gaps_needs_subscription_links(enum pubsub_kind kind, struct bytes name);
 /* Returns the slot whose owner has all messages of this channel or pattern; -1: any primary may
  * have some. */
 int32_t gaps_slot_of_name(const struct node *node, enum pubsub_kind kind, struct bytes name);
 void gaps_close_subscribers(struct node *node, struct gap gap, const char *why);
 
-/* ---- feeds.c ---- */
+/* ---- subscriptions.c ---- */
 
-void feeds_init(struct node *node);
-void feeds_fini(struct feeds *feeds);
-/* Prepares the feeds for a call that subscribes. Returns why the call has to wait, or NULL. */
-const char *feeds_prepare(struct node *node, const struct call *call);
-void feeds_turn(struct node *node);
-void feeds_cron(struct node *node);
+void proxy_subscriptions_init(struct node *node);
+void proxy_subscriptions_fini(struct proxy_subscriptions *subscriptions);
+/* Prepares the subscription links for a call that subscribes. Returns why the call has to wait, or
+ * NULL. */
+const char *proxy_subscriptions_prepare(struct node *node, const struct call *call);
+void proxy_subscriptions_turn(struct node *node);
+void proxy_subscriptions_cron(struct node *node);
 
 /* ---- intake.c ---- */
 

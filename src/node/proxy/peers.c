@@ -109,7 +109,7 @@ void proxy_peers_refresh(struct node *node)
     for (size_t i = 0; i < former_count; i++) {
         if (left[i] == NULL) continue;
         if (left[i]->slot_count > 0) note_emptied(node, left[i]);
-        proxy->feeds.has_gap |= left[i]->doubt != NULL;
+        proxy->subscriptions.has_gap |= left[i]->doubt != NULL;
         contact_drop_hops(node, left[i], "the node was removed from the cluster");
         peer_destroy(left[i]);
     }

@@ -201,14 +201,14 @@ bool frame_read(struct bytes reply, struct hop_frame *frame)
     return false;
 }
 
-bool fed_message_read(struct bytes reply, struct fed_message *message)
+bool published_message_read(struct bytes reply, struct published_message *message)
 {
     struct bytes items[4];
     size_t count = read_bulks(reply, RESP_ARRAY, items, COUNT_OF(items));
     if (count < 3) return false;
     bool is_shard = bytes_is_word(items[0], "smessage");
     enum pubsub_kind kind = count == 4 ? PUBSUB_PATTERN : is_shard ? PUBSUB_SHARD : PUBSUB_CHANNEL;
-    *message = (struct fed_message){ kind, items[1], items[count - 2], items[count - 1] };
+    *message = (struct published_message){ kind, items[1], items[count - 2], items[count - 1] };
     return true;
 }
 

@@ -1,4 +1,4 @@
-/* What two nodes say on a hop or a feed, beside a client's requests and their replies.
+/* What two nodes say on a hop or a subscription link, beside a client's requests and their replies.
  *
  * After the relay's introduction (relay/protocol.h) the connection is a session at the member, and
  * speaks RESP. The proxy sends *messages*: requests whose first word is no command. They get no
@@ -24,7 +24,7 @@ enum hop_message_type {
     HOP_PONG,    /* answers FRAME_PING. Only its arrival counts, also behind a blocked request */
     HOP_CONFIRM, /* a request of its own, whose reply is OK */
     HOP_FIND_SCRIPT, /* a request for the source of the digest in `text`; may get an error */
-    /* The remaining messages make the connection a feed. */
+    /* The remaining messages make the connection a subscription link. */
     HOP_SUBSCRIBE, /* subscribes to `text` of `kind`, for `number` clients */
     HOP_UNSUBSCRIBE,
     HOP_SYNC, /* `number` comes back in FRAME_SYNCED */
@@ -110,13 +110,13 @@ void frame_append(const struct hop_frame *frame, struct buffer *into);
 /* `reply` is one whole RESP value. Returns false if the frame is malformed. */
 bool frame_read(struct bytes reply, struct hop_frame *frame);
 
-/* A message that a feed brings. All of it is borrowed. */
-struct fed_message {
+/* A message that a subscription link brings. All of it is borrowed. */
+struct published_message {
     enum pubsub_kind kind;
     struct bytes subscribed; /* the channel or pattern */
     struct bytes channel, payload;
 };
-bool fed_message_read(struct bytes reply, struct fed_message *message);
+bool published_message_read(struct bytes reply, struct published_message *message);
 
 /* Adds the slots from `first` to before `end`. Start with 0, and give the longest runs, in order.
  * The result is never 0. */

@@ -165,7 +165,7 @@ static void settle_clients(struct node *node)
     struct proxy *proxy = node->proxy;
     if (proxy->client_count == 0) (void)proxy_reports_take_gap(node);
     if (!is_in_use(proxy)) return;
-    if (proxy->feeds.count > 0 && doubts_metadata_version(node) != proxy->metadata_version)
+    if (proxy->subscriptions.count > 0 && doubts_metadata_version(node) != proxy->metadata_version)
         proxy->is_map_stale = true;
     if (proxy->is_map_stale) {
         proxy_peers_refresh(node);
@@ -174,7 +174,7 @@ static void settle_clients(struct node *node)
                node->clock.now_ms - proxy->reviewed_ms >= LATE_REVIEW_MS) {
         contact_review(node);
     }
-    feeds_turn(node);
+    proxy_subscriptions_turn(node);
     struct heap_node *timer;
     while ((timer = heap_take_due(&proxy->timers, node->clock.now_ms)) != NULL)
         forward_make_due(node, CONTAINER_OF(timer, struct proxy_client, timer));
@@ -239,7 +239,7 @@ static void proxy_cron(struct node *node)
     proxy_hops_drop_overdue(node);
     for (size_t left = proxy->hop_count / HOP_LOOK_PART + 1; left > 0; left--)
         (void)proxy_hops_close_idle(node, 1, HOP_IDLE_MS);
-    feeds_cron(node);
+    proxy_subscriptions_cron(node);
 }
 
 static time_ms proxy_deadline(const struct node *node)
@@ -292,7 +292,7 @@ static void proxy_create(struct node *node)
     list_init(&proxy->broadcasts);
     heap_init(&proxy->timers);
     proxy->is_map_stale = true;
-    feeds_init(node);
+    proxy_subscriptions_init(node);
 }
 
 static void proxy_destroy(struct node *node)
@@ -305,7 +305,7 @@ static void proxy_destroy(struct node *node)
             proxy_hop_destroy(node, hop);
         }
     ensure(proxy->hop_count == 0);
-    feeds_fini(&proxy->feeds);
+    proxy_subscriptions_fini(&proxy->subscriptions);
     proxy_peers_fini(proxy);
     draft_fini(&proxy->draft);
     heap_fini(&proxy->timers);

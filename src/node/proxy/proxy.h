@@ -10,7 +10,7 @@ struct proxy_view {
     size_t client_count;
     size_t waiting_count; /* clients with a request that has no primary */
     size_t opening_count; /* hops that clients wait for */
-    size_t hop_count;     /* hops that this node has opened, feeds included */
+    size_t hop_count;     /* hops that this node has opened, subscription links included */
     size_t parked_count;  /* opened hops that wait for the next client */
     size_t probe_count;   /* opened hops that are probes */
     size_t served_count;  /* hops that this node serves */

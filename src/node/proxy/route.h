@@ -13,7 +13,7 @@ enum route_kind {
     ROUTE_PING,    /* as ROUTE_CONNECTION, unless the primary of a pinned database is away */
     ROUTE_PUBLISH, /* even while this node runs a script */
     ROUTE_TRACKING,
-    ROUTE_SUBSCRIBE, /* when the feeds have the subscription */
+    ROUTE_SUBSCRIBE, /* when the subscription links have the subscription */
     ROUTE_USERS,     /* only if users are shared */
     ROUTE_FUNCTIONS, /* only if functions are shared */
     ROUTE_OPTIONS,   /* only if the options are shared */

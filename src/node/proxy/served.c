@@ -1,4 +1,4 @@
-/* A member's side of hops and feeds.
+/* A member's side of hops and subscription links.
  *
  * A hop is an ordinary session, and its usual request takes the fast path. It differs where a
  * client would be redirected, or told to try again: then it gets a frame that says that the request
@@ -216,7 +216,7 @@ static void answer_question(struct node *node, struct served *served,
 }
 
 /* Returns false if the connection has been used as a hop, or is not trusted. */
-static bool become_feed(const struct node *node, struct served *served)
+static bool become_subscription_link(const struct node *node, struct served *served)
 {
     struct session *session = served->session;
     if (session->intercept.origin == ORIGIN_FEED) return true;
@@ -238,8 +238,8 @@ static void answer_sync(struct node *node, struct session *session, uint64_t num
                                      bytes_of(version, version_size) });
 }
 
-static void take_feed_message(struct node *node, struct session *session,
-                              const struct hop_message *message)
+static void take_subscription_message(struct node *node, struct session *session,
+                                      const struct hop_message *message)
 {
     if (message->type == HOP_SUBSCRIBE)
         pubsub_subscribe(node->engine, session, message->kind, message->text)->client_count =
@@ -256,8 +256,8 @@ static bool take_message(struct node *node, struct served *served,
 {
     struct session *session = served->session;
     if (message->type >= HOP_SUBSCRIBE) {
-        if (!become_feed(node, served)) return false;
-        take_feed_message(node, session, message);
+        if (!become_subscription_link(node, served)) return false;
+        take_subscription_message(node, session, message);
         return true;
     }
     if (session->intercept.origin == ORIGIN_FEED || session->flags & SESSION_MULTI) return false;
@@ -419,8 +419,8 @@ static enum offer offer(struct call *call, bool is_valid, struct refusal *refusa
     ensure(!is_valid || call->entry != NULL);
     const struct command_route *route =
         is_valid ? route_find(&node->proxy->routes, call->entry) : NULL;
-    /* No proxy sends a command on a feed, or a command that would make the session something other
-     * than a hop. */
+    /* No proxy sends a command on a subscription link, or a command that would make the session
+     * something other than a hop. */
     if (session->intercept.origin == ORIGIN_FEED ||
         (route != NULL && route->kind < ROUTE_INFO && !route->is_queued))
         return close_misused(call);

@@ -28,13 +28,25 @@ struct refusals {
     time_ms first_ms, last_ms; /* first_ms is 0 if there is no series */
 };
 
-/* Slots that have changed hands, and of which a member may have had events. The member's feed has
- * yet to show that it has brought those events. */
+/* Slots that have changed hands, and of which a member may have had events. The member's
+ * subscription link has yet to show that it has brought those events. */
 struct slot_doubt {
     struct slot_set slots;
     uint64_t version;    /* of the metadata before the change */
     uint64_t sync;       /* the HOP_SYNC whose answer ends the doubt; 0: not sent yet */
     bool is_only_losing; /* the member had these slots before, and has not got any */
+};
+
+/* The connection to a member on which this node subscribes for all its clients. */
+struct subscription_link {
+    struct proxy_hop *hop; /* NULL: none */
+    uint64_t synced;       /* the link has the subscriptions up to this number; 0: not yet */
+    uint64_t version;      /* of the member's metadata when the link began; 0: unknown */
+    time_ms asked_ms;      /* since when the link has owed an answer; 0: it owes none */
+    time_ms retry_ms;
+    /* When the member stopped in order; 0: never. For proxy-timeout after that, it is taken to have
+     * no events. */
+    time_ms stopped_ms;
 };
 
 /* A node of the cluster, this one included. */
@@ -69,15 +81,8 @@ struct proxy_peer {
     time_ms retry_ms; /* the time of the next attempt; 0: the last attempt succeeded */
     char failure[PROXY_WHY_SIZE];
 
-    struct proxy_hop *feed;   /* NULL: none */
-    uint64_t feed_synced;     /* the feed has the subscriptions up to this number; 0: not yet */
-    uint64_t feed_version;    /* of the node's metadata when the feed began; 0: unknown */
+    struct subscription_link subscription;
     struct slot_doubt *doubt; /* owned; NULL: none */
-    time_ms feed_asked_ms;    /* since when the feed has owed an answer; 0: it owes none */
-    time_ms feed_retry_ms;
-    /* When the node stopped in order; 0: never. For proxy-timeout after that, it is taken to have
-     * no events. */
-    time_ms feed_stopped_ms;
 };
 
 enum hop_end {
@@ -85,7 +90,7 @@ enum hop_end {
     HOP_IN_DOUBT,
 };
 
-/* What a hop is for: a client, a feed, a probe, or the next client. */
+/* What a hop is for: a client, a subscription link, a probe, or the next client. */
 struct hop_user {
     void (*opened)(struct node *node, struct proxy_hop *hop);
     /* Takes one whole RESP value, borrowed. Returns false if that is unexpected, which ends the
@@ -110,7 +115,7 @@ struct proxy_hop {
     time_ms active_ms;         /* when the hop was created, or last sent or received */
     struct resp_progress progress;
 
-    struct proxy_client *client;       /* NULL for a feed, a probe or a parked hop */
+    struct proxy_client *client;       /* NULL for a subscription link, a probe or a parked hop */
     struct list_link in_client;        /* in the client's `hops`, or in the member's `parked` */
     struct endpoint_names *parked_for; /* owned; the client that has left. NULL: not parked */
     struct list sent;                  /* parts without an answer, in order */
@@ -152,7 +157,7 @@ struct proxy_client {
     struct buffer found;
     bool has_turn;            /* the client may open hops, until its next reply */
     char why[PROXY_WHY_SIZE]; /* why a part last came back */
-    time_ms subscribing_ms;   /* since when the client waits for the feeds; 0: it does not */
+    time_ms subscribing_ms;   /* since when the client waits to subscribe; 0: it does not */
 
     connection_number watch_hop; /* the hop that has run the client's WATCH; 0: none */
     int32_t watch_slot;
@@ -163,16 +168,16 @@ struct proxy_client {
     int64_t wait_local, wait_replicas; /* what the last WAIT has asked for */
 };
 
-struct feeds {
-    struct table *names; /* of struct fed_name; owned */
+struct proxy_subscriptions {
+    struct table *names; /* of struct subscribed_name; owned */
     struct table_rules rules;
     struct list order;
     size_t count;
     uint64_t last_number;
-    struct list subscribing; /* the clients that wait for the feeds */
-    bool has_news;           /* the subscribing clients should look at the feeds again */
+    struct list subscribing; /* the clients that wait for the subscription links */
+    bool has_news;           /* the subscribing clients should check the links again */
     bool has_doubts;         /* a slot_doubt was added since the last turn */
-    bool has_gap;            /* a primary without a feed has been removed */
+    bool has_gap;            /* a primary without a subscription link has been removed */
     struct buffer key;       /* for looking up a name */
 };
 
@@ -204,7 +209,7 @@ struct proxy {
     size_t hop_count;
     struct list queue; /* clients that wait for their turn to open hops */
     int openings_left; /* the hops that may still be opened in this turn of the loop */
-    struct feeds feeds;
+    struct proxy_subscriptions subscriptions;
     struct list broadcasts; /* clients that track in broadcast mode */
     time_ms broadcasts_ms;  /* when the hops of `broadcasts` are next looked at */
     struct list served;

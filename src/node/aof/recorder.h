@@ -1,10 +1,10 @@
-/* The AOF feed: turns the replication stream into batches for the writer.
+/* The AOF recorder: turns the replication stream into batches for the writer.
  *
  * On a primary and on a replica, the AOF is the stream minus the commands that change no data
  * (PING, PUBLISH), plus the writes that replicas do not get (server.set_repl; writes to a
  * replica). */
-#ifndef EIR_NODE_AOF_FEED_H
-#define EIR_NODE_AOF_FEED_H
+#ifndef EIR_NODE_AOF_RECORDER_H
+#define EIR_NODE_AOF_RECORDER_H
 
 #include "persist/aof/batch.h"
 #include "repl/backlog.h"
@@ -12,7 +12,7 @@
 struct node;
 struct propagation;
 
-struct aof_feed {
+struct aof_recorder {
     struct aof_batch *batch; /* owned; being filled. NULL: nothing is recorded */
     struct backlog_cursor cursor;
     char id[REPL_ID_SIZE];   /* of the last batch */
@@ -25,15 +25,15 @@ struct aof_feed {
 };
 
 /* Starts recording at the current offset of the stream. */
-void aof_feed_start(struct node *node);
-void aof_feed_stop(struct node *node);
+void aof_recorder_start(struct node *node);
+void aof_recorder_stop(struct node *node);
 /* Replaces propagate_element while the AOF is recording. */
-void aof_feed_element(struct node *node, const struct propagation *element);
+void aof_recorder_propagate(struct node *node, const struct propagation *element);
 /* Adds to the batch what the stream has received since the last call. */
-void aof_feed_collect(struct node *node);
+void aof_recorder_collect(struct node *node);
 /* True if the stream has advanced or has another id or epoch, with or without records. */
-bool aof_feed_has_news(const struct node *node);
+bool aof_recorder_has_news(const struct node *node);
 /* Takes the current batch and starts a new one. */
-struct aof_batch *aof_feed_take(struct node *node);
+struct aof_batch *aof_recorder_take(struct node *node);
 
 #endif
