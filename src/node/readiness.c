@@ -34,7 +34,8 @@
 /* In this time the seeds are tried four times, and a replica takes over from a primary that
  * restarted without its data. */
 #define DISCOVERY_MS 3000
-/* Longer than a process takes to restart without the orchestrator. */
+/* A node that has lost its cluster is unready for this long, which is longer than a process takes
+ * to restart without the orchestrator. */
 #define LOST_MS 60000
 
 static const char why_no_data[] = "the replica has not finished its sync with the primary";
@@ -114,7 +115,7 @@ static const char *why_not_synced(struct node *node, const struct replica_view *
     return node->why_not_synced;
 }
 
-/* Without a cluster. A primary that is not running does not make its replica unready. */
+/* Without a cluster, a primary that is not running does not make its replica unready. */
 static const char *why_not_standalone(struct node *node, const struct replica_view *replica)
 {
     if (replica->state == REPLICA_IDLE || replica->has_synced) return NULL;
@@ -150,7 +151,8 @@ static const char *why_not_in_group(const struct group_view *group)
     return group->is_member ? NULL : why_no_member;
 }
 
-/* Nodes that are not running may be what it waits for, so only a leader's refusal lasts. */
+/* A joining node may be waiting for nodes that are not running, so it stays unready for good only
+ * if it hears a leader. */
 static const char *why_not_admitted(const struct node *node, const struct group_view *group)
 {
     bool is_early = node->clock.now_ms - discovery_began_ms(node) < LOST_MS;

@@ -74,7 +74,7 @@ enum err aof_resume(struct node *node, struct aof_loaded *found)
     aof_recorder_start(node);
     aof_writer_end_rewrite(aof->writer, !node->config->aof_disable_auto_gc);
     aof_writer_put(aof->writer, aof_recorder_take(node));
-    /* If this fails, the data are still served and the flush is retried. */
+    /* If the first flush fails, the data are still served and the flush is retried. */
     struct aof_flush flush = { .syncs = true,
                                .records_sync = true,
                                .wall_s = node->clock.wall_ms / 1000 };
@@ -117,7 +117,7 @@ static uint64_t written_writes(const struct node *node)
     return has_all || aof->state == AOF_OFF ? aof->recorded_writes : aof->status.written_writes;
 }
 
-/* At the end of a turn, when the batch has all that was written. */
+/* Reports the AOF's progress. Call it at the end of a turn, when the batch has all writes. */
 static void report_progress(struct node *node)
 {
     const struct aof *aof = node->aof;
@@ -181,8 +181,8 @@ static time_ms sync_due_ms(const struct node *node)
     return aof->sync_began_ms + SYNC_PERIOD_MS - MIN(2 * aof->sync_took_ms, SYNC_PERIOD_MS);
 }
 
-/* When a job is due only to write a sync record. Under `always` the next batch usually carries it;
- * under `no` one is written each second. */
+/* When a job is due only to write a sync record. Under `always` the next batch usually carries the
+ * record; under `no` a record is written each second. */
 static time_ms sync_record_due_ms(const struct node *node)
 {
     const struct aof *aof = node->aof;
@@ -230,7 +230,8 @@ static void submit_batch(struct node *node)
     bool writes_sync_record = sync_record_due_ms(node) <= now_ms;
     bool syncs = sync_due_ms(node) <= now_ms && aof->policy != CONFIG_FSYNC_ALWAYS;
     if (!aof->is_syncing) commit_on_aof_sync_started(node);
-    /* In these cases every write waits for the sync anyway, so one job appends and syncs. */
+    /* Under `always`, or after an error, every write waits for the sync anyway, so one job appends
+     * and syncs. */
     if (aof->policy == CONFIG_FSYNC_ALWAYS || aof->status.err)
         aof_job_submit(node, syncs)->flush.records_sync |= writes_sync_record;
     else

@@ -39,7 +39,8 @@ struct aof_rewrite {
     uint64_t count;
     uint64_t failures; /* in a row */
     bool has_redis_base;
-    /* The engine's count of writes of Redis when the present base was begun, and the next one. */
+    /* The engine's count of writes from Redis at the start of the present base, and of the next
+     * base. */
     uint64_t redis_writes_in_base, redis_writes_in_next;
 };
 
@@ -49,7 +50,7 @@ struct aof {
     enum config_fsync policy;  /* `appendfsync`, or `no` while syncs are suspended */
     bool has_finished;         /* the process is about to end */
     bool was_read, was_torn;   /* at startup */
-    bool is_relied_on;         /* it has been AOF_ON, or was enabled at startup */
+    bool is_relied_on;         /* the AOF has been on, or was enabled at startup */
     struct aof_writer *writer; /* owned; used by the worker while a job runs */
     struct aof_replay *replay; /* borrowed; set while its commands run, else NULL */
     struct aof_recorder recorder;
@@ -66,9 +67,9 @@ struct aof {
     bool is_syncing;      /* a background sync runs: only appends go to the writer */
     struct list deferred; /* owned; other jobs wait here meanwhile, and count in `jobs` */
     uint64_t out_bytes;
-    time_ms out_oldest_ms; /* of their records; TIME_NEVER: none */
-    time_ms moved_ms;      /* when the first was submitted, or progress was last seen */
-    uint64_t steps;        /* the writer's step count at that time */
+    time_ms out_oldest_ms; /* of the oldest record in a job; TIME_NEVER: none */
+    time_ms moved_ms;      /* when the first job was submitted, or progress was last seen */
+    uint64_t steps;        /* the writer's step count at `moved_ms` */
     uint64_t run;          /* counts stops of the writer; an older job's status is ignored */
 
     struct aof_status status; /* as of the last finished job */
@@ -77,7 +78,7 @@ struct aof {
     time_ms sync_took_ms;
     uint64_t saves_recorded; /* how many saves have been followed by a sync record */
     bool is_checking_files;
-    time_ms files_known_until_ms; /* aof_check_files */
+    time_ms files_known_until_ms; /* aof_check_files does not check again before this */
 
     const char *failure; /* static; why writes are refused, or NULL */
     time_ms failure_since_ms;
@@ -87,10 +88,9 @@ struct aof {
     uint64_t inline_count;
 };
 
-/* Call one of these two in a turn, when loading is over, `appendonly` is on and the backlog has its
- * lineage. An error is logged, and the server must not start. */
-NODISCARD enum err aof_resume(struct node *node,
-                              struct aof_loaded *found); /* adopts its contents */
+/* Call aof_resume or aof_begin in a turn, when loading is over, `appendonly` is on and the backlog
+ * has its lineage. An error is logged, and the server must not start. */
+NODISCARD enum err aof_resume(struct node *node, struct aof_loaded *found); /* adopts `found` */
 /* Creates an AOF from the loaded data. Adopts the lock, or takes it if that is NULL. */
 NODISCARD enum err aof_begin(struct node *node, struct file *lock);
 
@@ -113,7 +113,7 @@ bool aof_check_files(struct node *node);
 enum aof_flushing { AOF_FLUSHED, AOF_FLUSHING, AOF_FLUSH_FAILED };
 /* Requests a sync of all records under any policy. Call it in each turn until it is done. */
 enum aof_flushing aof_flush(struct node *node);
-/* With NODE_EXIT: this turn submits the last job, which the shell still runs. */
+/* Call this together with NODE_EXIT: this turn submits the last job, which the shell still runs. */
 void aof_finish(struct node *node);
 
 /* ---- rewrite.c ---- */

@@ -1,8 +1,8 @@
 /* Group commit: decides whether a sync waits for more writes. See group_commit.h. */
 #include "node/aof/group_commit.h"
 
-/* A faster sync ends before a client could send again, and the loop's timer is too coarse for
- * it. */
+/* No group commit follows a sync that is faster than this: such a sync ends before a client could
+ * send again, and the loop's timer is too coarse for it. */
 #define SYNC_MIN_NS 700000
 #define WAIT_MAX_NS 2000000
 #define SKIPS       8

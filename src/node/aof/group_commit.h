@@ -16,8 +16,8 @@
 /* Counts are numbers of writes (engine/wait/uncommitted.h). All zero: no wait. */
 struct group_commit {
     uint64_t began_ns; /* when the last sync started */
-    uint64_t covered;  /* the last write that it covers */
-    uint64_t answered; /* how many writes it covers that no earlier sync did */
+    uint64_t covered;  /* the last write that the last sync covers */
+    uint64_t answered; /* how many writes the last sync was the first to cover */
     uint64_t goal;     /* the write that the next sync waits for; 0: none */
     uint64_t until_ns;
     unsigned skips; /* the wait is skipped after this many more syncs */

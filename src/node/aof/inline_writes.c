@@ -3,13 +3,14 @@
 
 #include "base/ensure.h"
 
-/* So a disk that has hung for longer is first met by the worker, which also checks the files. */
+/* Inline writes need an append by the worker within this time. So a disk that has hung for longer
+ * is first met by the worker, which also checks the files. */
 #define PROOF_MS 1000
-/* Copying more takes longer than waking the worker, which then works beside the loop. */
+/* Copying a larger batch takes longer than waking the worker, which then works beside the loop. */
 #define BATCH_BYTES_MAX (64 * KIB)
 #define SLOW_NS         1000000
-/* After a slow append the loop makes none for so many times as long. So a disk that is slow now and
- * then takes at most a hundredth of the loop's time. */
+/* After a slow append the loop makes no inline write for this multiple of the append's duration. So
+ * a disk that is slow now and then takes at most a hundredth of the loop's time. */
 #define PAUSE_FACTOR 100
 #define PAUSE_MS_MAX ((time_ms)10 * 60 * 1000)
 

@@ -10,9 +10,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* All zero: nothing is proved yet. */
+/* A zeroed struct means that the disk has not yet proved quick. */
 struct inline_writes {
-    time_ms from_ms;  /* they pause until then, after a slow append */
+    time_ms from_ms;  /* inline writes pause until then, after a slow append */
     time_ms until_ms; /* the last append on the worker counts as a proof until then */
 };
 

@@ -90,7 +90,8 @@ static struct aof_job *job_create(struct node *node, bool syncs, bool records_sy
 static void job_take_batch(struct node *node, struct aof_job *job)
 {
     struct aof *aof = node->aof;
-    /* Otherwise the next start would consider the snapshot newer than the AOF. */
+    /* The AOF records the time after each save, or the next start would consider the snapshot newer
+     * than the AOF. */
     job->flush.records_time = aof->saves_recorded != node->snapshots->saves;
     aof->saves_recorded = node->snapshots->saves;
     aof->handed_ms = node->clock.now_ms;
@@ -193,7 +194,8 @@ static bool run_inline(struct node *node, struct aof_job *job)
     inline_writes_on_inline_append(writes, node->clock.now_ms, took_ns);
     node_mark(node, "AOF write");
     if (!is_written) {
-        /* A turn that hangs here is a pause for all others, but the disk has had that time. */
+        /* Other timeouts treat an append that hangs as a pause of the process, but the time counts
+         * against the disk. */
         time_ms took_ms = (time_ms)(took_ns / 1000000);
         if (took_ms > PAUSE_MIN_MS) node->aof->moved_ms -= took_ms;
         return false;
@@ -266,7 +268,7 @@ struct aof_job *aof_job_submit_close(struct node *node)
 void aof_rewrite_cancel(struct node *node)
 {
     struct aof_rewrite *rewrite = &node->aof->rewrite;
-    /* In an earlier state the rewrite has not read any data, and is as good as a new one. */
+    /* Before REWRITE_WRITING the rewrite has not read any data, and is as good as a new one. */
     if (rewrite->state >= REWRITE_WRITING) rewrite->is_cancelled = true;
 }
 

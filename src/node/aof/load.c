@@ -29,7 +29,8 @@
 #define LOCK_RETRY_MS   50
 /* The kernel takes file times from a clock that is up to one tick behind. */
 #define FILE_DATE_LAG_NS 50000000
-/* A start compares at most so much with the disk: twice the default of aof-queue-limit. */
+/* A start compares at most this many bytes of the AOF with the disk: twice the default of
+ * aof-queue-limit. */
 #define READ_BACK_MAX (128 * MIB)
 
 void aof_load_warn_ignored(const struct node *node)
@@ -323,8 +324,8 @@ static enum err cut_torn_end(const struct aof_replay *replay)
 /* The next sync record must declare all loaded data synced. Otherwise, if its own write were torn,
  * everything since the previous sync record would be cut off: in a file of Valkey's, all of it.
  *
- * A sync of an earlier process may have failed. Records behind the bytes that it has lost could not
- * be loaded once those have left the page cache, so the AOF then needs a new base. */
+ * A sync of an earlier process may have failed. Records behind the bytes that such a sync has lost
+ * could not be loaded once those have left the page cache, so the AOF then needs a new base. */
 static enum err sync_last_part(const struct aof_replay *replay, bool *has_lost_writes)
 {
     const char *name = replay->part->name;

@@ -11,10 +11,10 @@ struct aof_load {
     struct aof_replay replay;
     bool has_data; /* the node continues from the AOF, as far as is known yet */
     enum aof_age age;
-    bool is_preferred;       /* Valkey wrote it last, and would load it */
-    bool overrules_snapshot; /* the AOF was chosen nevertheless, and is loaded again */
+    bool is_preferred;       /* Valkey wrote the AOF last, and would load it */
+    bool overrules_snapshot; /* the AOF was chosen over the snapshot, and is loaded again */
     uint64_t digest;         /* of the AOF's data, while the snapshot is loaded instead */
-    struct buffer terms;     /* the terms of that digest, if only keys can prove descent */
+    struct buffer terms;     /* the terms of `digest`, if only keys can prove descent */
 };
 
 /* With `appendonly no`, instead of all other functions: warns if an AOF exists. */
@@ -22,13 +22,14 @@ void aof_load_warn_ignored(const struct node *node);
 
 /* Waits for the lock. `why` has AOF_REASON_SIZE. */
 NODISCARD enum err aof_load_open(struct aof_load *load, struct node *node, char *why);
-/* For a dry run, in place of all that follows: may the node write its AOF? */
+/* Checks whether the node may write its AOF. A dry run calls this in place of the loading steps. */
 NODISCARD enum err aof_load_check(const struct aof_load *load, char *why);
 /* Call after the replay. True: the snapshot may be newer, and the keyspace was emptied to load
  * it. */
 bool aof_load_wants_snapshot(struct aof_load *load, struct node *node);
-/* Call after loading that snapshot. An error (logged): the two differ, and neither is known to be
- * right. If `overrules_snapshot` is set, the keyspace is empty and the replay starts again. */
+/* Call after loading the snapshot. An error (logged) means that snapshot and AOF differ, and
+ * neither is known to be right. If `overrules_snapshot` is set, the keyspace is empty and the
+ * replay starts again. */
 NODISCARD enum err aof_load_choose(struct aof_load *load, struct node *node);
 /* Call when the node has its data and their lineage. Only this step changes the data files. Errors
  * are logged. */

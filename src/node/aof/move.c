@@ -38,8 +38,8 @@ void aof_move_turn(struct node *node)
     if (aof->move == AOF_MOVE_ASKED) {
         aof->move = AOF_STAYS; /* the shell has changed the directory between two turns */
     } else if (aof_is_stalled(node)) {
-        /* Fail the change. While it is pending, no other CONFIG SET is accepted, not even the one
-         * that disables the AOF. */
+        /* Fail the change of directory. While it is pending, no other CONFIG SET is accepted, not
+         * even the one that disables the AOF. */
         aof->move = AOF_STAYS;
         options_applied(node, CONFIG_AREA_APPENDLOG);
     } else if (aof->move == AOF_MOVE_WAITS) {

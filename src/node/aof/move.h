@@ -13,8 +13,9 @@ enum aof_move {
     AOF_MOVE_ASKED,  /* the shell was asked to change the directory */
 };
 
-/* For a pending change of options (options.h). True: the shell is told of it when the AOF is
- * closed. False: the AOF has no file open, and the caller tells the shell. */
+/* Begins to move the AOF for a pending change of options (options.h). If this returns true, the
+ * shell is told of the change when the AOF is closed. Otherwise the AOF has no file open, and the
+ * caller tells the shell. */
 bool aof_move_begin(struct node *node);
 void aof_move_turn(struct node *node);
 

@@ -18,7 +18,7 @@ struct aof_recorder {
     char id[REPL_ID_SIZE];   /* of the last batch */
     struct data_epoch epoch; /* of the last batch */
     bool is_of_redis;        /* of the last batch */
-    int64_t stamped_s;       /* the last #TS */
+    int64_t stamped_s;       /* the time in the last #TS annotation */
     bool is_out_of_step;     /* counting the bytes of the batch does not give the offset */
     bool has_open_multi;     /* after the last element that was propagated */
     bool ends_inside_multi;  /* the batch ends inside MULTI: no annotation may follow */

@@ -100,7 +100,7 @@ void aof_replay_note_unsupported(struct aof_replay *replay, const char *type, co
         aof_foreign_keys_add(&replay->unsupported, type, key->db, key->bytes);
 }
 
-/* Decided after the last file, so that the numbers are complete. */
+/* Unsupported keys are judged after the last file, so that their counts are complete. */
 static enum err judge_unsupported(struct aof_replay *replay, struct node *node)
 {
     const struct aof_foreign_keys *keys = &replay->unsupported;

@@ -12,18 +12,18 @@ struct call;
 struct key;
 
 struct aof_replay {
-    /* Results. */
+    /* The results of the replay. */
     bool has_redis_base;    /* a snapshot in a version of Redis */
-    bool has_base_of_other; /* neither Valkey nor Eir wrote it */
+    bool has_base_of_other; /* neither Valkey nor Eir wrote the base */
     bool is_done;
     uint64_t size; /* of all files, up to the end of their valid data */
     uint64_t base_size;
     uint64_t loaded;
-    uint64_t skipped_writes; /* they have failed, and the AOF is loaded all the same */
+    uint64_t skipped_writes; /* failed writes that did not stop the loading */
     struct aof_summary summary;
     struct aof_tail tail;        /* of the last file */
     bool is_torn;                /* the last file must be truncated to tail.size */
-    struct aof_damage damage;    /* the reason for that */
+    struct aof_damage damage;    /* why the last file is torn */
     const struct aof_part *part; /* the current file; finally the last one */
 
     struct aof_location location;        /* its names are owned */
@@ -37,7 +37,7 @@ struct aof_replay {
     struct aof_reader *reader; /* owned */
     struct buffer refusal;     /* why the first command failed; no later one is run */
     uint64_t refused_at;
-    const char *refused_name;            /* the address of that command in the reader's run */
+    const char *refused_name;            /* the address of the failed command in the reader's run */
     struct aof_foreign_keys unsupported; /* what the commands have written so far */
 };
 
@@ -48,7 +48,8 @@ NODISCARD enum err aof_replay_init(struct aof_replay *replay, struct node *node,
 void aof_replay_fini(struct aof_replay *replay, struct node *node);
 NODISCARD enum err aof_replay_slice(struct aof_replay *replay, struct node *node);
 
-/* For the engine's callbacks, while a command of the AOF runs (node->aof->replay). */
+/* Notes a write of an unsupported type. The engine's callbacks call this while a command of the AOF
+ * runs (node->aof->replay). */
 void aof_replay_note_unsupported(struct aof_replay *replay, const char *type,
                                  const struct key *key);
 /* True: the AOF is going to be refused, so the error needs no report of its own. `call` is the

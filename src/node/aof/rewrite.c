@@ -15,7 +15,7 @@
 #include "persist/aof/directory.h"
 #include "persist/aof/estimate.h"
 
-/* As Valkey: after three failures in a row 1, 2, 4 ... 60 minutes. */
+/* As in Valkey, after three failures in a row a rewrite waits 1, 2, 4 ... 60 minutes. */
 #define FAILURES_FREE   3
 #define MINUTE_MS       INT64_C(60000)
 #define BACK_OFF_MAX_MS (60 * MINUTE_MS)
@@ -45,13 +45,13 @@ bool aof_rewrite_is_running(const struct node *node)
 {
     const struct aof *aof = node->aof;
     if (aof->rewrite.state != REWRITE_IDLE) return !aof->rewrite.is_probe;
-    /* It begins at the end of this turn. */
+    /* A rewrite that begins at the end of this turn counts as running. */
     return aof->state == AOF_NEEDS_BASE && aof->rewrite.next_ms <= node->clock.now_ms &&
            snapshots_base_may_begin(node);
 }
 
 /* Valkey and earlier releases cannot load what Redis has written. While Redis is the primary, more
- * of that would follow at once. */
+ * such writes would follow a rewrite at once. */
 static bool must_drop_redis(const struct node *node)
 {
     const struct aof_rewrite *rewrite = &node->aof->rewrite;
@@ -118,7 +118,7 @@ static void removal_run(struct node_job *job)
     struct removal *removal = CONTAINER_OF(job, struct removal, job);
     const struct aof_location *location = aof_writer_location(removal->writer);
     aof_manifest_remove_history(&removal->manifest, location);
-    /* If this fails, the next rewrite or the next start removes the file. */
+    /* If the removal fails, the next rewrite or the next start removes the file. */
     enum err ignored = disk_remove(location->disk, aof_writer_base_path(removal->writer).text);
     (void)ignored;
 }
@@ -136,7 +136,8 @@ static void removal_destroy(struct node_job *job)
     memory_free(removal);
 }
 
-/* `manifest` names the history; NULL: there is none. */
+/* Removes the files that a rewrite has left, and the history files of `manifest`, which may be
+ * NULL. */
 static void clean_up(struct node *node, const struct aof_manifest *manifest)
 {
     struct aof_rewrite *rewrite = &node->aof->rewrite;

@@ -13,8 +13,8 @@
 #include "node/core/options.h"
 #include "node/core/state.h"
 
-/* A link that has nothing more to prove is held so long: gossip may be about to name its node. It
- * also keeps a stranger from connecting ten times a second. */
+/* A link that has nothing more to prove is held for this long: gossip may be about to name its
+ * node. The delay also keeps a stranger from connecting ten times a second. */
 #define HOLD_MS        1000
 #define WARN_PERIOD_MS 10000
 
@@ -22,20 +22,20 @@ struct admission {
     struct key_prover prover;
     enum protection protection;
     time_ms warned_ms;
-    link_number next_check; /* odd, and far above those of the core */
+    link_number next_check; /* counts check links, whose numbers are odd and far above the core's */
 };
 
 struct link_admission {
     struct key_round round;
-    struct node_id sender;  /* that its last header has named; at first the node that is dialed */
-    struct address address; /* of that header */
+    struct node_id sender;  /* named by the last header; at first the node that is dialed */
+    struct address address; /* announced in the last header */
     bool has_header;
     bool shows_cluster;
-    bool has_begun; /* a round, or the check of its address */
+    bool has_begun; /* a round, or the check of the address, has begun */
     bool is_checked;
     connection_number checks; /* the accepted link that this one was opened to check; else 0 */
     time_ms created_ms;
-    time_ms held_ms; /* from then on it has only HOLD_MS; 0: it has all of SECRET_ROUND_MS */
+    time_ms held_ms; /* HOLD_MS runs from then on; 0: the link has all of SECRET_ROUND_MS */
 };
 
 static struct admission *admission_of(const struct node *node)
@@ -118,8 +118,8 @@ void admission_receive(struct node *node, struct link *link, struct bytes messag
     record_key(node, link);
 }
 
-/* Release 0.3 does not prove requirepass on request, but it answers a round. So a link of its own
- * is opened to the address that it announces, which the core knows nothing of. */
+/* Release 0.3 does not prove requirepass on request, but it answers a round. So a separate link,
+ * unknown to the cluster core, is opened to the address that such a peer announces. */
 static void begin_check(struct node *node, const struct link *link)
 {
     struct admission *admission = admission_of(node);
@@ -131,7 +131,8 @@ static void begin_check(struct node *node, const struct link *link)
     state_of(node, check)->checks = link->number;
 }
 
-/* False when it has ended. The cron then admits the link that it was for. */
+/* Returns false when the check of an address has ended. The cron then judges the link that was
+ * checked. */
 static bool review_check(struct node *node, struct link *check)
 {
     struct link *link = node_link_find(node, check->admission->checks);
@@ -200,7 +201,7 @@ static enum admission_verdict judge(struct node *node, struct link *link)
                                                              : secret_is_proving(node, link)),
         .joins_its_cluster = state->shows_cluster && cluster_is_new(node->cluster),
     };
-    /* These two walk over all nodes. */
+    /* The next two facts take a walk over all nodes, so they are found only when needed. */
     if (facts.protection == PROTECTION_BY_HOST)
         facts.is_from_member_host = ip_is_loopback(ip) || cluster_has_host(node->cluster, ip);
     if (!facts.peer.is_known)
@@ -291,7 +292,7 @@ void admission_on_connected(struct node *node, struct link *link)
         return;
     }
     link->is_admitted |= is_secured(node, link);
-    /* No header comes on such a link, and only this release has keys. */
+    /* No header comes on a heartbeat link, and only this release has keys. */
     if (link->is_for_heartbeats && !link->is_admitted) {
         link->takes_keys = true;
         begin_proof(node, link);
@@ -305,7 +306,8 @@ bool admission_on_header(struct node *node, struct link *link,
     if (link->is_admitted && admission_of(node)->protection == PROTECTION_NONE) return true;
     struct link_admission *state = state_of(node, link);
     if (state->checks != 0) return false;
-    /* A link is admitted for one sender, and so all messages that wait must be of one. */
+    /* A link is admitted for one sender, and so all messages that wait must have the same
+     * sender. */
     if (!state->has_header || !node_id_equal(&state->sender, &message->sender)) {
         if (state->has_header && !link->is_admitted) return false;
         if (link->is_admitted) suspend(node, link);
@@ -324,8 +326,8 @@ bool admission_on_header(struct node *node, struct link *link,
     return true;
 }
 
-/* What may pass tells of addresses, roles and votes, as any PING of Valkey does. The first of it
- * makes the other end answer, and so show which program it is. */
+/* The messages that may leave before admission tell of addresses, roles and votes, as any PING of
+ * Valkey does. The first message makes the other end answer, and so show which program it is. */
 bool admission_lets_out(const struct node *node, const struct link *link,
                         const struct cluster_message *message)
 {
@@ -353,7 +355,8 @@ static enum protection protection_of(const struct node *node)
     return is_protected ? PROTECTION_BY_HOST : PROTECTION_NONE;
 }
 
-/* A member stays admitted. A stranger that has proved a former credential does not. */
+/* When the credentials change, a member stays admitted. A stranger that has proved a former
+ * credential does not. */
 static void prove_again(struct node *node, struct link *link)
 {
     struct link_admission *state = state_of(node, link);

@@ -15,31 +15,32 @@ bool admission_holds(const struct node *node, const struct link *link);
 /* Notices changed credentials, and has the open links prove them. */
 void admission_watch(struct node *node);
 
-/* A link was accepted (`dialed` is NULL), or is about to be opened to that node. */
+/* A link was accepted (`dialed` is NULL), or is about to be opened to the node `dialed`. */
 void admission_on_created(struct node *node, struct link *link, const struct node_id *dialed);
 void admission_on_connected(struct node *node, struct link *link);
-/* Each message with a full header, before the core gets it. The link may be held afterwards.
+/* Takes each message with a full header, before the core gets it. The link may be held afterwards.
  * Returns false if it must close. */
 bool admission_on_header(struct node *node, struct link *link,
                          const struct cluster_message *message);
-/* A message of the kind AUTH_BY_KEY. */
+/* Takes a message of the kind AUTH_BY_KEY. */
 void admission_receive(struct node *node, struct link *link, struct bytes message);
-/* Admits the link if it can be by now. Returns false if it must close. */
+/* Admits the link if the facts now allow it. Returns false if the link must close. */
 bool admission_review(struct node *node, struct link *link);
 void admission_forget(struct link *link);
 
 /* Whether the message may be sent now. */
 bool admission_lets_out(const struct node *node, const struct link *link,
                         const struct cluster_message *message);
-/* What either end of a link that was never admitted has asked for in vain; static, or NULL. */
+/* Names the credential that either end of an unadmitted link has asked for in vain. The result is
+ * static, or NULL. */
 const char *admission_unproved(const struct link *link);
 /* Whether the other end has proved a present credential of this node, or a certificate. */
 bool admission_is_authenticated(struct node *node, struct link *link);
 size_t admission_count_unauthenticated(const struct node *node);
 
-/* The proof by key on this link, for a ticket; or NULL. */
+/* Returns the link's proof of a member key, from which tickets are made, or NULL. */
 struct auth *admission_proof(struct link *link);
-/* Whether the key of that proof is derived from this password. */
+/* Whether the key that was proved on the link is derived from this password. */
 bool admission_is_by_password(const struct node *node, const struct link *link,
                               struct bytes password);
 

@@ -10,23 +10,24 @@ enum protection {
     PROTECTION_BY_CREDENTIAL, /* this node has a password or a cluster secret */
 };
 
-/* By the header of the other end, which may lie. So claiming an older program must gain nothing. */
+/* What the other end can prove, according to its header, which may lie. So claiming an older
+ * program must gain nothing. */
 enum prover {
     PROVER_NONE,    /* Valkey, 0.1 and 0.2; 0.3 if this node has neither requirepass nor a secret */
     PROVER_CALLED,  /* 0.3 proves requirepass only on a link that this node has opened */
-    PROVER_CURRENT, /* it proves on every link */
+    PROVER_CURRENT, /* the peer proves on every link */
 };
 
 struct admission_facts {
     enum protection protection;
     enum prover prover;
     struct acquaintance peer;
-    bool has_key;             /* it has proved a credential earlier: member_keys.h */
+    bool has_key;             /* the peer has proved a credential earlier: member_keys.h */
     bool is_proved;           /* on this link, or on one that was opened to check this one */
     bool is_proving;          /* this node has begun a round, which has not ended */
-    bool is_from_member_host; /* or from loopback */
+    bool is_from_member_host; /* the link comes from a member's host, or from loopback */
     bool joins_its_cluster;   /* this node is in no cluster, and the other one is */
-    bool is_classic_for_good; /* cluster_is_classic_for_good */
+    bool is_classic_for_good; /* see cluster_is_classic_for_good */
 };
 
 /* Each verdict before ADMIT_END names a reason to admit. */
@@ -34,13 +35,13 @@ enum admission_verdict {
     ADMIT_UNPROTECTED,
     ADMIT_PROVED,
     ADMIT_BY_HOST,
-    ADMIT_MEMBER,     /* it has never proved anything, so it has joined without that */
+    ADMIT_MEMBER,     /* a member that has never had to prove anything */
     ADMIT_DOWNGRADED, /* an older program runs at a member's address, with its id */
-    ADMIT_INVITED,    /* an operator's MEET, or a seed, names its address */
+    ADMIT_INVITED,    /* an operator's MEET, or a seed, names the peer's address */
     ADMIT_AS_BY_VALKEY,
     ADMIT_END,
     HOLD_PROVING,
-    HOLD_IMPOSTOR, /* the member whose id it claims is running elsewhere */
+    HOLD_IMPOSTOR, /* the member whose id the peer claims is running elsewhere */
     HOLD_UNPROVED,
 };
 enum admission_verdict admission_decide(const struct admission_facts *facts);

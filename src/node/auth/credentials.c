@@ -6,7 +6,7 @@
 #include "node/core/options.h"
 #include "node/core/state.h"
 
-/* The prefix makes this differ from the password's plain digest, which ACL LIST shows. */
+/* The prefix makes the digest differ from the password's plain digest, which ACL LIST shows. */
 void credentials_digest_password(struct bytes password, uint8_t digest[SHA256_SIZE])
 {
     struct buffer text = { 0 };
@@ -24,7 +24,8 @@ bool credentials_have_requirepass(const struct node *node)
     return !user->is_on || acl_user_admits(user, password);
 }
 
-/* One that is out of date would keep a former password valid. */
+/* primaryauth counts only while a local user accepts it. An outdated value would keep a former
+ * password valid. */
 static bool has_primaryauth(const struct node *node)
 {
     const struct config *config = node->config;
@@ -56,8 +57,8 @@ static void add_user(struct member_credentials *into, const struct acl_user *use
         add(into, acl_word_at(&user->passwords, i).data);
 }
 
-/* A last resort, since whoever has read an ACL file knows these digests. Any user's password is
- * still better than an open bus. */
+/* The passwords of ACL users are a last resort, since whoever has read an ACL file knows these
+ * digests. Any user's password is still better than an open bus. */
 static void add_users(struct engine *engine, struct member_credentials *into)
 {
     const struct acl *acl = engine_acl(engine);

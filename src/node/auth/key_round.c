@@ -10,14 +10,15 @@ static struct authenticator *authenticator_clear(struct node *node, struct key_p
     memset(authenticator->secrets, 0, sizeof(authenticator->secrets));
     authenticator->count = 0;
     authenticator->id = *cluster_peer_id(node->cluster, 0);
-    /* See secret_password. */
+    /* The seed of the nonces must be unpredictable; secret_password says why. */
     if (authenticator->nonces.seed == 0)
         authenticator->nonces.seed =
             node->options.entropy != NULL ? node->options.entropy() : node->options.seed;
     return authenticator;
 }
 
-/* Index `credentials.count` is the kept key. */
+/* Adds the key of credential `index`. The index `credentials.count` stands for the stored member
+ * key. */
 static void add_key(struct node *node, struct key_prover *prover, const struct node_id *peer,
                     size_t index)
 {

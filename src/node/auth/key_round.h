@@ -9,7 +9,7 @@
 
 struct link;
 
-/* This node's side of all rounds. */
+/* This node's side of all rounds that prove a member key. */
 struct key_prover {
     struct member_credentials credentials;
     struct authenticator authenticator; /* filled for each message; only its nonces last */
@@ -19,12 +19,12 @@ struct key_round {
     struct auth proof;
     uint8_t attempt;          /* of the caller: the index of the key that it is trying */
     bool wants_another;       /* of the caller: a credential has changed during the round */
-    bool has_failed;          /* the last attempt has */
-    bool is_current;          /* what it has proved is derived from a present credential */
-    uint8_t key[SHA256_SIZE]; /* that it has proved */
+    bool has_failed;          /* the last attempt has failed */
+    bool is_current;          /* the proved key is derived from a present credential */
+    uint8_t key[SHA256_SIZE]; /* the key that was proved */
 };
 
-/* The caller begins a round, and the other end asks for one. */
+/* Begins a round if this node has opened the link, and otherwise asks the other end for a round. */
 void key_round_begin(struct node *node, struct key_prover *prover, struct key_round *round,
                      struct buffer *out);
 /* Takes a message of the kind AUTH_BY_KEY. Returns true when it completes a proof. */

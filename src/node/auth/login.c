@@ -19,7 +19,7 @@
  * ticket. A link that takes longer than this counts as down, and the login is tried without a
  * ticket. */
 #define LINK_TIMEOUT_MS 2000
-/* Between two rounds for a password that the peer does not share. */
+/* The pause between two rounds for a password that the peer does not share. */
 #define ROUND_PERIOD_MS 250
 
 /* This node's outbound link to the peer, once the peer has announced its capabilities. */
@@ -53,7 +53,8 @@ static bool try_link(struct node *node, struct login *login, struct link *link,
     if (node->config->requirepass.size == 0 || !link->takes_logins) return true;
     if (make_ticket(login, secret_proved(node, link, AUTH_BY_PASSWORD), peer)) return true;
     if (login->has_asked) {
-        /* The peer has another password. If that was this node's too, their key shows it. */
+        /* The peer has another password. If this node had that password earlier, the stored member
+         * key proves it. */
         if (purpose == LOGIN_REPLICATES) (void)make_ticket(login, admission_proof(link), peer);
         return true;
     }
@@ -116,7 +117,8 @@ static bool has_issued_by_key(struct node *node, struct bytes ticket)
     return false;
 }
 
-/* False also if an ACL rule has taken requirepass from the default user. */
+/* Returns whether the default user accepts requirepass; an ACL rule may have removed that
+ * password. */
 static bool admits_requirepass(const struct node *node)
 {
     struct bytes password = config_secret_bytes(&node->config->requirepass);
@@ -169,7 +171,8 @@ static enum login_proof judge_link(struct node *node, const struct link *link, e
     if (kind == AUTH_BY_SECRET) return LOGIN_PROVED;
     if (kind == AUTH_BY_PASSWORD) return has_requirepass(node) ? LOGIN_PROVED : LOGIN_UNPROVED;
     if (node->config->primaryauth.size > 0) return LOGIN_PROVED;
-    /* A certificate does not stand in for these two: clients may have one of the same CA. */
+    /* A certificate does not stand in for requirepass or the secret: clients may have a certificate
+     * of the same CA. */
     if (has_requirepass(node) || node->secret->authenticator.count > 0) return LOGIN_UNPROVED;
     return link->names.is_tls ? LOGIN_PROVED : LOGIN_ON_OPEN_BUS;
 }

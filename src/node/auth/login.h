@@ -23,8 +23,8 @@ struct login {
 bool login_prepare(struct node *node, struct login *login, const struct node_id *peer,
                    enum login_purpose purpose);
 
-/* After the peer has let the connection in. False if it would show the keys to anybody, and this
- * node would not. */
+/* Call this after the peer has accepted the connection. Returns false if the peer would show the
+ * keys to anybody, and this node would not. */
 bool login_may_send_keys(struct node *node, const struct login *login, const struct node_id *peer);
 
 /* The arguments of AUTH, borrowed from the login or the configuration. An empty password means no
@@ -41,8 +41,9 @@ enum member_proof login_take_ticket(void *host, struct bytes ticket);
 /* The relay signs what it says of a client with the key of its bus link to the primary (auth_sign).
  * Tickets would not do: a pool opens hundreds of connections at once, in any order. */
 
-/* That link's authentication: by the secret, else by requirepass, else by primaryauth. NULL while
- * there is none; a round is started then, and `asked_ms` (0 at first) spaces the rounds. */
+/* Returns the authentication of the bus link to `peer`: by the secret, else by requirepass, else by
+ * primaryauth. NULL while there is none; a round is started then, and `asked_ms` (0 at first)
+ * spaces the rounds. */
 const struct auth *login_find_key(struct node *node, const struct node_id *peer, time_ms *asked_ms);
 
 enum login_proof {

@@ -2,8 +2,8 @@
  *
  *   | "EIRKEYS1" | id (40) | key (32) | id | key | ...      in the order of the ids
  *
- * They are not in nodes.conf, which others may read and operators pass around. Nothing waits for
- * the file: without it a node still links with every member that has its password. */
+ * The keys are not in nodes.conf, which others may read and operators pass around. Nothing waits
+ * for the file: without it a node still links with every member that has its password. */
 #include "node/auth/member_keys.h"
 
 #include "base/log.h"

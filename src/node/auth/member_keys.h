@@ -14,7 +14,7 @@ struct node;
 
 #define CREDENTIALS_MAX (SECRETS_MAX - 1) /* an authenticator has room for the kept key too */
 
-/* Digests, the strongest first. */
+/* The digests of a node's credentials, the strongest first. */
 struct member_credentials {
     size_t count;
     uint8_t digests[CREDENTIALS_MAX][SHA256_SIZE];
@@ -31,9 +31,9 @@ void credentials_digest_password(struct bytes password, uint8_t digest[SHA256_SI
 
 void member_key_derive(const struct node *node, const uint8_t credential[SHA256_SIZE],
                        const struct node_id *peer, uint8_t key[SHA256_SIZE]);
-/* Borrowed until the next change; NULL if there is none. */
+/* Returns the key shared with `peer`, borrowed until the keys change, or NULL. */
 const uint8_t *member_key_find(const struct node *node, const struct node_id *peer);
-/* The peer must be known. The file follows in the background. */
+/* Stores the key of a peer, which must be known. The file is saved in the background. */
 void member_key_put(struct node *node, const struct node_id *peer, const uint8_t key[SHA256_SIZE]);
 void member_key_remove(struct node *node, const struct node_id *peer);
 /* How many keys a file with this content has; -1 if it is invalid. */

@@ -42,7 +42,7 @@ static const char *read_file(struct disk *disk, const char *name, struct authent
     /* Random bytes may begin as UTF-16 does, but hardly end so too. */
     *is_utf16 = !err && text_is_utf16(buffer_bytes(&text)) &&
                 (text.data[text.size - 1] == '\0' || text.data[text.size - 2] == '\0');
-    /* Half of its line end would be a second secret, which anybody can guess. */
+    /* In a UTF-16 file, half of the line end would be a second secret, which anybody can guess. */
     if (*is_utf16 && into->count > 1) why = "cluster-secret-file " TEXT_IS_UTF16;
     buffer_fini(&text);
     /* A file that is being written is empty for a moment. */
@@ -76,7 +76,7 @@ const char *secret_configure(struct node *node)
     uint64_t file_name = crc64(0, bytes_text(config->cluster_secret_file));
     if (why == pipe_was_read && file_name == node->secret->file_name) return NULL; /* unchanged */
     if (why != NULL) return why;
-    /* It is not refused: a cluster in which all nodes have this file works. */
+    /* A UTF-16 file is not refused: a cluster in which all nodes have this file works. */
     if (is_utf16)
         log_warning("cluster-secret-file is encoded as UTF-16, so its secret differs from the same "
                     "text in UTF-8");
@@ -102,7 +102,7 @@ struct authenticator *secret_password(struct node *node, enum auth_kind kind)
     if (authenticator->nonces.seed == 0)
         authenticator->nonces.seed =
             node->options.entropy != NULL ? node->options.entropy() : node->options.seed;
-    /* The prefix makes this differ from the password's plain digest, which ACL LIST shows. */
+    /* The prefix makes the digest differ from the password's plain digest, which ACL LIST shows. */
     struct buffer text = { 0 };
     buffer_append_text(&text, is_requirepass ? "requirepass " : "primaryauth ");
     buffer_append(&text, password);

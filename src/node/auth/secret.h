@@ -15,7 +15,7 @@
 struct secret {
     struct authenticator authenticator;
     struct authenticator password;    /* requirepass, as secret_password last saw it */
-    struct authenticator primaryauth; /* likewise */
+    struct authenticator primaryauth; /* as secret_password last saw it */
     uint64_t version;                 /* counts changes of the values */
     bool is_reading;                  /* a job is reading the file */
     time_ms read_ms;                  /* earliest time of the next read */
@@ -27,7 +27,7 @@ struct secret {
 /* The rounds for requirepass, or those for primaryauth. */
 struct password_round {
     struct auth proof;
-    uint8_t used[SHA256_SIZE]; /* the password's digest in the last one */
+    uint8_t used[SHA256_SIZE]; /* the password's digest in the last round */
 };
 
 /* The authentication state of a bus link, allocated when it is first needed. */
@@ -37,7 +37,7 @@ struct link_secret {
     uint64_t version;    /* of the values for which the last round began */
     time_ms awaited_ms;  /* since when a round has been awaited; 0: none is */
     struct buffer early; /* received messages that wait for authentication */
-    struct buffer late;  /* messages to send that wait for it */
+    struct buffer late;  /* messages to send that wait for authentication */
     struct password_round password, primaryauth;
 };
 
@@ -48,9 +48,9 @@ struct link_secret {
 const char *secret_configure(struct node *node);
 /* Reads cluster-secret-file again when that is due. */
 void secret_watch(struct node *node);
-/* The authenticator for the current requirepass or primaryauth. The first holds no value if there
- * is none. The second holds even an empty one, but only in standalone client mode: the relay needs
- * a key for the link also where members have no password. */
+/* The authenticator for the current requirepass or primaryauth. An empty requirepass gives no
+ * value. An empty primaryauth does, but only in standalone client mode: the relay needs a key for
+ * the link also where members have no password. */
 struct authenticator *secret_password(struct node *node, enum auth_kind kind);
 
 /* ---- link_auth.c ---- */
@@ -87,7 +87,7 @@ struct auth *secret_proved(struct node *node, struct link *link, enum auth_kind 
 bool secret_is_proving(const struct node *node, const struct link *link);
 /* Starts a round for a password on an outbound link, whose peer must have EIR_CAN_LOGIN. */
 void secret_prove_password(struct node *node, struct link *link, enum auth_kind kind);
-/* The same for requirepass, if there is one and no such round is running. */
+/* Starts a round for requirepass, if that is set and no such round is running. */
 void secret_offer_password(struct node *node, struct link *link);
 
 extern const struct service secret_service;

@@ -21,7 +21,7 @@
 struct cut {
     connection_number holder; /* 0: no hold */
     time_ms until_ms;
-    /* As they were at the snapshot. */
+    /* The slots, the epoch and the count of changes at the time of the snapshot. */
     struct slot_set slots;
     uint64_t config_epoch;
     uint64_t dirty;
@@ -32,7 +32,7 @@ static struct cut *cut_of(const struct node *node)
     return service_state(node, &backup_cut_service);
 }
 
-/* While one of these is set, another node may become the owner before this one hears of it. */
+/* During a handover, another node may become the slots' owner before this node hears of it. */
 static bool is_handing_over(const struct node *node)
 {
     struct transfer_view transfer;
@@ -42,7 +42,7 @@ static bool is_handing_over(const struct node *node)
            cluster_transfer_view(node->cluster, &transfer);
 }
 
-/* NULL: this node alone can write to its slots now. */
+/* Returns NULL if this node alone can write to its slots now. */
 static const char *why_not_sole_writer(const struct node *node, const struct cluster_status *status)
 {
     const struct permit *permit = engine_permit(node->engine);
@@ -194,7 +194,7 @@ void backup_run_release(struct call *call)
         reply_error_format(call, "TRYAGAIN %s", why);
         return;
     }
-    /* The turn's clock may be older than this request. So, like the reply to a write, this one is
+    /* The turn's clock may be older than this request. So, like the reply to a write, this reply is
      * sent only under a lease. */
     call->session->write_turn = node->turn;
     reply_ok(call);

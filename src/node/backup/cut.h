@@ -10,10 +10,10 @@
 
 struct call;
 
-/* A hold ends by itself after this time, whatever has become of the tool. */
+/* A backup's hold on writes ends by itself after this time, whatever has become of the tool. */
 #define BACKUP_HOLD_MS 100
 
-/* The subcommands of CLUSTER. A refusal that may pass begins with TRYAGAIN. */
+/* The subcommands of CLUSTER for backups. A temporary refusal begins with TRYAGAIN. */
 void backup_run_hold(struct call *call);
 void backup_run_release(struct call *call);
 void backup_run_read(struct call *call);

@@ -25,13 +25,13 @@ struct download {
     connection_number connection; /* 0: dropped; the job is ending */
     bool is_allowed;
     bool is_awaited; /* the client is blocked in BACKUP-READ */
-    time_ms read_ms; /* of its last request or answer */
+    time_ms read_ms; /* of the client's last request or answer */
     struct buffer ready;
     size_t memory_reported;
     uint64_t lag;     /* bytes left in the spool after the last batch */
     uint64_t spilled; /* the spool's count, as last seen */
 
-    /* These belong to the worker during a batch. */
+    /* The remaining fields belong to the worker during a batch. */
     struct spool spool;
     bool is_asking;
     uint64_t at;
@@ -53,7 +53,7 @@ static struct download *download_find(const struct node *node, connection_number
     return NULL;
 }
 
-/* NULL: its client is gone. */
+/* Returns NULL if the download's client is gone. */
 static struct session *session_of(const struct node *node, const struct download *download)
 {
     const struct link *link = node_link_find(node, download->connection);
@@ -123,7 +123,7 @@ static bool target_is_urgent(const struct node *node, const struct snapshot_job 
     return false;
 }
 
-/* Encoding during the hold would make it longer. */
+/* Encoding waits until the hold on writes is released, because it would prolong the hold. */
 static bool target_wants_bytes(const struct snapshot_job *snapshot)
 {
     return DOWNLOAD_OF(snapshot)->is_allowed && DOWNLOAD_OF(snapshot)->lag < AHEAD_BYTES;
@@ -198,7 +198,7 @@ void backup_download_open(struct node *node, connection_number connection,
 
     struct snapshot_options options;
     snapshots_describe_streamed(node, &options);
-    options.codec = CODEC_NONE; /* Valkey 9.1 could not load it */
+    options.codec = CODEC_NONE; /* Valkey 9.1 could not load a compressed stream */
     options.has_checksum = true;
     /* Keys that are being imported, or that wait to be dropped, are another primary's. */
     if (keyspace_is_clustered(node->keyspace)) options.slots = slots->bits;
@@ -260,7 +260,8 @@ void backup_download_read(struct node *node, struct call *call)
 
 /* ---- the service ---- */
 
-/* Its session stays while it has requests, and those wait behind the blocked one. */
+/* The session of a client that has left stays while it has requests, and those wait behind the
+ * blocked BACKUP-READ. */
 static bool has_left(const struct link *link)
 {
     return link->is_gone || list_link_is_in(&link->ended_link);

@@ -11,10 +11,10 @@ bool backup_download_exists(const struct node *node);
 bool backup_download_uses_connection(const struct node *node, connection_number connection);
 bool backup_download_has_room(const struct node *node);
 /* Opens a snapshot of these slots, in place of the connection's earlier one. Nothing is encoded or
- * read until it is allowed. */
+ * read before backup_download_allow. */
 void backup_download_open(struct node *node, connection_number connection,
                           const struct slot_set *slots);
-/* These two do nothing if the connection has no download. */
+/* Allowing and dropping do nothing if the connection has no download. */
 void backup_download_allow(struct node *node, connection_number connection);
 void backup_download_drop(struct node *node, connection_number connection);
 /* Answers, now or later, with the number of keys encoded so far and the next bytes of the RDB file;

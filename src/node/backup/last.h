@@ -7,9 +7,9 @@
 
 struct call;
 
-/* CLUSTER BACKUP-DONE */
+/* Runs CLUSTER BACKUP-DONE. */
 void backup_run_done(struct call *call);
-/* Unix time; 0: this node has heard of none. */
+/* Returns the Unix time of the last backup, or 0 if this node has heard of none. */
 int64_t backup_last_time_s(const struct node *node);
 
 extern const struct service backup_last_service;

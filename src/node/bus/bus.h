@@ -15,8 +15,8 @@ struct bus {
     struct number_map bus_links; /* struct link by the core's number */
     link_number next_inbound;
     struct number_list accepted; /* links not yet reported to the core */
-    uint64_t lease_grant_terms;  /* heartbeat_links_review_grants */
-    uint16_t saved_port;         /* node_saved_bus_port */
+    uint64_t lease_grant_terms;  /* see heartbeat_links_review_grants */
+    uint16_t saved_port;         /* see node_saved_bus_port */
     bool has_password;           /* as last reported to the core */
     uint64_t bytes_in;
     uint64_t bytes_out;
@@ -24,7 +24,8 @@ struct bus {
     uint64_t pubsub_bytes_out;
 };
 
-/* Of the consensus group that this node is in or prepares; 0: classic mode, or no cluster. */
+/* Returns the number of the consensus group that this node is in or prepares; 0: classic mode, or
+ * no cluster. */
 uint64_t bus_group_number(const struct node *node);
 void bus_resolved(struct node *node, const struct node_input *input);
 void bus_gap(struct node *node, time_ms gap_ms);
@@ -37,7 +38,8 @@ void bus_resume_role(struct node *node);
 /* Closes the links to and from a node. */
 void bus_kill(struct node *node, const struct node_id *id, bool to, bool from);
 
-/* Has that node sent a PING, unless one is unanswered. See cluster_peer_answered_ms. */
+/* Sends a PING to the node `id`, unless an earlier PING is unanswered. See
+ * cluster_peer_answered_ms. */
 void bus_ping(struct node *node, const struct node_id *id);
 
 extern const struct service bus_service;

@@ -21,7 +21,7 @@
 #include "node/core/state.h"
 #include <stdio.h>
 
-/* A bound that moves by less is not told again. */
+/* A problem whose expected end moves by less than this is not reported again. */
 #define BOUND_SLACK_MS 500
 
 struct heard_report {
@@ -42,9 +42,9 @@ struct health_watch {
     struct replica_acks acks;
     struct lack *lacks; /* owned; in the order of the nodes */
     size_t lack_count;
-    uint64_t shape_group, shape_version; /* of the metadata from which `wants_replicas` is */
+    uint64_t shape_group, shape_version; /* of the metadata behind `wants_replicas` */
     unsigned admission;                  /* admission_of at the last review */
-    /* As in struct health_facts. */
+    /* These fields mean the same as in struct health_facts. */
     time_ms timeout_ms, quorum_ms, assigned_ms;
     bool wants_replicas, lacks_quorum, was_ok, has_been_ok;
     bool has_logged_ok;
@@ -107,10 +107,11 @@ static bool is_worth_telling(const struct node *node, const struct health_watch 
 {
     enum problem_kind kind = watch->own.kind;
     bool has_lasted = node->clock.now_ms - watch->own.since_ms > watch->timeout_ms;
-    /* A node at its memory limit refuses one write and takes the next. */
+    /* A node at its memory limit refuses one write and takes the next, so such a problem is
+     * reported only if it lasts. */
     if (!problem_kind_refuses(kind)) return has_lasted;
     if (kind == PROBLEM_NOT_REPLACED) return has_lasted; /* a failover must not wait for this */
-    /* A replica's load explains why it acknowledges nothing. */
+    /* A replica reports a long loading, which explains why it acknowledges nothing. */
     if (cluster_peer_slot_count(node->cluster, 0) == 0)
         return problem_kind_is_of_shard(kind) || (kind == PROBLEM_LOADING && has_lasted);
     /* During each failover all primaries see the cluster down, and each would tell all nodes. */
@@ -189,7 +190,7 @@ void health_watch_receive(struct node *node, const struct link *link, struct byt
     watch->heard[at] = heard;
 }
 
-/* The index of the node that has sent it; -1: the report has ended. */
+/* Returns the index of the report's sender, or -1 if the report has ended. */
 static ptrdiff_t find_sender(const struct node *node, const struct heard_report *heard)
 {
     const struct link *link = node_link_find(node, heard->connection);
@@ -234,7 +235,7 @@ static void add_link_view(void *context, const struct follower_view *view)
 }
 
 /* A replica that has just returned is overdue until its first acknowledgement, so the warning
- * waits. One that is down or syncs has other events. */
+ * waits. A replica that is down or syncs has other events. */
 static void log_replica(struct node *node, struct replica_ack *entry,
                         const struct health_facts *facts)
 {
@@ -269,8 +270,8 @@ static void review_replicas(struct node *node, struct health_watch *watch,
         log_replica(node, &watch->acks.items[i], health);
 }
 
-/* The answer is kept for each version of the metadata, because it can take a walk over all slots.
- * Classic mode has no shape, but neither does it remove a dead replica. */
+/* Whether the shape wants replicas is cached for each version of the metadata, because it can take
+ * a walk over all slots. Classic mode has no shape, but neither does it remove a dead replica. */
 static bool wants_replicas(const struct node *node, struct health_watch *watch)
 {
     struct group_view group;
@@ -323,7 +324,8 @@ void health_watch_judge(struct node *node, struct health *health)
     review_replicas(node, watch, &facts);
     facts.wants_replicas = wants_replicas(node, watch);
     date_lacks(node, watch, &facts);
-    /* Not from the last look, which is long ago after a pause of this process. */
+    /* The loss of the quorum is dated now: the last review may be long ago, after a pause of this
+     * process. */
     if (!watch->lacks_quorum) watch->quorum_ms = facts.now_ms;
     facts.quorum_ms = watch->quorum_ms;
     facts.assigned_ms = MAX(watch->assigned_ms, node->started.now_ms);
@@ -344,7 +346,8 @@ time_ms health_watch_wall_ms(const struct node *node, time_ms at_ms)
     return node->clock.wall_ms + (at_ms - node->clock.now_ms);
 }
 
-/* What ends within the heartbeat timeout has events of its own, and so has a formation. */
+/* An outage that ends within the heartbeat timeout is not logged here. It has events of its own,
+ * and so has a formation. */
 static void log_outage(struct node *node, struct health_watch *watch, const struct health *health)
 {
     if (health->slots_refused == 0 && !health->is_excluded && watch->logged.size > 0) {
@@ -357,7 +360,7 @@ static void log_outage(struct node *node, struct health_watch *watch, const stru
     health_print_summary(health, &text);
     buffer_append_byte(&text, 0);
     struct bytes remedy = bytes_text(problem_remedy(health->problems));
-    buffer_append(&text, remedy); /* a new one is logged too */
+    buffer_append(&text, remedy); /* a new remedy is logged too */
     if (!bytes_equal(buffer_bytes(&text), buffer_bytes(&watch->logged)))
         node_emit(node, EVENT_OUTAGE, .cause = text.data, .name = remedy);
     buffer_fini(&watch->logged);
@@ -381,7 +384,8 @@ static void review(struct node *node)
     health_fini(&health);
 }
 
-/* What is cheap to read in every turn, and changes when this node begins or ends to refuse. */
+/* Packs the flags that change when this node begins or ceases to refuse requests. They are cheap to
+ * read in every turn. */
 static unsigned admission_of(const struct node *node)
 {
     const struct permit *permit = engine_permit(node->engine);

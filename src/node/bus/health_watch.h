@@ -8,18 +8,19 @@ struct cluster_message;
 struct link;
 struct node;
 
-/* The verdict of this moment, for a node with a cluster. It is valid until the next call or the
- * next input, and the caller calls health_fini. */
+/* Judges the cluster's health now; the node must have a cluster. The result is valid until the next
+ * call or the next input, and the caller calls health_fini. */
 void health_watch_judge(struct node *node, struct health *health);
-/* health_facts_init, with the reports that this node has. */
+/* Calls health_facts_init, and adds the health reports that this node has. */
 void health_watch_facts_init(const struct node *node, struct health_facts *facts);
-/* A time of the verdict in Unix ms. */
+/* Converts a time of the health verdict to Unix ms. */
 time_ms health_watch_wall_ms(const struct node *node, time_ms at_ms);
 
-/* Before the cluster core gets this message. */
+/* Sends this node's health report on a new link. Call it before the cluster core gets the
+ * message. */
 void health_watch_greet(struct node *node, struct link *link,
                         const struct cluster_message *message);
-/* A bus message of a type that the cluster core does not know. */
+/* Takes a bus message of a type that the cluster core does not know. */
 void health_watch_receive(struct node *node, const struct link *link, struct bytes message);
 
 extern const struct service health_watch_service;

@@ -43,7 +43,7 @@ static void collect_replica(void *context, const struct follower_view *view)
     struct copy_facts replica = { .offset = view->safe_offset };
     if (view->state != FOLLOWER_ONLINE || !commit_replica_process(view, &replica.process)) return;
     bool is_member = processes_have(&facts->committed, &replica.process);
-    /* The second half is kept for members. */
+    /* The second half of the array is kept for members of the in-sync set. */
     if (facts->replica_count >= (is_member ? COUNT_OF(facts->replicas) : IN_SYNC_MAX)) return;
     replica.delay_ms = commit_barrier_delay_ms(node, view->safe_offset);
     replica.may_be_added = cluster_may_add_in_sync(node->cluster, &replica.process);
@@ -161,7 +161,7 @@ static void log_refusal(struct node *node, const struct in_sync_facts *facts)
 
 /* ---- the service ---- */
 
-/* A refusal is harmless: the policy decides anew when it runs again. */
+/* A refused change of the in-sync set is harmless: the policy decides anew when it runs again. */
 static void request_change(struct node *node, const struct processes *wanted)
 {
     struct cluster_order order = { .type = ORDER_SET_IN_SYNC,

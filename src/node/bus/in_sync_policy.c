@@ -15,7 +15,7 @@ static bool is_same(const struct process *a, const struct process *b)
     return a->incarnation == b->incarnation && node_id_equal(&a->node, &b->node);
 }
 
-/* A replica that has reconnected may have two links for a while. The old one gets no further. */
+/* A replica that has reconnected may have two links for a while. The old link gets no further. */
 static const struct copy_facts *find_replica(const struct in_sync_facts *facts,
                                              const struct process *process)
 {
@@ -28,7 +28,7 @@ static const struct copy_facts *find_replica(const struct in_sync_facts *facts,
     return found;
 }
 
-/* The primary, and the members that are connected and delay no barrier by so long. */
+/* Finds the primary, and the members that are connected and delay no barrier by `delay_ms`. */
 static void find_responsive(const struct in_sync_facts *facts, time_ms delay_ms,
                             struct processes *responsive)
 {
@@ -56,7 +56,8 @@ unsigned in_sync_count_present(const struct in_sync_facts *facts)
 
 /* ---- candidates ---- */
 
-/* The offset is beyond every barrier that has passed, and the next barrier is beyond it. */
+/* The offset that a candidate must acknowledge is beyond every barrier that has passed, and the
+ * next barrier is beyond it. */
 static void ask(struct in_sync_candidate *candidate, bool joins, const struct in_sync_facts *facts,
                 struct in_sync_decision *decision)
 {
@@ -143,7 +144,8 @@ void in_sync_decide(struct in_sync_policy *policy, const struct in_sync_facts *f
     add_caught_up(policy, facts, wanted);
     if (wanted->count >= facts->copies) return;
     /* No removal would let a barrier pass. Additions go on, because a supervisor may start the
-     * missing nodes only when these are members. The first set needs all its copies at once. */
+     * missing nodes only when the present replicas are members. The first set needs all its copies
+     * at once. */
     *wanted = facts->committed;
     if (wanted->count > 0) add_caught_up(policy, facts, wanted);
 }

@@ -9,8 +9,8 @@
 struct copy_facts {
     struct process process;
     int64_t offset;    /* acknowledged, as barriers count it */
-    time_ms delay_ms;  /* for how long it has left a barrier unacknowledged */
-    bool may_be_added; /* the cluster core would accept that */
+    time_ms delay_ms;  /* for how long the replica has left a barrier unacknowledged */
+    bool may_be_added; /* the cluster core would accept the addition */
 };
 
 struct in_sync_facts {
@@ -24,11 +24,11 @@ struct in_sync_facts {
     struct copy_facts replicas[2 * IN_SYNC_MAX];
 };
 
-/* A replica on its way into the set. */
+/* A replica on its way into the in-sync set. */
 struct in_sync_candidate {
     struct process process;
-    bool is_joining; /* barriers wait for it; else its lag is being measured */
-    int64_t offset;  /* what it has been asked to acknowledge */
+    bool is_joining; /* barriers wait for the replica; false: its lag is being measured */
+    int64_t offset;  /* what the replica has been asked to acknowledge */
     time_ms asked_ms;
 };
 
@@ -39,10 +39,10 @@ struct in_sync_policy {
 };
 
 struct in_sync_decision {
-    /* Barriers must wait for these from now on, and before `wanted` is requested. */
+    /* Barriers must wait for these replicas from now on, and before `wanted` is requested. */
     struct processes joining;
     struct processes wanted; /* equal to the committed set if there is nothing to request */
-    bool needs_barrier;      /* candidates answer it */
+    bool needs_barrier;      /* the candidates need a new barrier to acknowledge */
 };
 
 void in_sync_decide(struct in_sync_policy *policy, const struct in_sync_facts *facts,

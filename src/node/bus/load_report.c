@@ -15,13 +15,14 @@
 #include "node/core/state.h"
 
 #define LIMIT_PERCENT 70 /* of the machine's memory; the rest is for buffers and fragmentation */
-/* Keys and sampled elements in one turn: about 0.2 ms. */
+/* The keys and sampled elements that are measured in one turn: about 0.2 ms. */
 #define SLICE_EFFORT 4096
 /* A unit of effort takes about 50 ns, so passes over all slots take half a percent of a core. */
 #define EFFORT_PER_MS_OF_REST 100
-/* A pass that takes longer goes on, and the report is made of the earlier one, if there is one. */
+/* A pass over the keys that takes longer than this goes on, and the report uses the earlier pass,
+ * if there is one. */
 #define ANSWER_WITHIN_MS 200
-/* An earlier pass is too old for that so long after its rest has ended. */
+/* An earlier pass is too old for a report this long after its rest has ended. */
 #define USABLE_AFTER_REST_MS 60000
 
 struct slot_measure {
@@ -34,10 +35,10 @@ struct load_report {
     struct slot_measure *slots; /* owned; SLOT_COUNT, or NULL before the first pass */
     bool is_known;              /* `slots` are usable */
     bool is_measuring;
-    bool measures_all; /* in this pass */
+    bool measures_all; /* this pass measures all slots */
     bool is_in_slot;   /* `walk` has begun its slot */
     struct slot_memory_walk walk;
-    /* Of the last pass over all slots. */
+    /* These fields describe the last pass over all slots. */
     uint64_t effort;
     uint64_t used_bytes;
     time_ms rest_until_ms;
@@ -64,7 +65,7 @@ static bool differs(uint64_t now, uint64_t before, unsigned part)
 /* The keys of a slot that is being imported, or has moved away, count for its owner. */
 static uint64_t owned_key_count(const struct node *node, unsigned slot)
 {
-    if (!keyspace_is_clustered(node->keyspace)) return 0; /* standalone client mode moves none */
+    if (!keyspace_is_clustered(node->keyspace)) return 0; /* standalone client mode: no moves */
     return cluster_slot_owners(node->cluster)[slot] == 0 ? data_slot_key_count(node, slot) : 0;
 }
 
@@ -91,7 +92,7 @@ static void begin_pass(const struct node *node, struct load_report *report)
     report->used_bytes = load_used_bytes(node);
 }
 
-/* False: the effort is used up before the end of the slot. */
+/* Returns false if the effort is used up before the end of the slot. */
 static bool measure_slot(const struct node *node, struct load_report *report, int64_t *effort)
 {
     struct slot_memory_walk *walk = &report->walk;

@@ -10,7 +10,7 @@ struct node;
 typedef void (*metadata_saved)(struct node *node, bool has_failed);
 
 /* At startup: removes the remains of an interrupted save, and appends the file to `into`. A file
- * that is missing or too large adds nothing. One that cannot be read is an error. */
+ * that is missing or too large adds nothing. A file that cannot be read is an error. */
 NODISCARD enum err metadata_file_read(struct node *node, struct buffer *into, char why[256]);
 /* Why the last save failed, or ERR_NONE. */
 enum err metadata_file_error(const struct node *node);

@@ -11,32 +11,33 @@ struct node;
 
 /* The state of a background save. */
 struct conf_writing {
-    bool is_running;   /* one of its two jobs has not returned yet */
+    bool is_running;   /* one of the save's two jobs has not returned yet */
     bool is_stale;     /* a newer version is on disk: this one is discarded */
     bool wants_more;   /* the state has changed again since the job began */
-    bool needs_marker; /* the next start must learn if that change was never saved */
-    bool has_marker;   /* one may be on the disk */
+    bool needs_marker; /* the next start must learn if a change was never saved */
+    bool has_marker;   /* a marker may be on the disk */
     enum err last_err; /* of the last save */
 
     struct save_reserve reserve; /* for the saves that are waited for */
 };
 
-/* Saves and syncs before it returns. On failure it tells the core, returns false, and ends the
- * process if `cluster-config-save-behavior` says so, unless it is a replica with keys, or only
- * lacks space, inodes or descriptors. */
+/* Saves and syncs nodes.conf before it returns. On failure it tells the core, returns false, and
+ * ends the process if `cluster-config-save-behavior` says so, unless the node is a replica with
+ * keys, or only lacks space, inodes or descriptors. */
 bool nodes_conf_save(struct node *node);
-/* The same for changes that no other node relies on: a failure is only retried. */
+/* Saves nodes.conf at once, for changes that no other node relies on: a failure is only retried. */
 void nodes_conf_flush(struct node *node);
-/* Saves in the background. A failure is reported to the core when the job returns. */
+/* Saves nodes.conf in the background. A failure is reported to the core when the job returns. */
 void nodes_conf_save_later(struct node *node);
 /* Why the last save failed, or ERR_NONE. */
 enum err nodes_conf_error(const struct node *node);
 /* At shutdown: saves pending changes, and records that the node stopped cleanly. */
 void nodes_conf_finish(struct node *node, bool are_files_synced);
-/* At startup: whether the last save was interrupted or has failed. Only its marker is kept.
- * Also fills the reserve. */
+/* Returns, at startup, whether the last save of nodes.conf was interrupted or has failed. Only the
+ * marker of such a save is kept. Also fills the reserve of disk space. */
 bool nodes_conf_tidy(struct node *node);
-/* For a dry run: may the node save the file? It cannot take part in a cluster otherwise. */
+/* Checks in a dry run whether the node may save nodes.conf, without which it cannot take part in a
+ * cluster. */
 NODISCARD enum err nodes_conf_check(struct node *node, char *why);
 /* At startup: takes the bus port from the file's text, for node_saved_bus_port. */
 void nodes_conf_note_port(struct node *node, struct bytes text);

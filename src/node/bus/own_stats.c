@@ -39,7 +39,7 @@ static void add_replica(void *context, const struct follower_view *view)
 {
     struct gathering *gathering = context;
     struct node_stats *stats = gathering->stats;
-    if (stats->client_count > 0) stats->client_count--; /* as in INFO, it is no client */
+    if (stats->client_count > 0) stats->client_count--; /* as in INFO, a replica is no client */
     if (view->state != FOLLOWER_ONLINE || stats->replica_count == STATS_REPLICAS_MAX) return;
     struct replica_stats replica = own_stats_of_replica(gathering->node, view);
     if (!node_id_is_none(&replica.id)) stats->replicas[stats->replica_count++] = replica;
@@ -54,7 +54,8 @@ static enum stream_phase stream_phase_of(const struct node *node)
     return view.state >= REPLICA_SYNC ? STREAM_SYNCING : STREAM_DOWN;
 }
 
-/* NULL if there are too many targets. */
+/* Finds or adds the entry for keys that move to `target`. Returns NULL if there are too many
+ * targets. */
 static struct move_stats *find_move_by_key(struct node_stats *stats, const struct node_id *target)
 {
     for (unsigned i = 0; i < stats->move_count; i++)

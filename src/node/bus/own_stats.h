@@ -8,7 +8,8 @@ struct follower_view;
 struct node;
 
 void own_stats_gather(const struct node *node, struct node_stats *stats);
-/* Of an online replica. Its id is none if it has not told one. */
+/* Returns the statistics of an online replica. The id is none if the replica has not told its
+ * id. */
 struct replica_stats own_stats_of_replica(const struct node *node,
                                           const struct follower_view *view);
 

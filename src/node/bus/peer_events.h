@@ -15,9 +15,9 @@ struct peer_event {
     struct event_record *record; /* owned */
 };
 
-/* All zero is empty. */
+/* A zeroed struct is an empty list of events. */
 struct peer_events {
-    struct peer_event items[PEER_EVENTS_MAX + 1]; /* oldest first; one more while it is added */
+    struct peer_event items[PEER_EVENTS_MAX + 1]; /* oldest first; one spare for insertion */
     size_t count;
 };
 

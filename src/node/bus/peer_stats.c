@@ -22,12 +22,13 @@
 #define ROUND_PAUSE_MS   500
 /* A node that syncs, moves slots or has a problem is asked so many times as often. */
 #define BUSY_WEIGHT 8
-/* Measured from one question to a later one, so that it does not grow while nobody asks. */
+/* A node is silent after this long without an answer. The time runs from one question to a later
+ * one, so that it does not grow while nobody asks. */
 #define SILENT_MS 1900
-/* Everything is forgotten when nobody has looked for so long. */
+/* All statistics are forgotten when nobody has looked at the status page for this long. */
 #define IDLE_MS 15000
-/* An open page looks every second. A rarer look must not get the answers to the look before it, so
- * it asks as the first one does, and waits for a while. */
+/* An open status page polls every second. A rarer request must not get the answers to the request
+ * before it, so it starts a first round again, and waits for a while. */
 #define STALE_MS      1500
 #define FIRST_WAIT_MS 500
 
@@ -94,7 +95,8 @@ static void align_rows(const struct node *node, struct peer_table *table)
     table->count = count;
 }
 
-/* Logins came with the same release. Valkey and earlier releases are sent nothing. */
+/* A peer that takes logins also answers questions for statistics. Valkey and earlier releases are
+ * sent nothing. */
 static bool may_ask(const struct node *node, const struct link *link)
 {
     bool is_outbound = (link->bus_link & 1) != 0;
@@ -138,7 +140,7 @@ static void ask_round(struct node *node, struct peer_table *table, size_t size)
             rank(chosen, count, size, (struct ranked_peer){ link, row, urgency_of(row, now_ms) });
     }
     for (size_t i = 0; i < count; i++) {
-        /* Details came with the same release as the keys of members. */
+        /* A peer that takes member keys also knows the details: both came in one release. */
         struct stats_question question = { .wants_details = chosen[i].link->takes_keys,
                                            .known_event_id = chosen[i].row->known_event_id };
         struct buffer message = { 0 };

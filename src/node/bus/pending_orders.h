@@ -13,8 +13,8 @@ struct resp_writer;
 uint64_t pending_order_begin(struct call *call, struct cluster_answer *answer);
 /* Call after the order was given. Defers the call's reply if that answer is still pending. */
 void pending_order_end(struct call *call);
-/* In its place, for a reply that is more than the answer's text. `reply` writes it when the answer
- * is known, or at once if the client cannot wait. */
+/* pending_order_end_with replaces pending_order_end for a reply that is more than the answer's
+ * text. `reply` writes the reply when the answer is known, or at once if the client cannot wait. */
 typedef void (*order_reply)(struct node *node, struct resp_writer *writer,
                             const struct cluster_answer *answer);
 void pending_order_end_with(struct call *call, const struct cluster_answer *answer,

@@ -6,8 +6,8 @@
 
 #include "base/ensure.h"
 
-/* A former primary withdraws its report so much later. Its successor may hear of the failover after
- * it, and must still find the report to take it over. */
+/* A former primary withdraws its report this long after its demotion. Its successor may hear of the
+ * failover later, and must still find the report to take it over. */
 #define WITHDRAWAL_MS 1000
 
 static bool is_id(const struct node_id *id, const char *hex)
@@ -17,7 +17,8 @@ static bool is_id(const struct node_id *id, const char *hex)
 
 /* ---- the list of replicas ---- */
 
-/* A failover repairs no replica, so it does not restart the count of one that was reported. */
+/* A failover repairs no replica, so it does not restart the clock of a replica that was reported as
+ * overdue. */
 static struct replica_ack first_entry(const struct replica_acks *acks, const char *id,
                                       time_ms now_ms)
 {

@@ -1,6 +1,6 @@
-/* A save borrows from the reserve, and the file that it replaces pays that back. Only a piece is
- * lent at a time, because whatever has filled the disk may take it first. The last thing to
- * lend is the reserve's file itself: closing it frees an inode and a descriptor. */
+/* A save borrows disk space from the reserve, and the file that it replaces pays that space back.
+ * Only a piece is lent at a time, because whatever has filled the disk may take it first. The last
+ * thing to lend is the reserve's file itself: closing it frees an inode and a descriptor. */
 #include "node/bus/save_reserve.h"
 
 #include "base/units.h"

@@ -21,12 +21,13 @@ struct set_aside {
     bool is_required; /* for a removal */
     time_ms retry_ms;
     unsigned count;
-    /* The data of the last snapshot. A node that was both given up and removed needs only one. */
+    /* The data of the last snapshot. A node that was both given up and removed needs only one
+     * snapshot. */
     char saved_id[REPL_ID_SIZE];
     int64_t saved_offset;
 };
 
-/* A node that keeps no data on disk begins to only for writes that no other node has. */
+/* A node without data files sets its data aside only if they have writes that no other node has. */
 static bool has_files(const struct node *node)
 {
     return node->has_data_files || node->config->appendonly || node->config->save.count > 0;

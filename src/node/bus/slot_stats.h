@@ -6,7 +6,7 @@
 
 struct cluster;
 
-/* The peer index of the owner of those slots: this node, or its primary. */
+/* Returns the peer index of the owner of this shard's slots: this node, or its primary. */
 ptrdiff_t slot_stats_owner(const struct cluster *cluster);
 
 extern const struct service slot_stats_service;

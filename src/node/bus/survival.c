@@ -1,8 +1,9 @@
 /* Survival: a loss is survived if a majority of the voters and one copy of each shard remain.
  *
  * Hosts are known only by their addresses, and containers on one machine have different ones. So
- * the sentence may always say that the loss of a host is not survived, but that it is only where
- * each address has several nodes. Zones are declared by the operator, and it says both of them. */
+ * the verdict may always warn of the loss of a host, but promises to survive it only where each
+ * address has several nodes. Zones are declared by the operator, so for them it both warns and
+ * promises. */
 #include "node/bus/survival.h"
 
 #include "base/ensure.h"
@@ -18,24 +19,24 @@
 #define WITNESS "a witness without data (cluster-voter-only yes)"
 #define PRICE   "at the price that all writes stop while most voters, replicas included, are down"
 
-/* What fails together. */
+/* A failure domain is a set of nodes that fail together. */
 enum domain { DOMAIN_HOST, DOMAIN_ZONE, DOMAIN_COUNT };
 
 /* The running nodes that could serve the slots of one primary. */
 struct shard_copies {
     unsigned count;
     const struct survival_node *first;
-    bool is_spread[DOMAIN_COUNT]; /* they are in more than one */
+    bool is_spread[DOMAIN_COUNT]; /* the copies are in more than one host or zone */
 };
 
 struct survival_judgement {
     const struct survival_facts *facts;
     struct survival *survival;
     struct shard_copies *copies;               /* owned; by the primary's index */
-    int spare_voters;                          /* those that can vote, beyond a majority */
-    const struct survival_node *unsaved_voter; /* a reachable one that cannot save, or NULL */
+    int spare_voters;                          /* voters that can vote, beyond a majority */
+    const struct survival_node *unsaved_voter; /* a reachable voter that cannot save, or NULL */
     unsigned fewest_copies;
-    const struct survival_node *weakest; /* the first primary with that many; NULL: no slots */
+    const struct survival_node *weakest; /* first primary with `fewest_copies`; NULL: no slots */
     unsigned weakest_count;
     bool is_unknown[DOMAIN_COUNT]; /* for a node that matters */
 };
@@ -127,7 +128,8 @@ static unsigned find_most_voters(const struct survival_judgement *judgement, enu
     return most;
 }
 
-/* A container has an address to itself, and one machine has many loopback addresses. */
+/* An address need not stand for a host: a container has an address to itself, and one machine has
+ * many loopback addresses. */
 static bool addresses_are_hosts(const struct survival_facts *facts)
 {
     for (size_t i = 0; i < facts->count; i++) {

@@ -10,7 +10,7 @@ struct survival_node {
     bool is_voter;
     bool is_up;
     bool cannot_save; /* its nodes.conf or metadata, as each vote requires */
-    /* The index of the primary with slots that it is, or that it could replace; else -1. */
+    /* The index of the primary with slots that this node is, or that it could replace; else -1. */
     ptrdiff_t owner;
 };
 
@@ -19,12 +19,13 @@ struct survival_facts {
     size_t count;
     bool is_classic;
     bool advises_consensus; /* the sentence ends with what consensus mode would change */
-    bool is_down_for_slots; /* some have no owner, and full coverage is required */
+    bool is_down_for_slots; /* some slots have no owner, and full coverage is required */
 };
 
 struct survival {
     unsigned voters, voters_reachable;
-    /* After the loss of any so many nodes at once, a failover restores every slot. */
+    /* After the loss of this many nodes, whichever they are, at once, a failover restores every
+     * slot. */
     unsigned losses;
     char clause[EVENT_TEXT_MAX]; /* the sentence between "This cluster " and the full stop */
 };

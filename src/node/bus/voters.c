@@ -11,7 +11,7 @@
 #include "node/core/events.h"
 #include "node/core/state.h"
 
-/* A look walks over all nodes. */
+/* Survival is judged only this often, because that takes a walk over all nodes. */
 #define LOOK_PERIOD_MS 2000
 #define STABLE_MS      6000
 
@@ -46,7 +46,7 @@ static ptrdiff_t find_owner(const struct node *node, size_t index,
     ptrdiff_t primary = cluster_peer_primary(node->cluster, index);
     if (primary < 0 || cluster_peer_slot_count(node->cluster, (size_t)primary) == 0) return -1;
     if (peer->is_unsynced) return -1;
-    /* A Valkey replica does not say whether it could stand. */
+    /* A Valkey replica does not say whether it could stand for election. */
     return peer->may_succeed && (peer->is_eir || !peer->lacks_data) ? primary : -1;
 }
 

@@ -9,7 +9,8 @@ struct node;
 
 enum voter_state { VOTER_NOT, VOTER_UNREACHABLE, VOTER_REACHABLE };
 
-/* Of the known node with this index. In classic mode the voters are the primaries with slots. */
+/* Returns whether the node with this index is a voter, and reachable. In classic mode the voters
+ * are the primaries with slots. */
 enum voter_state voters_state_of(const struct node *node, const struct group_view *group,
                                  size_t index);
 void voters_judge_survival(const struct node *node, struct survival *survival);

@@ -13,7 +13,7 @@
 
 struct acl_store {
     uint64_t requirepass_sets; /* changes of requirepass applied to the default user */
-    bool is_open_to_all;       /* the warning about this was logged */
+    bool is_open_to_all;       /* the warning about an open server was logged */
 };
 
 static struct acl_store *users_of(const struct node *node)
@@ -145,7 +145,7 @@ enum err acl_store_save(struct node *node)
 {
     struct buffer text = { 0 };
     acl_users_print(&engine_acl(node->engine)->users, &text);
-    enum err err = ERR_TOO_LARGE; /* the next start could not read it */
+    enum err err = ERR_TOO_LARGE; /* the next start could not read a larger file */
     if (text.size <= ACL_FILE_MAX)
         err = disk_rewrite(node->options.disk, node->config->aclfile, buffer_bytes(&text));
     if (!err) acl_saved(node->engine);
@@ -206,8 +206,8 @@ static struct acl_user *create_declared(const struct config_user *line,
     return NULL;
 }
 
-/* In this case Valkey admits every client, which an operator who set requirepass does not
- * expect. */
+/* If a line declares an open default user, Valkey admits every client, which an operator who set
+ * requirepass does not expect. */
 static bool contradicts_requirepass(const struct node *node, const struct acl_user *user)
 {
     return bytes_equal(bytes_text(user->name), ACL_DEFAULT_USER) && acl_user_is_open(user) &&
@@ -241,7 +241,7 @@ static bool lines_load(struct node *node)
     struct acl_words redis_rules = { 0 };
     struct acl_terms terms = acl_terms_of(node->engine);
     terms.redis_rules = &redis_rules;
-    terms.roles = &users; /* their lines are sorted first */
+    terms.roles = &users; /* the lines of roles are sorted first */
     bool is_read = true;
     for (size_t i = 0; i < lines->count && is_read; i++)
         is_read = line_read(node, &lines->items[i], &terms, &users);

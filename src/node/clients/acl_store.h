@@ -11,15 +11,16 @@ struct session;
 
 /* Only reads the ACL file. The caller finishes `users` in any case. */
 bool acl_store_read(const struct node *node, struct acl_users *users, struct buffer *errors);
-/* ACL LOAD: all or nothing. */
+/* Runs ACL LOAD, which replaces all users or none. */
 bool acl_store_load(struct node *node, struct buffer *errors);
-/* ACL SAVE. */
+/* Runs ACL SAVE. */
 NODISCARD enum err acl_store_save(struct node *node);
 /* CONFIG REWRITE. It also writes the users, unless there is an ACL file. */
 NODISCARD enum err acl_store_rewrite_config(struct node *node, bool writes_all);
 /* Logs a warning when the server has become reachable without a password. */
 void acl_store_check_exposure(struct node *node);
-/* On NODE_SECURED, with the names in the client's certificate. The session may be NULL. */
+/* Logs a client in on NODE_SECURED, by the names in the client's certificate. The session may be
+ * NULL. */
 void acl_store_on_certificate(struct node *node, struct session *session, struct bytes names);
 
 extern const struct service acl_store_service;

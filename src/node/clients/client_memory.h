@@ -33,7 +33,8 @@ size_t client_memory_limit(const struct node *node);
 /* Updates the totals with the client's current memory. */
 void client_memory_measure(struct node *node, struct link *link);
 void client_memory_forget(struct node *node, struct link *link);
-/* Closes the largest clients until the total is within the limit; false: it already was. */
+/* Closes the largest clients until the total is within the limit; returns false if the total was
+ * within it already. */
 bool client_memory_evict(struct node *node);
 struct client_peaks client_memory_peaks(const struct node *node);
 

@@ -8,7 +8,8 @@
 
 #define REPEAT_MS    (10 * 60 * 1000)
 #define AOF_STALL_MS 1000
-/* The shell tries a paused listener ten times in this time. */
+/* A shortage is over after this long without a report. The shell retries a paused listener ten
+ * times in that time. */
 #define SHORTAGE_OVER_MS 1000
 
 struct limit_watch {
@@ -18,7 +19,7 @@ struct limit_watch {
 
 struct limit_events {
     struct limit_watch rejected, evicted, refused, aof, descriptors;
-    time_ms aof_waits_since_ms; /* 0: no write waits for it */
+    time_ms aof_waits_since_ms; /* 0: no write waits for the AOF */
     uint64_t given_up;          /* connections, for lack of descriptors */
     size_t descriptor_limit;
     enum err shortage; /* reported since the last cron */
@@ -39,7 +40,8 @@ void limit_events_on_shortage(struct node *node, enum err cause)
     watches->shortage = cause;
 }
 
-/* By how much the counter has grown since the last event, if the next one is due; else 0. */
+/* Returns by how much the counter has grown since the last event, if the next event is due; else
+ * 0. */
 static int64_t take_growth(const struct node *node, struct limit_watch *watch, uint64_t counter)
 {
     if (counter < watch->told) watch->told = 0; /* CONFIG RESETSTAT */

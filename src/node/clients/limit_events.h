@@ -7,9 +7,10 @@
 
 struct node;
 
-/* From the shell: it has closed a connection, or not opened one, to stay within this limit. */
+/* The shell calls this when it has closed a connection, or not opened one, to stay within the limit
+ * of descriptors. */
 void limit_events_on_given_up(struct node *node, size_t descriptor_limit);
-/* From the shell, again and again while it lasts: the kernel lacks this, so connections wait. */
+/* The shell calls this repeatedly while connections wait because the kernel lacks a resource. */
 void limit_events_on_shortage(struct node *node, enum err cause);
 
 extern const struct service limit_events_service;

@@ -19,7 +19,7 @@
 #include "repl/replica.h"
 #include <stdio.h>
 
-/* A replica that needs longer to catch up is not in sync. */
+/* A replica that needs longer than this to catch up is not in sync. */
 #define CATCH_UP_MS 1000
 /* KILL FORCE is answered within this time, whatever the other nodes do. */
 #define ANSWER_MS 5000
@@ -81,7 +81,7 @@ static bool ask_for_successor(struct node *node)
         return true;
     }
     bus_tell_facts(node);
-    return is_failing_over(node); /* if the cluster core has found one */
+    return is_failing_over(node); /* if the cluster core has found a successor */
 }
 
 static void begin_force(struct node *node)
@@ -166,11 +166,12 @@ static void end_if_not_permitted(struct node *node, const struct script_coroutin
                                            : error_script_no_lease);
 }
 
-/* The failover or the shutdown was cancelled, or an operator has made this node a primary. */
+/* An aborted script's writes are kept if the failover or the shutdown was cancelled, or an operator
+ * has made this node a primary. */
 static void keep_if_primary(struct node *node)
 {
     if (node_is_replica(node) || node->is_stopping || is_paused(node)) return;
-    /* A demoted node follows only when it has saved that. */
+    /* A demoted node follows its new primary only when it has saved its new role. */
     if (node->cluster != NULL && cluster_peer_primary(node->cluster, 0) >= 0) return;
     node_emit(node, EVENT_SCRIPT_WRITES_KEPT);
     coroutine_keep_aborted(node->engine);

@@ -10,8 +10,8 @@
 #include "engine/table.h"
 #include "node/core/state.h"
 
-/* A lease that ends with a long command or a hiccup of the network is back well within this time.
- * The relay gives a primary just as long. */
+/* Subscribers are closed after this long without a lease. A lease that ends with a long command or
+ * a hiccup of the network is back well within this time. The relay gives a primary just as long. */
 #define LEASE_LOST_MS 5000
 
 struct role {
@@ -23,8 +23,8 @@ struct role {
 struct role_change {
     struct role role;
     time_ms lapse_seen_ms; /* since when the lease has been missing; 0: it is not */
-    uint64_t lapse;        /* which one that is, by lease_history.lapses */
-    bool has_closed;       /* the listeners, in this lapse */
+    uint64_t lapse;        /* the number of the lapse, as lease_history.lapses counts */
+    bool has_closed;       /* the listeners were closed in this lapse */
 };
 
 static struct role_change *state_of(const struct node *node)
@@ -32,7 +32,7 @@ static struct role_change *state_of(const struct node *node)
     return service_state(node, &role_change_service);
 }
 
-/* Tools that watch a failover stay, and so do members that are about to replicate. */
+/* Tools that watch a failover stay connected, and so do members that are about to replicate. */
 static bool is_application(const struct node *node, const struct session *session)
 {
     if (session->kind != SESSION_CLIENT || session->has_cluster_view) return false;
@@ -45,7 +45,8 @@ static bool is_application(const struct node *node, const struct session *sessio
     return link != NULL && link->follower == NULL;
 }
 
-/* Replies that are due are still sent. Requests that have not begun never run. */
+/* Closes the applications' connections. Replies that are due are still sent. Requests that have not
+ * begun never run. */
 static void close_applications(struct node *node)
 {
     struct session *session = NULL;
@@ -85,8 +86,8 @@ static void role_change_check(struct node *node)
 
 /* ---- a lost lease -------------------------------------------------------------------------- */
 
-/* Other clients get an error with their next request. These wait for messages and invalidations,
- * which the successor sends to its own clients. */
+/* Closes subscribers and tracking clients. Other clients get an error with their next request, but
+ * these only wait for messages and invalidations, which the successor sends to its own clients. */
 static void close_listeners(struct node *node)
 {
     struct session *session = NULL;
@@ -111,9 +112,9 @@ static bool may_be_replaced(const struct node *node)
     return status.reads_need_lease;
 }
 
-/* The time counts from when this node sees the lapse, so a pause of the process is no part of it.
- * In cluster client mode, Pub/Sub goes on among the nodes that reach each other, so who subscribes
- * again may stay. In standalone client mode nobody can publish here. */
+/* The time without a lease counts from when this node sees the lapse, so a pause of the process is
+ * no part of it. In cluster client mode, Pub/Sub goes on among the nodes that reach each other, so
+ * a client that subscribes again may stay. In standalone client mode nobody can publish here. */
 static void role_change_cron(struct node *node)
 {
     struct role_change *state = state_of(node);

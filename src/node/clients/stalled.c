@@ -23,7 +23,7 @@
 #define STALLED_MS     10000 /* longer than a brief network outage or a client's pause */
 #define LOOK_PERIOD_MS 1000
 
-/* 0: no bound. */
+/* Returns the bound on the buffers of all clients, or 0 if there is no bound. */
 static size_t bound_of(const struct node *node)
 {
     size_t memory_max = (size_t)node->config->maxmemory_bytes;
@@ -77,8 +77,8 @@ void stalled_close_over_bound(struct node *node)
     if (node->clock.now_ms < node->client_memory->stalled_due_ms) return;
     node->client_memory->stalled_due_ms = node->clock.now_ms + LOOK_PERIOD_MS;
 
-    /* Largest first, in the power-of-two buckets of client_memory.c. The memory of a closed client
-     * is freed at the end of this turn. */
+    /* The largest clients are closed first, by the power-of-two buckets of client_memory.c. The
+     * memory of a closed client is freed at the end of this turn. */
     size_t all = client_buffer_bytes();
     struct list *buckets = node->client_memory->buckets;
     for (size_t i = CLIENT_BUCKET_COUNT; i-- > 0;)
@@ -132,8 +132,8 @@ void memory_shares_measure(const struct node *node, struct memory_shares *shares
  * the writes. A fifth of the data leaves room for that, and for fragmentation. */
 #define COPIED_PART 5
 
-/* The largest maxmemory, in MiB, that leaves room for client buffers and those copies; half of the
- * total where BOUND_MIN would take most of it. */
+/* The largest maxmemory, in MiB, that leaves room for client buffers and a snapshot's copies of
+ * changed keys; half of the total where BOUND_MIN would take most of it. */
 static size_t largest_fitting_mib(size_t total)
 {
     size_t by_part = total / (100 + 100 / BOUND_PART + 100 / COPIED_PART) * 100;

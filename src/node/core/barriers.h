@@ -5,7 +5,8 @@
 
 #include "base/units.h"
 
-/* One for each turn of a round trip: enough for 10 ms at 100,000 turns a second. */
+/* The queue holds one barrier for each turn of a round trip: enough for 10 ms at 100,000 turns a
+ * second. */
 #define BARRIERS_MAX 1024
 
 struct barrier {
@@ -14,18 +15,20 @@ struct barrier {
     time_ms sent_ms; /* TIME_NEVER: the turn that appended it has not ended */
 };
 
-/* All zero is empty. */
+/* A zeroed struct is an empty queue of barriers. */
 struct barriers {
     struct barrier *ring; /* owned; NULL until it is needed */
     size_t first, count;
 };
 
 void barriers_fini(struct barriers *barriers);
-/* If the queue is full, the last barrier is moved to this one: its replies wait a little longer. */
+/* Adds a barrier. If the queue is full, the new barrier replaces the last, whose replies then wait
+ * a little longer. */
 void barriers_add(struct barriers *barriers, uint64_t number, int64_t offset);
-/* At the next turn. A long turn of this node must not count as a delay of its replicas. */
+/* Dates the last barrier. Call this in the next turn, because a long turn of this node must not
+ * count as a delay of its replicas. */
 void barriers_mark_sent(struct barriers *barriers, time_ms now_ms);
-/* Removes those up to the offset, and returns the number of the last of them; 0: none. */
+/* Removes the barriers up to the offset, and returns the number of the last of them; 0: none. */
 uint64_t barriers_take_until(struct barriers *barriers, int64_t offset);
 /* For how long the oldest barrier above this offset has been waiting; 0: there is none. */
 time_ms barriers_delay_ms(const struct barriers *barriers, int64_t offset, time_ms now_ms);

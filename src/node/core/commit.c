@@ -30,14 +30,15 @@
 #include "repl/primary.h"
 #include "repl/replica.h"
 
-/* In place of the offset of a write that a full sync may have discarded. No mark reaches it. */
+/* This value replaces the offset of a write that a full sync may have discarded. No mark reaches
+ * it. */
 #define OFFSET_DISCARDED INT64_MAX
 
 struct commit {
-    /* As the AOF has reported. */
+    /* These fields hold what the AOF has reported. */
     enum aof_state aof_state;
     enum config_fsync policy;
-    time_ms failed_since_ms;     /* TIME_NEVER: it can write */
+    time_ms failed_since_ms;     /* TIME_NEVER: the AOF can write */
     int64_t synced_offset;       /* -1: none */
     int64_t local_record_offset; /* of the last unsynced record that the stream lacks; -1: none */
 
@@ -49,7 +50,7 @@ struct commit {
 
     uint64_t tenure; /* of the pending barriers; 0: none can pass */
     bool is_barrier_requested;
-    uint64_t barrier_turn; /* in which the last one was appended */
+    uint64_t barrier_turn; /* the turn in which the last barrier was appended */
     struct barriers barriers;
     struct processes joining;
 
@@ -171,9 +172,9 @@ static void match_replica(void *context, const struct follower_view *view)
     }
 }
 
-/* The replicas are taken from the cluster view, because a partitioned one has no connection. One in
- * its first full sync counts too: it can be elected as soon as it has loaded a snapshot, which may
- * be older than the offset. */
+/* The replicas are taken from the cluster view, because a partitioned replica has no connection. A
+ * replica in its first full sync counts too: it can be elected as soon as it has loaded a snapshot,
+ * which may be older than the offset. */
 const struct node_id *commit_find_lagging_successor(const struct node *node, int64_t offset)
 {
     unsigned unnamed = 0;
@@ -239,7 +240,8 @@ struct process_search {
     int64_t offset;
 };
 
-/* A node that has restarted may acknowledge, but it is not the one that can be elected. */
+/* A node that has restarted may acknowledge, but its new process is not the process that can be
+ * elected. */
 static void match_process(void *context, const struct follower_view *view)
 {
     struct process_search *search = context;
@@ -332,7 +334,7 @@ static void append_barrier(struct node *node)
 
 static void pass_barriers(struct node *node)
 {
-    /* What was wanted after commit_turn must not wait for the next input. */
+    /* A barrier that was requested after commit_turn must not wait for the next input. */
     if (is_barrier_due(node)) node->next_cron_ms = node->clock.now_ms;
     if (node->commit->barriers.count == 0) return;
     struct in_sync_view view;
@@ -452,7 +454,8 @@ bool commit_is_confirming(const struct node *node)
     return false;
 }
 
-/* The change is applied and is in the stream, so a timeout is answered with OK as well. */
+/* A change that waits for the replicas is already applied and is in the stream, so a timeout is
+ * answered with OK as well. */
 void commit_turn(struct node *node)
 {
     LIST_EACH(&node->commit->confirmations, struct session, session, blocked.link)
@@ -573,8 +576,8 @@ void commit_on_flush_saved(struct node *node)
 
 /* ---- the conditions on a reply ------------------------------------------------------------ */
 
-/* Each is a bit of link->deferred_for. A new one needs a name here, a row in `conditions`, and a
- * commit_defer_for_* function that calls `defer`. */
+/* Each condition on a reply is a bit of link->deferred_for. A new condition needs a name here, a
+ * row in `conditions`, and a commit_defer_for_* function that calls `defer`. */
 enum condition {
     CONDITION_LEASE,
     CONDITION_AOF,
@@ -646,7 +649,7 @@ static void fail_unconfirmed(struct node *node, struct session *session, enum de
     node->traffic.replies_unconfirmed += count - session_count_unconfirmed(node->engine, session);
 }
 
-/* A primary that is deposed answers with the error too, and at once. If it closed the connection,
+/* A primary that is deposed answers with UNCONFIRMED too, and at once. If it closed the connection,
  * many clients would send their commands again. */
 static enum verdict judge_barrier(struct node *node, struct link *link)
 {
@@ -677,7 +680,7 @@ static enum verdict judge_snapshot(struct node *node, struct link *link)
 
 static const struct {
     enum verdict (*judge)(struct node *node, struct link *link);
-    bool defers_all_output; /* else the replies before the first uncommitted one are sent */
+    bool defers_all_output; /* if false, the replies before the first uncommitted reply are sent */
 } conditions[CONDITION_COUNT] = {
     [CONDITION_LEASE] = { judge_lease, true },
     [CONDITION_AOF] = { judge_aof, false },
@@ -720,7 +723,8 @@ void commit_defer_for_snapshot(struct node *node)
     while ((session = engine_session_next(node->engine, session)) != NULL) {
         if (session->kind != SESSION_CLIENT || session->active_ms < node->clock.now_ms) continue;
         struct link *link = node_link_find(node, session->connection);
-        /* One that has sent nothing may yet turn out to be a relay's, which has no session. */
+        /* A connection that has sent nothing may yet turn out to be a relay's, which has no
+         * session. */
         if (link != NULL && link->has_spoken) defer(node, link, CONDITION_SNAPSHOT);
     }
 }

@@ -56,14 +56,16 @@ struct aof_progress {
 };
 
 void commit_on_aof_state(struct node *node, enum aof_state state);
-/* Before the clients of each turn. With `defers_replies`, replies to writes wait for the AOF. */
+/* Call this before the clients of each turn. With `defers_replies`, replies to writes wait for the
+ * AOF. */
 void commit_on_aof_policy(struct node *node, enum config_fsync policy, bool defers_replies);
-/* At the end of each turn, when the AOF has taken all writes of the turn. */
+/* Reports the AOF's progress at the end of each turn, when the AOF has taken all writes of the
+ * turn. */
 void commit_on_aof_progress(struct node *node, const struct aof_progress *progress);
 /* The AOF has taken a record that replicas do not get, at this offset of the stream. -1: it begins
  * to record, and has no such record. */
 void commit_on_aof_local_record(struct node *node, int64_t offset);
-/* The AOF has been unable to write since that time. TIME_NEVER: it can write. */
+/* The AOF has been unable to write since `since_ms`. TIME_NEVER: it can write. */
 void commit_on_aof_failure(struct node *node, time_ms since_ms);
 /* The AOF has begun a sync that covers all records so far, or needs none. */
 void commit_on_aof_sync_started(struct node *node);
@@ -94,8 +96,8 @@ void commit_request_copies(struct node *node);
 
 struct commit_goal {
     int64_t offset;          /* of the replication stream, at the end of the write */
-    int64_t replica_count;   /* so many online replicas must have acknowledged it */
-    bool needs_replica_sync; /* they must have synced it, too; the reply has WAITAOF's form */
+    int64_t replica_count;   /* this many online replicas must have acknowledged the offset */
+    bool needs_replica_sync; /* the replicas must have synced too; the reply is WAITAOF's */
     bool needs_local_sync;
 };
 
@@ -117,10 +119,10 @@ unsigned commit_remote_replica_count(const struct node *node, ptrdiff_t primary)
 
 enum commit_remote {
     REMOTE_CONFIRMED,  /* as many replicas as were asked for have acknowledged */
-    REMOTE_SUFFICIENT, /* fewer, but fewer are required by now */
+    REMOTE_SUFFICIENT, /* fewer have acknowledged, but fewer are required by now */
     REMOTE_SHORT,
 };
-/* Judges that primary's answer to `WAIT asked_count`. */
+/* Judges another primary's answer to `WAIT asked_count`. */
 enum commit_remote commit_judge_remote(const struct node *node, ptrdiff_t primary,
                                        unsigned asked_count, int64_t acked_count);
 
@@ -143,7 +145,7 @@ time_ms commit_barrier_delay_ms(const struct node *node, int64_t offset);
 bool commit_is_in_sync(const struct node *node, int64_t offset);
 /* Whether this turn has a barrier. Its replies count as deferred only when the turn ends. */
 bool commit_has_new_barrier(const struct node *node);
-uint64_t commit_unconfirmed_count(const struct node *node); /* of replies that wait for one */
+uint64_t commit_unconfirmed_count(const struct node *node); /* replies that wait for a barrier */
 
 /* ---- blocked commands; each kind is answered in the order of arrival ---- */
 
@@ -154,10 +156,11 @@ void commit_wait(struct call *call, const struct commit_goal *goal, time_ms dead
  * like the reply to any write. */
 void commit_confirm(struct node *node, struct session *session, time_ms timeout_ms,
                     bool needs_lease);
-/* Whether such a reply that needs the lease is still due. A planned failover waits for it. */
+/* Whether a reply of commit_confirm that needs the lease is still due. A planned failover waits for
+ * it. */
 bool commit_is_confirming(const struct node *node);
-/* In each turn, when the writes of clients are in the stream: answers those of commit_confirm, and
- * appends the turn's barrier. */
+/* In each turn, when the writes of clients are in the stream: answers the sessions of
+ * commit_confirm, and appends the turn's barrier. */
 void commit_turn(struct node *node);
 
 /* ---- deferred replies: written to a client's output, and not to be sent yet ---- */

@@ -15,26 +15,27 @@ struct data {
     bool has_returned_memory; /* more freed slab memory waits than one turn collects */
     time_ms region_until_ms;  /* a pre-faulted slab region is kept until then; 0: none */
     uint64_t loaded_keys;     /* keys loaded by the last snapshot load */
-    uint64_t expired_keys;    /* expired keys that it skipped */
+    uint64_t expired_keys;    /* expired keys that the last load skipped */
     bool has_reported_idempotency;
-    bool has_losses;       /* of RESTORE, which wait for their log lines, */
-    time_ms log_losses_ms; /* until then */
+    bool has_losses;       /* RESTORE has dropped data, which is not logged yet */
+    time_ms log_losses_ms; /* when the losses of RESTORE are logged */
 };
 
 struct keyspace *data_create_keyspace(struct node *node);
 void data_flush(struct node *node);
-/* In all databases, with hidden and expired keys. */
+/* Counts a slot's keys in all databases, with hidden and expired keys. */
 size_t data_slot_key_count(const struct node *node, unsigned slot);
 /* Deletes the keys of slots that this node no longer owns. The keys still exist on the new owner,
  * so there are no keyspace notifications. */
 void data_drop_slots(struct node *node, const struct slot_set *slots);
 void data_drop_slot(struct node *node, unsigned slot, bool propagates);
-/* CLUSTER FLUSHSLOT. */
+/* Deletes a slot's keys for CLUSTER FLUSHSLOT. */
 void data_flush_slot(struct node *node, unsigned slot, bool propagates);
 /* Passes deleted values to the background thread that frees them. */
 void data_sweep(struct node *node);
 void data_adopt(struct node *node, struct keyspace *keyspace);
-/* For INFO, after every load: at start, in a full sync, by DEBUG RELOAD. */
+/* Records the numbers of keys for INFO, after every load: at start, in a full sync, by DEBUG
+ * RELOAD. */
 void data_note_load(struct node *node, const struct snapshot_result *result);
 /* After a primary has loaded a snapshot at startup: deletes the expired keys, and propagates the
  * deletions. */

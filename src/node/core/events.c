@@ -38,7 +38,7 @@ void events_destroy(struct events *events)
     memory_free(events);
 }
 
-/* Of the kinds with the most records, the one with the oldest record loses it. */
+/* Drops the oldest record among the kinds of event that have the most records. */
 static void drop_one(struct events *events)
 {
     size_t victim = 0;
@@ -54,7 +54,8 @@ static void drop_one(struct events *events)
     }
 }
 
-/* By name and not by enum event_kind, since a record may come from another version. */
+/* Kinds of event are found by name and not by enum event_kind, since a record may come from another
+ * version. */
 static uint16_t find_kind(struct events *events, const char *name)
 {
     uint32_t hash = crc32c(0, bytes_text(name));
@@ -68,7 +69,8 @@ static uint16_t find_kind(struct events *events, const char *name)
     return (uint16_t)unused;
 }
 
-/* The file is only appended to, so it too completes a failover's timeline by the later record. */
+/* Adds the time of the first write to its failover's record. This is needed after loading too,
+ * because the file of events is only appended to. */
 static void complete_timeline(struct events *events, const struct event_record *first_write)
 {
     for (size_t i = events->count; i-- > 0;) {

@@ -6,7 +6,8 @@
 
 struct node;
 
-/* Beyond it, the kind with the most records loses its oldest: a flood displaces only itself. */
+/* Beyond this number of records, the kind with the most records loses its oldest: a flood displaces
+ * only itself. */
 #define EVENTS_KEPT 512
 
 struct events *events_create(void);
@@ -24,7 +25,8 @@ const struct event_record *events_at(const struct events *events, size_t index);
 /* True from a failover until a client's first write, which is found among the propagated ones. */
 bool events_await_write(const struct events *events);
 
-/* For events_file.c. False, and the record is freed: its id is not above the last one. */
+/* Adopts a record, for events_file.c. Returns false and frees the record if its id is not above the
+ * last id. */
 bool events_adopt(struct events *events, struct event_record *record);
 /* Whether a record was added since the last call. */
 bool events_take_news(struct events *events);

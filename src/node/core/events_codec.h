@@ -17,8 +17,8 @@
 #define EVENTS_RECORD_MAX 6400 /* bytes: 6 + 57 + 6 texts of 2 + 1024, and some room */
 
 void events_codec_write(const struct event_record *record, struct buffer *into);
-/* Takes one record from the front of `rest`; memory_free() frees it. NULL, and `rest` stays as it
- * is: no complete and valid record begins there. */
+/* Takes one record from the front of `rest`; memory_free() frees it. Returns NULL and leaves `rest`
+ * unchanged if no complete and valid record begins there. */
 struct event_record *events_codec_take(struct bytes *rest);
 
 #endif

@@ -67,7 +67,8 @@ static enum err rewrite(const struct save_job *save)
 {
     enum err err = disk_replace(save->disk, save->name, buffer_bytes(&save->content));
     if (!err) return ERR_NONE;
-    /* On a full disk, the data need the room more. */
+    /* The temporary file is removed: on a full disk, the data need the room more than the events
+     * do. */
     char *temporary = with_suffix(save->name, ".tmp");
     enum err ignored = disk_remove(save->disk, temporary);
     (void)ignored;
@@ -139,7 +140,7 @@ static void submit(struct node *node, struct events_file *file)
     node_submit_job(node, &save->job);
 }
 
-/* One job at a time, so that a stalled disk takes no memory. */
+/* Events are saved by one job at a time, so that a stalled disk takes no memory. */
 static void save_if_due(struct node *node)
 {
     struct events_file *file = service_state(node, &events_file_service);

@@ -17,12 +17,12 @@ enum node_queue {
     QUEUE_CONF,     /* nodes.conf */
     QUEUE_METADATA, /* the metadata file of consensus mode */
     QUEUE_AOF,      /* the AOF and its manifest */
-    QUEUE_AOF_SYNC, /* its background syncs, while QUEUE_AOF goes on appending */
+    QUEUE_AOF_SYNC, /* the AOF's background syncs, while QUEUE_AOF goes on appending */
     QUEUE_CLEANUP,  /* removing files, which takes long for large ones */
     QUEUE_SNAPSHOT, /* snapshot files and AOF base files */
     QUEUE_STREAM,   /* snapshots for other nodes */
     QUEUE_EVENTS,   /* the file of events */
-    /* For jobs of the shell itself. */
+    /* The remaining queues are for jobs of the shell itself. */
     QUEUE_CLIENT_HANDSHAKES,
     QUEUE_PEER_HANDSHAKES,
     QUEUE_CERTIFICATES,
@@ -31,9 +31,9 @@ enum node_queue {
 
 struct node_job {
     enum node_queue queue;
-    /* On the queue's thread. It must touch nothing that the event loop uses meanwhile. */
+    /* Runs on the queue's thread. It must touch nothing that the event loop uses meanwhile. */
     void (*run)(struct node_job *job);
-    /* In a later turn, before the clients' input. May be NULL. */
+    /* Runs on the event loop in a later turn, before the clients' input. May be NULL. */
     void (*done)(struct node *node, struct node_job *job);
     /* Always called once, on the loop's thread and before node_destroy: after `done`, or without it
      * when the process exits. A graceful shutdown runs all jobs first; a killed process does
@@ -44,7 +44,7 @@ struct node_job {
     void *shell;           /* the shell's */
 };
 
-/* Only during a turn. Adopts the job. */
+/* Submits a background job, and adopts it. Call this only during a turn. */
 void node_submit_job(struct node *node, struct node_job *job);
 
 #endif

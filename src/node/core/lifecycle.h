@@ -16,7 +16,7 @@ enum load_stage {
 
 enum stop_kind { STOP_DEFAULT, STOP_SAVE, STOP_NOSAVE };
 
-/* All zero unless node->is_stopping. */
+/* The state of a shutdown. It is all zero unless node->is_stopping. */
 struct stop {
     enum stop_kind kind;
     bool is_forced;
@@ -33,7 +33,7 @@ struct stop {
     bool has_logged_replicas; /* the number of replicas in sync has been logged */
     bool holds_stream;        /* a replica applies nothing more, so that its AOF can be synced */
     bool is_unsaved;          /* the final save failed, and writes are refused */
-    time_ms save_again_ms;    /* when that save is retried */
+    time_ms save_again_ms;    /* when the final save is retried */
 };
 
 #endif

@@ -41,14 +41,14 @@ struct link {
     struct list_link ended_link;
     bool is_gone; /* the shell has closed the connection */
 
-    /* CLIENT: see client_memory.c */
+    /* These fields track a client's memory: see client_memory.c. */
     struct list_link memory_link; /* in a bucket, unless it is protected */
     size_t memory_counted;
     uint8_t memory_bucket;
     bool memory_is_replica;
     time_ms peak_until_ms; /* session->output_peak is kept until then */
 
-    /* CLIENT: see clients/stalled.c */
+    /* These fields track a client's progress: see clients/stalled.c. */
     uint64_t moved_bytes; /* its count of transferred bytes at the last check */
     time_ms stalled_since_ms;
 
@@ -58,11 +58,11 @@ struct link {
     link_number bus_link;       /* BUS: the cluster core's number */
     bool speaks_eir;            /* BUS: a message has shown that the peer runs Eir */
     bool has_spoken;            /* BUS: it has announced its capabilities. CLIENT: bytes came */
-    bool takes_logins;          /* BUS: those include EIR_CAN_LOGIN */
-    bool takes_keys;            /* BUS: and EIR_CAN_RECOVERY, which came with proofs by key */
-    bool takes_additions;       /* BUS: and EIR_CAN_AGE, for later fields of light messages */
+    bool takes_logins;          /* BUS: the peer has EIR_CAN_LOGIN */
+    bool takes_keys;            /* BUS: the peer has EIR_CAN_RECOVERY, and so proves member keys */
+    bool takes_additions;       /* BUS: the peer has EIR_CAN_AGE, so light messages may be longer */
     bool is_admitted;           /* BUS: see auth/admission.h */
-    bool has_unrecorded_key;    /* BUS: a node that is not known yet has proved one on it */
+    bool has_unrecorded_key;    /* BUS: a node that is not known yet has proved a member key */
     bool takes_health;          /* BUS: this node sends its health reports on it */
     bool is_of_member;          /* BUS: see bus/proxy_reports.c, as for the next two */
     uint64_t publication_count; /* BUS: of PUBLISH messages that were put on it, or have come */
@@ -100,7 +100,7 @@ struct traffic {
     uint64_t reads;               /* completed reads */
     uint64_t writes;              /* completed writes */
     uint64_t stream_errors;       /* see stream_errors.c */
-    uint64_t unsupported_skipped; /* likewise */
+    uint64_t unsupported_skipped; /* see stream_errors.c */
     uint64_t connections_received;
     uint64_t connections_rejected;
     uint64_t clients_over_output;   /* closed for client-output-buffer-limit */
@@ -112,10 +112,10 @@ struct traffic {
     uint64_t relay_to_primary;  /* bytes */
     uint64_t relay_to_clients;
     uint64_t proxy_requests; /* that were forwarded */
-    uint64_t proxy_retries;  /* parts of them that came back without having run */
+    uint64_t proxy_retries;  /* parts of requests that came back without having run */
     uint64_t proxy_timeouts; /* requests that have found no primary in time */
     uint64_t proxy_hops_opened;
-    uint64_t proxy_hop_failures;  /* attempts to open one */
+    uint64_t proxy_hop_failures;  /* failed attempts to open a hop */
     uint64_t proxy_clients_lost;  /* closed, because the outcome of a write was unknown */
     uint64_t proxy_feed_gaps;     /* subscribers closed, because they may have missed messages */
     uint64_t clients_stalled;     /* closed, see clients/stalled.c */
@@ -141,14 +141,14 @@ struct link *node_link_create(struct node *node, enum connection_kind kind);
 struct link *node_link_connect(struct node *node, enum connection_kind kind, const char *host,
                                uint16_t port, bool is_tls_hop);
 struct link *node_link_find(const struct node *node, connection_number number);
-/* Between CLIENT and RELAYED. The other kind's service has its inputs from now on. */
+/* Changes a link between CLIENT and RELAYED. The new kind's service gets its inputs from now on. */
 void node_link_change_kind(struct node *node, struct link *link, enum connection_kind kind);
-/* Frees the place; sessions and followers of it must be gone. */
+/* Frees the link's place in the table. Its session and follower must be gone. */
 void node_link_release(struct node *node, struct link *link);
 /* Issues NODE_CLOSE and releases the link, of any kind. The cores are not told. */
 void node_link_close(struct node *node, struct link *link);
 void node_link_close_flushed(struct node *node, struct link *link);
-/* There will be one NODE_SEND for it at the end of the turn. */
+/* There will be one NODE_SEND for the link at the end of the turn. */
 void node_link_wants_send(struct node *node, struct link *link);
 /* "ip:port" of either end, as CLIENT LIST shows it. */
 #define LINK_ADDRESS_SIZE 64

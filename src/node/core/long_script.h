@@ -11,27 +11,27 @@ struct node;
 
 struct long_script {
     uint64_t logged_slow;        /* long_count of the last script that was logged as slow */
-    uint64_t logged_stop;        /* of the last one logged as delaying a shutdown */
+    uint64_t logged_stop;        /* of the last script logged as delaying a shutdown */
     struct slot_set *lost_slots; /* owned; their keys are still to be dropped; NULL: none */
 
     /* KILL FORCE, while a replica is asked to take over. */
     bool hands_over;
     time_ms hand_over_by_ms;
-    /* Of the script, which may end before the reply is due. */
+    /* The description is kept because the script may end before the reply is due. */
     char description[SCRIPT_DESCRIPTION_SIZE];
 };
 
 /* ---- for other parts, whose work a suspended script may interrupt ---- */
 
 bool long_script_is_suspended(const struct node *node);
-/* "2 writes of script DIGEST, client id=7 addr=... name=... user=...". */
+/* Describes the script: "2 writes of script DIGEST, client id=7 addr=... name=... user=...". */
 void long_script_describe(const struct node *node, char description[SCRIPT_DESCRIPTION_SIZE]);
 /* The error that the script's caller gets after KILL FORCE. */
 const char *long_script_forced_text(const struct node *node);
 /* Ends the suspended script, if there is one, because the node's role changes. No client sees its
  * writes, and the full sync that the node will request discards them. */
 void long_script_undo(struct node *node, const char *error);
-/* The keyspace is about to be replaced or emptied. */
+/* Ends a suspended script, because the keyspace is about to be replaced or emptied. */
 void long_script_forget(struct node *node);
 /* Drops the keys of these slots once the keyspace is consistent again. */
 void long_script_drop_later(struct node *node, const struct slot_set *slots);

@@ -37,7 +37,7 @@ void options_await_shell(struct node *node, struct session *session, uint32_t ar
                          struct config *before, const struct bytes *pairs, size_t pair_count);
 void options_send_to_shell(struct node *node); /* sends NODE_APPLY for the pending change */
 void options_applied(struct node *node, uint32_t failed_area);
-/* The same for `appendonly`, where the answer comes from the AOF's thread. */
+/* Lets a CONFIG SET of `appendonly` wait for the answer of the AOF's thread. */
 void options_await_aof(struct node *node, struct session *session, uint32_t areas,
                        struct config *before);
 void options_aof_switched(struct node *node, bool is_done);

@@ -7,15 +7,15 @@
 
 struct node;
 
-/* As the configuration says. Expired keys are dropped. */
+/* Returns the snapshot reader's options, as configured. Expired keys are dropped. */
 struct snapshot_reader_options reading_options(const struct node *node, struct keyspace *keyspace);
-/* After the snapshot was loaded. */
+/* Logs what was skipped or dropped, after a snapshot was loaded. */
 void reading_log_skipped(struct node *node, const struct snapshot_result *result);
-/* A part of that, which payloads need too. */
+/* Logs the parts of the data that a snapshot or a RESTORE payload had, and Eir does not keep. */
 void reading_log_losses(struct node *node, const struct snapshot_losses *losses);
 /* After the reader has failed: lists the unsupported keys, if they were the reason. */
 void reading_log_refused(struct node *node, const struct snapshot_reader *reader);
-/* One line for each type. */
+/* Logs one line for each unsupported type of key. */
 void reading_log_unsupported(struct node *node, const struct unsupported_keys *keys,
                              bool is_skipped);
 

@@ -74,7 +74,7 @@ void *service_state(const struct node *node, const struct service *service)
     const struct services *services = &node->services;
     size_t index = 0;
     while (services->rows[index] != service && services->rows[index] != NULL) index++;
-    ensure(services->rows[index] != NULL); /* it is missing from the list in node.c */
+    ensure(services->rows[index] != NULL); /* or the service is missing from node.c */
     ensure(service->size > 0);
     return services->states[index];
 }

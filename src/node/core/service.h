@@ -46,14 +46,15 @@ enum config_stage {
  * `accepted` gives the link another kind. */
 struct connection_handler {
     enum connection_kind kind;
-    /* Between turns, so it must not add effects. Required if the shell listens for this kind. */
+    /* `accepted` is called between turns, so it must not add effects. Required if the shell listens
+     * for this kind. */
     void (*accepted)(struct node *node, struct link *link);
     /* Required if the service opens such connections (NODE_CONNECT). */
     void (*connected)(struct node *node, struct link *link);
-    /* NODE_SECURED, with the user names of the peer's certificate. */
+    /* Handles NODE_SECURED, with the user names of the peer's certificate. */
     void (*secured)(struct node *node, struct link *link, struct bytes names);
     void (*received)(struct node *node, struct link *link, struct bytes bytes);
-    /* NODE_ENDED, which only clients get. */
+    /* Handles NODE_ENDED, which only clients get. */
     void (*ended)(struct node *node, struct link *link);
     /* The connection is gone: the service releases the link, now or later. */
     void (*closed)(struct node *node, struct link *link, enum close_cause cause);
@@ -67,25 +68,29 @@ struct service {
     const char *name;
 
     /* ---- State and lifetime ---- */
-    /* The size of its struct, which the node allocates zeroed and frees: see service_state. */
+    /* The size of the service's struct, which the node allocates zeroed and frees: see
+     * service_state. */
     size_t size;
     size_t field; /* set by SERVICE_FIELD; else 0 */
-    /* The engine, the keyspace and the replication cores exist; the cluster core does not yet. */
+    /* When `create` runs, the engine, the keyspace and the replication cores exist; the cluster
+     * core does not yet. */
     service_step create;
-    /* After every `create`: what may fail, such as opening files. `why` holds 256 bytes. */
+    /* Runs after every `create`, and does what may fail, such as opening files. `why` holds 256
+     * bytes. */
     enum err (*open)(struct node *node, char *why);
-    /* Once, in the turn in which the data have been loaded, before any client is served. */
+    /* Runs once, in the turn in which the data have been loaded, before any client is served. */
     service_step begin;
-    /* Also after a failed `open`. The clients are gone, and no effects can be added. */
+    /* `destroy` runs also after a failed `open`. The clients are gone, and no effects can be
+     * added. */
     service_step destroy;
     /* `areas` is a mask of enum config_area. */
     void (*configure)(struct node *node, enum config_stage stage, uint32_t areas);
 
     /* ---- The turn ---- */
     service_step turn[PHASE_COUNT];
-    /* When it needs a turn at the latest; TIME_NEVER: no need. */
+    /* Returns when the service needs a turn at the latest; TIME_NEVER: no need. */
     time_ms (*deadline)(const struct node *node);
-    /* True while it has work left: the loop does not wait. */
+    /* True while the service has work left: the loop does not wait. */
     bool (*is_busy)(const struct node *node);
 
     const struct connection_handler *connections; /* one service for each kind */
@@ -94,7 +99,7 @@ struct service {
     /* Appends the engine's new records to the backlog in place of the core (propagate_to_backlog),
      * or returns false. At most one service has it. */
     bool (*append_records)(struct node *node);
-    /* The same records (engine_propagation_at) are in the backlog now. */
+    /* Called when the engine's new records (engine_propagation_at) are in the backlog. */
     service_step take_records;
     /* A client has published a message. */
     void (*take_publication)(struct node *node, const struct publication *publication);
@@ -113,20 +118,22 @@ struct service {
                       const struct cluster_facts *told);
     /* An effect that the bus service leaves to others. It must not step the cluster core. */
     void (*take_effect)(struct node *node, const struct cluster_effect *effect);
-    /* Adds its part of what the status page shows of this node (bus/peer_stats.c). */
+    /* Adds the service's part of what the status page shows of this node (bus/peer_stats.c). */
     void (*add_stats)(const struct node *node, struct node_stats *stats);
 
     /* ---- Snapshots ---- */
-    /* Sets its auxiliary fields for a snapshot: one for a file, or one streamed to replicas. */
+    /* Sets the service's auxiliary fields for a snapshot, which goes to a file or to replicas. */
     void (*write_aux)(const struct node *node, struct snapshot_options *options, bool is_streamed);
-    /* Reads them from the snapshot whose keys the node now has: at its start, or by a full sync. */
+    /* Reads the service's auxiliary fields from the snapshot whose keys the node now has: at its
+     * start, or by a full sync. */
     void (*read_aux)(struct node *node, const struct snapshot_result *result, bool is_full_sync);
-    /* True while it waits for the file that is being written, which then gets more of the CPU. */
+    /* True while the service waits for the snapshot file that is being written, which then gets
+     * more of the CPU. */
     bool (*awaits_snapshot_file)(const struct node *node);
 };
 
-/* In place of `.size`, for a struct that `struct node` points to: the node sets that pointer. It is
- * for state that other files read, or that is needed in every turn. */
+/* A service uses this in place of `.size`, for a struct that `struct node` points to: the node sets
+ * that pointer. It is for state that other files read, or that is needed in every turn. */
 #define SERVICE_FIELD(member)                                                                      \
     .size = sizeof(*((struct node *)NULL)->member), .field = offsetof(struct node, member)
 
@@ -138,7 +145,7 @@ struct services {
     const struct service *rows[SERVICES_MAX + 1];
     void *states[SERVICES_MAX]; /* owned; NULL where the row's size is 0 */
     const struct connection_handler *connections[CONNECTION_KIND_COUNT];
-    const struct service *appender; /* the one with `append_records`, or NULL */
+    const struct service *appender; /* the service with `append_records`, or NULL */
     service_step steps[PHASE_COUNT][SERVICES_MAX + 1];
     const struct service *with_deadline[SERVICES_MAX + 1];
     const struct service *with_is_busy[SERVICES_MAX + 1];
@@ -162,7 +169,7 @@ void services_begin(struct node *node);
 void services_destroy(struct node *node);
 void services_configure(struct node *node, enum config_stage stage, uint32_t areas);
 time_ms services_deadline(const struct node *node); /* the earliest */
-bool services_are_busy(const struct node *node);    /* any of them */
+bool services_are_busy(const struct node *node);    /* true if any service is */
 void services_take_records(struct node *node);
 void services_take_publication(struct node *node, const struct publication *publication);
 void services_role_changed(struct node *node);
@@ -175,6 +182,6 @@ void services_add_stats(const struct node *node, struct node_stats *stats);
 void services_write_aux(const struct node *node, struct snapshot_options *options,
                         bool is_streamed);
 void services_read_aux(struct node *node, const struct snapshot_result *result, bool is_full_sync);
-bool services_await_snapshot_file(const struct node *node); /* any of them */
+bool services_await_snapshot_file(const struct node *node); /* true if any service does */
 
 #endif

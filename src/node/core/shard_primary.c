@@ -56,7 +56,7 @@ static const char *doubt_peer(const struct node *node, const struct cluster_peer
     struct group_view group;
     cluster_group_view(node->cluster, &group);
     if (group.mode != MODE_CONSENSUS) return NULL;
-    /* The others may have replaced it without this node hearing of that. */
+    /* The other nodes may have replaced the primary without this node hearing of it. */
     if (!group.has_quorum) return "the cluster has no quorum";
     if (peer->incarnation == 0) return "the primary is not connected";
     const struct metadata_shard *shard = metadata_shard_of(group.metadata, &peer->id);

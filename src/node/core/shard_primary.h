@@ -7,19 +7,20 @@
 
 struct node;
 
-/* Borrowed until the next step of the cluster core. */
+/* What this node knows of the primary, borrowed until the next step of the cluster core. */
 struct shard_primary {
     ptrdiff_t index; /* among the peers; -1: no node has slots, and `peer` is all zero */
     bool is_myself;
-    /* Why no client should be sent there now, as a clause in lower case; NULL: there is no such
-     * reason. Never NULL without a primary. */
+    /* Why no client should be sent to the primary now, as a clause in lower case; NULL: there is no
+     * such reason. Never NULL without a primary. */
     const char *doubt;
     bool is_doubt_shared; /* no other node knows better: the shard has no primary that serves */
-    /* Its id and addresses. For those that clients use, see permit_endpoint_host. */
+    /* The primary's id and addresses. For those that clients use, see permit_endpoint_host. */
     struct cluster_peer_view peer;
 };
 
-/* It walks over all nodes. Also for witnesses and spares, which belong to no shard. */
+/* Finds the primary by a walk over all nodes. This also works on witnesses and spares, which belong
+ * to no shard. */
 void shard_primary_find(const struct node *node, struct shard_primary *primary);
 
 #endif

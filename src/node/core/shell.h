@@ -29,14 +29,14 @@ enum connection_kind {
     CONNECTION_SOURCE,   /* made to the server that the cluster replicates, for a cut-over */
     CONNECTION_TARGET,   /* made to the client port of a server that keys move to */
     CONNECTION_RELAYED,  /* a client for the primary, not served here (yet): node/relay/ */
-    CONNECTION_RELAY,    /* made to the primary's client port, for one that is RELAYED */
+    CONNECTION_RELAY,    /* made to the primary's client port, for a RELAYED client */
     CONNECTION_SENTINEL, /* accepted on sentinel-port */
     CONNECTION_PROXIED,  /* accepted on proxy-port; to the node it is a client from then on */
-    CONNECTION_HOP,      /* made to a member's client port, for such clients: node/proxy/ */
+    CONNECTION_HOP,      /* made to a member's client port, for the proxy: node/proxy/ */
     CONNECTION_KIND_COUNT
 };
 
-/* Made on behalf of a client, whose traffic it carries. */
+/* A hop is a connection made on behalf of a client, whose traffic it carries. */
 static inline bool connection_kind_is_hop(enum connection_kind kind)
 {
     return kind == CONNECTION_RELAY || kind == CONNECTION_HOP;
@@ -56,21 +56,21 @@ struct endpoint_names {
 struct node_clock {
     time_ms now_ms;  /* CLOCK_BOOTTIME: counts suspended time */
     time_ms wall_ms; /* Unix time */
-    time_us rest_us; /* what wall_ms leaves out of it */
+    time_us rest_us; /* the microseconds that wall_ms leaves out */
 };
 
 enum node_input_type {
     NODE_RECEIVED,      /* bytes of a connection; borrowed for this call */
     NODE_CONNECTED,     /* a connection made by NODE_CONNECT is up; names. On the bus, its TLS
                            handshake is still to come, and what is written waits for that */
-    NODE_SECURED,       /* an accepted one, or one of the bus, has finished its TLS handshake;
-                           bytes: the users that its certificate names, a zero behind each */
+    NODE_SECURED,       /* an accepted connection, or a bus link, has finished its TLS handshake;
+                         * bytes: the users that its certificate names, a zero behind each */
     NODE_ENDED,         /* a client sends no more, and may still read; the node closes it */
     NODE_CLOSED,        /* the connection is gone, or never came up; cause */
     NODE_RESOLVED,      /* token, addresses; has_failed: the name server gave no answer */
     NODE_SIGNAL,        /* count: enum node_signal */
     NODE_GAP,           /* the process was stopped or the machine slept: count is milliseconds */
-    NODE_LISTENER_LOST, /* one of the server's own was closed from outside */
+    NODE_LISTENER_LOST, /* a listening socket of the server was closed from outside */
     NODE_APPLIED, /* answer to NODE_APPLY; count: 0 done, else the enum config_area that failed */
     NODE_RAN,     /* answer to NODE_RUN; work: adopted */
 };
@@ -95,9 +95,9 @@ enum node_effect_type {
     NODE_CLOSE_FLUSHED, /* when its output is sent, or fails to be: NODE_CLOSED follows then */
     NODE_END_OUTPUT,    /* when its output is sent, the peer is told that no more will come */
     NODE_WATCH_PATH,    /* a relay's hop: notice soon if the relay has ended it during a cut */
-    NODE_HOLD,          /* do not read from it until NODE_UNHOLD */
+    NODE_HOLD,          /* do not read from the connection until NODE_UNHOLD */
     NODE_UNHOLD,
-    NODE_PREFER,  /* read it before other clients: they depend on it */
+    NODE_PREFER,  /* read the connection before other clients: they depend on it */
     NODE_RESPOND, /* connection, grant, first: the node has released it. Send `first` and serve it
                      by bus/heartbeat_links.h, also during turns. The shell owns both */
     NODE_RESOLVE, /* token, host: answer NODE_RESOLVED */
@@ -153,7 +153,7 @@ struct node_measures {
 
 /* What the shell says of its I/O threads. The node prints it, and resets the counters. */
 struct node_io_stats {
-    bool is_active; /* some connection is on one */
+    bool is_active; /* some connection is on an I/O thread */
     uint64_t reads, writes;
     unsigned thread_count;                  /* that may be used; 0 or 1: only the main thread */
     time_us active_us[NODE_IO_THREADS_MAX]; /* CPU time, by the thread's index */
@@ -162,7 +162,7 @@ struct node_io_stats {
 /* Commands that a node is given from outside. */
 struct node_rows {
     const struct command *rows; /* closed by a row without a name */
-    /* Creates the rows that replace them without a cluster; the node frees them. NULL: the same
+    /* Creates the rows that replace `rows` without a cluster; the node frees them. NULL: the same
      * rows serve there. */
     struct command *(*create_alone)(void);
     bool is_replayed; /* see engine_register_replayed */
@@ -174,12 +174,12 @@ struct node_rows {
 struct node_options {
     struct config *config;        /* adopted */
     struct disk *disk;            /* borrowed; outlives the node */
-    const struct node_rows *rows; /* closed by one without rows; NULL: none (admin/admin.h) */
+    const struct node_rows *rows; /* ends with an entry without rows; NULL: none (admin/admin.h) */
     uint64_t seed;                /* entropy of this start */
     uint64_t (*entropy)(void);    /* bits that nobody can guess: ACL GENPASS; may be NULL */
     uint64_t (*ticks)(void);      /* nanoseconds from anywhere: only measures and ends turns */
     void (*measure)(struct node_measures *measures); /* NULL: all zero */
-    struct node_io_stats *io_stats;                  /* borrowed; NULL: likewise */
+    struct node_io_stats *io_stats;                  /* borrowed; NULL: all zero */
     /* The used memory that a snapshot or a load report records. NULL: that of this process. */
     size_t (*snapshot_memory)(void);
     /* Requests this limit of open files, and returns the limit in force. NULL: unlimited. */
@@ -200,11 +200,11 @@ struct node_options {
     const char *executable;
     const char *config_path; /* absolute, or empty */
     size_t memory_total;     /* of the machine, or what its container allows */
-    bool is_contained;       /* that is less than the machine has */
+    bool is_contained;       /* `memory_total` is less than the machine has */
     bool saves_events;       /* core/events_file.h; simulated nodes keep them in memory only */
 
     bool TEST_FIELD(plants_kept_id);      /* a restarted primary keeps its replication id */
-    bool TEST_FIELD(plants_expired_hold); /* likewise: an expired hold counts for a cut */
+    bool TEST_FIELD(plants_expired_hold); /* a planted bug: an expired hold counts for a cut */
     unsigned TEST_FIELD(cluster_plant);   /* enum cluster_plant */
 };
 

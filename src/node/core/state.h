@@ -23,7 +23,7 @@
 struct lease_history {
     unsigned voters;
     bool was_valid;
-    uint64_t lapses;  /* how often it has ended while this node needed it */
+    uint64_t lapses;  /* how often the lease has ended while this node needed it */
     bool is_refusing; /* a lapse has outlasted the grace period, and that has been logged */
     time_ms refusing_since_ms;
 };
@@ -32,20 +32,20 @@ struct node {
     uint32_t magic; /* first: call_host checks it */
     struct node_clock clock;
     struct node_effects *effects; /* of the current turn; NULL between turns */
-    uint64_t turn;                /* its number */
+    uint64_t turn;                /* the number of the current turn */
     struct node_options options;  /* as given to node_create */
     struct config *config;        /* owned */
     struct prng prng;
     char run_id[40];
-    uint64_t run_stamp;             /* a digest of that; never 0 */
+    uint64_t run_stamp;             /* a digest of `run_id`; never 0 */
     uint64_t epoch_at_start;        /* the config epoch that nodes.conf had */
     char node_id[NODE_ID_SIZE + 1]; /* in the cluster; empty without one */
     struct node_clock started;
     size_t memory_at_start;
 
-    /* For readiness.c. */
+    /* These fields are for readiness.c. */
     time_ms healthy_ms;        /* when the cluster was last healthy; 0: never */
-    time_ms quorum_ms;         /* when it last had a quorum (bus/voters.c); 0: never */
+    time_ms quorum_ms;         /* when this node last had a quorum (bus/voters.c); 0: never */
     time_ms answer_awaited_ms; /* when a peer's first answer was last pending */
     char why_not_synced[256];  /* the last answer that quotes the sync error */
 
@@ -65,7 +65,7 @@ struct node {
     struct turns turns;
     struct pauses pauses;
 
-    /* The other parts. Where no header is named, it has the part's name. */
+    /* The other parts of the node. Where no header is named, the header has the part's name. */
     struct aof *aof;
     struct aof_reload *aof_reload;
     struct bus *bus;
@@ -98,7 +98,7 @@ struct node {
     struct events *events;
 
     /* Progress, and pending work. */
-    time_ms cron_ms;         /* when it last ran */
+    time_ms cron_ms;         /* when the cron last ran */
     time_ms next_cron_ms;    /* at the latest */
     time_ms client_heard_ms; /* replicas do not count */
     bool has_begun;          /* the data is loaded and the services have begun */
@@ -127,8 +127,9 @@ static inline struct node *node_of(const struct call *call)
 }
 
 struct engine_clock node_engine_clock(const struct node *node);
-/* The time since then in which this node ran: what a timeout counts that blames a peer, a client or
- * the disk. Leases, ages of data and timeouts that a client has asked for count real time. */
+/* Returns how long this process has run since `since_ms`, without its pauses. Timeouts that blame a
+ * peer, a client or the disk count this time. Leases, ages of data and timeouts that a client has
+ * asked for count real time. */
 time_ms node_waited_ms(const struct node *node, time_ms since_ms);
 /* When node_waited_ms reaches `timeout_ms`, unless there is another pause. */
 time_ms node_wait_ends_ms(const struct node *node, time_ms since_ms, time_ms timeout_ms);

@@ -10,11 +10,11 @@ struct propagation;
 /* Propagates the writes that the engine has recorded since the last call. It does not step the
  * cluster core, so it may run while that core's effects are performed. */
 void propagate_writes(struct node *node);
-/* The writes, and then the published messages, which do go through the cluster core. */
+/* Propagates the writes, and then the published messages, which do go through the cluster core. */
 void propagate_all(struct node *node);
 
 /* For a service's `append_records`: passes each new record to `append`, which puts it into the
- * backlog unless it spares replicas. NULL does just that. */
+ * backlog unless it spares replicas. If `append` is NULL, this function does so itself. */
 typedef void (*record_appender)(struct node *node, const struct propagation *element);
 void propagate_to_backlog(struct node *node, bool spares_replicas, record_appender append);
 /* Appends one element to the backlog. */

@@ -5,7 +5,7 @@
 #include "base/test_hooks.h"
 #include "base/units.h"
 
-/* All zero is normal operation. */
+/* In normal operation all debug switches are zero. */
 struct debug_switches {
     bool skips_expire_cycle; /* SET-ACTIVE-EXPIRE 0 */
     bool pauses_cron;

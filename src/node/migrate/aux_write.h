@@ -8,14 +8,14 @@
 
 struct node;
 
-/* For snapshot_options; borrowed until the next call. */
+/* These return auxiliary fields for snapshot_options, borrowed until the next call. */
 struct bytes slot_aux_of_imports(const struct node *node);
 struct bytes slot_aux_of_states(const struct node *node);
 
 /* Restores the imports of a snapshot_result whose keys the node has just loaded. */
 void slot_aux_take_imports(struct node *node, struct bytes imports);
-/* Stores the states for slot_aux_apply_states at the end of the turn, since the cluster core cannot
- * be stepped from here. */
+/* Stores the states of open slots for slot_aux_apply_states at the end of the turn, since the
+ * cluster core cannot be stepped from here. */
 void slot_aux_keep_states(struct node *node, struct bytes states);
 
 #endif

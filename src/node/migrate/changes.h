@@ -6,7 +6,7 @@ struct node;
 
 /* Processes the engine's propagation records; call it while a job runs. */
 void slot_changes_forward(struct node *node);
-/* CLUSTER FLUSHSLOT. */
+/* Fails the migrations of a slot that CLUSTER FLUSHSLOT has emptied. */
 void slot_changes_flushed(struct node *node, unsigned slot);
 
 #endif

@@ -35,7 +35,8 @@
 #define SLICE_BYTES (256 * KIB)
 /* How many exports may read a snapshot at once; each takes a slice of every turn. */
 #define COPYING_MAX 4
-/* Sent and not yet applied when the pause begins: a millisecond of the target's work. */
+/* The most bytes that may be sent and not yet applied when the pause begins: a millisecond of the
+ * target's work. */
 #define UNAPPLIED_MAX (64 * KIB)
 /* After so long without progress at the target, the output limit of replicas applies. */
 #define STOPPED_MS 2000

@@ -9,7 +9,7 @@ struct link;
 /* The slots are this node's and in no other job; the target is known. Adopts the ranges. */
 struct slot_job *slot_export_start(struct node *node, const struct node_id *target,
                                    struct slot_ranges *ranges);
-/* For a job that has just started: it uses this login in place of the node's own. */
+/* Makes an export that has just started use this login in place of the node's own. */
 void slot_export_log_in_as(struct slot_job *job, struct bytes user, struct bytes password);
 /* Processes the link's input; false: the link belongs to no export. */
 bool slot_exports_received(struct node *node, struct link *link);

@@ -85,7 +85,8 @@ bool slot_handover_is_undecided(const struct node *node, const struct slot_job *
     return cluster_slot_is_in_transfer(node->cluster, job->ranges.items[0].first);
 }
 
-/* The two ends learn of that at different times, and must not finish by different rules. */
+/* The two ends of a migration learn that consensus mode has ended at different times, and must not
+ * finish by different rules. */
 void slot_handover_check_group(const struct node *node, struct slot_job *job)
 {
     uint64_t number = bus_group_number(node);
@@ -144,7 +145,7 @@ bool slot_handover_may_give(const struct node *node)
 
 static bool give_with_votes(struct node *node, struct slot_job *job, uint64_t *epoch)
 {
-    /* To take these slots back it would raise its epoch, and so claim those of the other job
+    /* To take these slots back this node would raise its epoch, and so claim those of the other job
      * too. */
     if (slot_jobs_in_state(&node->migrations->jobs.exports, EXPORT_GRANTED) != NULL) return false;
     struct cluster_status status;

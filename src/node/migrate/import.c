@@ -26,9 +26,9 @@
 #include "node/migrate/replica.h"
 #include "repl/backlog.h"
 
-/* Applied in one turn: about a millisecond of small commands. */
+/* The bytes that an import applies in one turn: about a millisecond of small commands. */
 #define SLICE_BYTES (128 * KIB)
-/* The connection is not read while more than this waits. */
+/* The connection is not read while more than this many bytes wait. */
 #define RECEIVED_MAX (512 * KIB)
 /* The shortest wait for replicas before the pause: a full sync may start only after 5 s. */
 #define REPLICAS_AWAITED_MIN_MS 10000
@@ -197,7 +197,8 @@ static void take_command(struct node *node, struct slot_job *job, const struct r
     struct bytes name = bytes_of(request->argv[0].data, MIN(request->argv[0].size, 32));
     struct slot_import *import = job->import;
     struct buffer *alone = import->alone.size > 0 ? &import->alone : NULL;
-    /* Replicas and the AOF read the backlog. Without one, the record would be a copy for nobody. */
+    /* Replicas and the AOF read the backlog. Without a backlog, the record would be a copy for
+     * nobody. */
     engine_propagation_switch(node->engine, backlog_is_started(node->backlog));
     enum import_result result =
         engine_import(node->engine, import->applier, request, alone, job->slots->bits, &error);
@@ -345,7 +346,8 @@ static void advance(struct node *node, struct slot_job *job, struct link *link)
 {
     if (link->session->blocked.reason != BLOCK_NONE) begin(node, job, link);
     apply_slice(node, job, link->session);
-    /* Not before the source has said that it reads the reason (disconnect). */
+    /* An AOF error fails the import only after the source has said whether it reads the reason (see
+     * `disconnect`). */
     if (job->state > IMPORT_ESTABLISHED && job->state < IMPORT_REQUESTED) check_aof(node, job);
     if (slot_job_is_decided(job)) return;
     if (job->state == IMPORT_COPIED && copies_are_ready(node, job)) {

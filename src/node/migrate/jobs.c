@@ -312,7 +312,7 @@ static void write_slot(struct buffer *into, unsigned slot)
     buffer_printf(into, "$%zu\r\n%u\r\n", number_print(slot, text), slot);
 }
 
-/* Valkey and earlier releases reject the argument PINNED, and so never get such a database. */
+/* Valkey and earlier releases reject the argument PINNED, and so never get a pinned database. */
 void slot_job_write_establish(struct buffer *into, const struct slot_job *job)
 {
     struct buffer pinned = { 0 };

@@ -24,9 +24,9 @@ enum slot_job_state {
     EXPORT_GRANTED,
     IMPORT_ESTABLISHED,
     IMPORT_COPYING,
-    IMPORT_COPIED, /* its replicas catch up */
+    IMPORT_COPIED, /* the target's replicas catch up */
     IMPORT_STREAMING,
-    IMPORT_COMPLETE, /* its replicas catch up with the rest */
+    IMPORT_COMPLETE, /* the target's replicas catch up with the rest */
     IMPORT_REQUESTED,
     IMPORT_CLAIMING, /* the voters decide */
     IMPORT_CLEANING,
@@ -51,7 +51,7 @@ struct job_range {
     uint16_t first, last;
 };
 
-/* In the order in which they were named. All zero is empty. */
+/* Ranges of slots, in the order in which they were named. A zeroed struct is empty. */
 struct slot_ranges {
     struct job_range *items; /* owned */
     uint32_t count;
@@ -104,18 +104,19 @@ static inline bool slot_jobs_run(const struct slot_jobs *jobs)
 }
 /* The error that says why this node can be neither source nor target now; NULL: it can. */
 const char *slot_jobs_refusal(const struct node *node);
-/* The same, but a restore is no reason. */
+/* Returns the error of slot_jobs_refusal for a role, a state or open slots. A restore and the
+ * client mode are no reasons here. */
 const char *slot_jobs_why_unsettled(const struct node *node);
-/* In `exports` or `imports`; NULL: none. */
+/* Returns the job in `exports` or `imports` that has the slot, or NULL. */
 struct slot_job *slot_jobs_with_slot(const struct list *running, unsigned slot);
 struct slot_job *slot_jobs_in_state(const struct list *running, enum slot_job_state state);
 size_t slot_jobs_waiting_bytes(const struct list *running);
-/* Adds the running exports. */
+/* Adds the running exports to the node's statistics. */
 void slot_jobs_add_stats(const struct slot_jobs *jobs, struct node_stats *stats);
 /* Removes the oldest ended jobs until `ended_max` are left. */
 void slot_jobs_trim(struct slot_jobs *jobs, size_t ended_max);
 
-/* Adopts the ranges. */
+/* Creates a slot migration job, which adopts the ranges. */
 struct slot_job *slot_job_create(struct node *node, enum slot_job_state state,
                                  const struct node_id *name, const struct node_id *partner,
                                  struct slot_ranges *ranges);

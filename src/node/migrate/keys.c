@@ -27,7 +27,7 @@
 #include "resp/read.h"
 #include <stdio.h>
 
-/* The same limits as Valkey's cache of connections. */
+/* MIGRATE's cache of connections has the same limits as Valkey's. */
 #define ROUTE_KEPT_MS 10000
 #define ROUTES_MAX    64
 
@@ -55,7 +55,7 @@ struct key_migration {
     struct node_id target;      /* the node whose replicas WAIT counts */
     unsigned replicas;          /* how many WAIT was asked for */
     uint32_t setup_replies_due; /* outstanding replies to AUTH and SELECT */
-    struct output restores;     /* kept until those replies arrive */
+    struct output restores;     /* kept until AUTH and SELECT are answered */
     struct buffer login;        /* the AUTH request, or empty */
     struct buffer sent;         /* a copy of the RESTOREs sent, while may_retry */
     struct buffer names;        /* the key names, concatenated */
@@ -160,7 +160,7 @@ static enum err pack_keys(struct call *call, const struct key_migration_plan *pl
 {
     size_t size = 1;
     for (uint32_t i = 0; i < plan->key_count; i++) size += call_arg(call, plan->key_first + i).size;
-    buffer_reserve(&migration->names, size); /* so that they never move */
+    buffer_reserve(&migration->names, size); /* so that the names never move */
     migration->keys = memory_alloc((plan->key_count + 1) * sizeof(struct bytes));
     migration->removal = memory_alloc((plan->key_count + 1) * sizeof(struct bytes));
     migration->removal[migration->removal_count++] = BYTES("DEL");
@@ -331,7 +331,7 @@ static void abort_migration(struct node *node, struct key_migration *migration)
     migration->is_over = true;
 }
 
-/* Tools that move slots often hide the error, and an operator has to fix this one. */
+/* Tools that move slots often hide the error, and an operator has to fix a missing permission. */
 static void log_no_permission(struct bytes line)
 {
     if (!bytes_starts_with(line, BYTES("-NOPERM")) && !bytes_starts_with(line, BYTES("-NOAUTH")) &&

@@ -16,8 +16,8 @@
 
 #define MESSAGE_ARGC 5
 
-/* Then the metadata say which libraries exist. A source that is behind them would bring back one
- * that was deleted. */
+/* With shared functions, the metadata say which libraries exist. A source that is behind them would
+ * bring back a library that was deleted. */
 static bool are_shared(const struct node *node)
 {
     return cluster_shares(node->cluster, SHARED_FUNCTIONS);

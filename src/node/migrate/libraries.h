@@ -7,8 +7,8 @@
 
 struct session;
 
-/* Source: queues all libraries, unless they are those that were queued last. `sent_digest` keeps
- * that, and starts as 0. */
+/* Queues all libraries at the source, unless they are unchanged since the last call. `sent_digest`
+ * holds their digest, and starts as 0. */
 void slot_libraries_send(struct node *node, struct slot_stream *stream, uint64_t *sent_digest);
 /* Target: loads and replicates the library in a SYNCSLOTS message, if it has none of that name.
  * False: the message holds no library. */

@@ -114,7 +114,7 @@ static void drop_orphans(struct node *node)
     migrations->has_orphans = false;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         if (!slot_set_has(&migrations->orphans, slot)) continue;
-        /* Its new owner is failing over, or is not confirmed yet. */
+        /* The slot's new owner is failing over, or is not confirmed yet. */
         if (permit->verdicts[slot] == SLOT_UNASSIGNED ||
             cluster_slot_is_in_transfer(node->cluster, slot)) {
             migrations->has_orphans = true;

@@ -24,8 +24,8 @@ struct migrations {
     struct slot_set orphans; /* of replica.c */
     bool has_orphans;
     unsigned arriving_count;     /* slots that are imported key by key */
-    bool is_started;             /* it was a primary that serves, when last looked at */
-    uint32_t orphans_generation; /* the permit in which the remaining ones had no owner */
+    bool is_started;             /* this node was a serving primary at the last check */
+    uint32_t orphans_generation; /* the permit in which the remaining orphans had no owner */
     struct request request;      /* scratch space for parsing one request */
 };
 

@@ -21,7 +21,7 @@ void planned_export_take_effect(struct node *node, const struct cluster_effect *
     *migrations->planned = (struct planned_export){ effect->node, *effect->slots };
 }
 
-/* NULL: it can start. */
+/* Returns why the planned export cannot start, or NULL. */
 static const char *why_not(const struct node *node, const struct planned_export *order)
 {
     const char *error = slot_jobs_refusal(node);

@@ -12,7 +12,7 @@ struct planned_export {
     struct slot_set slots;
 };
 
-/* Keeps the order, in place of one that has not started. */
+/* Keeps the planner's order to export slots, in place of any order that has not started. */
 void planned_export_take_effect(struct node *node, const struct cluster_effect *effect);
 /* Starts the order that is kept, or logs why it cannot start. Either way it is forgotten. */
 void planned_export_start(struct node *node);

@@ -28,7 +28,8 @@ bool quiesce_has_unfinished_writes(const struct node *node)
     return has_replies && waited_ms(node) < REPLIES_AWAITED_MS;
 }
 
-/* The other half of shutdown-timeout is for the replicas. */
+/* Unfinished writes delay a shutdown by at most half of shutdown-timeout. The other half is for the
+ * replicas. */
 bool quiesce_delays_stop(const struct node *node)
 {
     return node->is_stopping && !wait_is_set(node->engine, WAIT_SHUTDOWN) &&

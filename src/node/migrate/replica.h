@@ -5,10 +5,10 @@
 
 #include "node/migrate/jobs.h"
 
-/* ESTABLISH. Adopts the ranges. */
+/* Handles SYNCSLOTS ESTABLISH on a replica, and adopts the ranges. */
 void slot_replica_begin_import(struct node *node, const struct node_id *name,
                                struct slot_ranges *ranges);
-/* FINISH; false: there is no such job. */
+/* Handles SYNCSLOTS FINISH on a replica. Returns false if there is no such job. */
 bool slot_replica_finish_import(struct node *node, const struct node_id *name,
                                 enum slot_job_end end, struct bytes message);
 /* Hides or shows the job's slots; the importing primary uses this too. */

@@ -8,7 +8,7 @@
 #include "base/sink.h"
 #include "keyspace/snapshot_iterator.h"
 
-/* Must not move after its init. Sizes are those before compression. */
+/* This struct must not move after its init. Sizes are those before compression. */
 struct slot_stream {
     struct snapshot_iterator_encoder encoder;
     struct snapshot_iterator *iterator; /* owned; NULL unless the snapshot is being read */

@@ -9,11 +9,11 @@
 struct throttle_facts {
     uint64_t written; /* by clients */
     uint64_t taken;   /* by the target, including the snapshot */
-    uint64_t behind;  /* the target has not got them yet */
+    uint64_t behind;  /* bytes that the target has not got yet */
     bool is_ending;   /* the target is ready for the handover */
 };
 
-/* All zero at the start. */
+/* The throttle's state is all zero at the start of an export. */
 struct slot_throttle {
     struct throttle_facts seen;
     uint64_t debt;        /* bytes written beyond the writers' share */
@@ -21,10 +21,11 @@ struct slot_throttle {
     time_ms until_ms;     /* writers wait; 0: they do not */
     unsigned doublings;   /* of the longest wait */
     time_ms judged_ms;    /* when `doublings` was last reviewed */
-    uint64_t judged_debt; /* the debt at that time */
+    uint64_t judged_debt; /* the debt at `judged_ms` */
 };
 
-/* Once a turn. True: writers wait in the next one, until `until_ms` at the most. */
+/* Call this once a turn. Returns true if writers must wait in the next turn, until `until_ms` at
+ * the latest. */
 bool slot_throttle_step(struct slot_throttle *throttle, const struct throttle_facts *facts,
                         time_ms now_ms);
 

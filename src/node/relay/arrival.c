@@ -16,8 +16,8 @@ static void refuse(struct node *node, struct relayed *relayed, const char *code,
     relayed_refuse(node, relayed, code, bytes_text(why));
 }
 
-/* No number of a connection recurs in a process, and no key of a bus link outlives one. So an
- * introduction that was overheard is of no use on another connection. */
+/* No number of a connection recurs in a process, and no key of a bus link outlives the process. So
+ * an introduction that was overheard is of no use on another connection. */
 static void take_hello(struct node *node, struct relayed *relayed)
 {
     struct link *link = relayed->client;
@@ -75,9 +75,10 @@ static bool is_proved(struct node *node, struct relayed *relayed,
         login_check_signature(node, introduction->kind, introduction->signed_text,
                               introduction->signature, &relayed->member);
     if (proof != LOGIN_ON_OPEN_BUS) return proof == LOGIN_PROVED;
-    /* The hop's own certificate will do. */
+    /* On an open bus, the hop's own certificate is proof enough. */
     if (link->names.has_certificate) return true;
-    /* Without any proof, only where the claim gains nothing that every client does not have. */
+    /* A relay without any proof is accepted only where it gains nothing that every client does not
+     * have. */
     return acl_user_is_open(engine_acl(node->engine)->default_user) &&
            !introduction->names.has_certificate;
 }
@@ -169,7 +170,7 @@ const char *arrival_why_orphaned(const struct node *node, struct relayed *relaye
     struct cluster_peer_view member;
     cluster_peer_view(node->cluster, (size_t)index, &member);
     if (member.flags & (NODE_PFAIL | NODE_FAIL)) return "the relaying node does not answer";
-    /* A host that reboots quickly is never marked, and has closed nothing. */
+    /* A host that reboots quickly is never marked as failed, and has closed nothing. */
     if (relayed->member_incarnation == 0) relayed->member_incarnation = member.incarnation;
     if (member.incarnation != 0 && member.incarnation != relayed->member_incarnation)
         return "the relaying node has restarted";
@@ -192,7 +193,7 @@ static bool may_be_given_up(const struct node *node, const struct link *link)
            node_waited_ms(node, MAX(since_ms, link->received_ms)) >= RELAY_WAIT_MS * 3 / 4;
 }
 
-/* TCP would keep the hops of a dead host for minutes, and each blocked one would take a job. No
+/* TCP would keep the hops of a dead host for minutes, and each blocked client would take a job. No
  * reply can reach these clients, so none is waited for. */
 void arrival_close_orphans(struct node *node)
 {

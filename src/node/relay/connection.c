@@ -8,7 +8,7 @@
 #include "base/memory.h"
 #include "node/core/effects.h"
 
-/* Two reads of the loop, so that a peer which keeps up is never suspended. */
+/* A queue is full at two reads of the loop, so that a peer which keeps up is never suspended. */
 #define QUEUED_FULL    (128 * KIB)
 #define QUEUED_LOW     (32 * KIB)
 #define WARN_PERIOD_MS 10000
@@ -175,7 +175,7 @@ void relayed_close(struct node *node, struct relayed *relayed)
     relayed->progress_ms = node->clock.now_ms;
     list_remove(&relayed->in_held);
     buffer_fini(&relayed->early);
-    relayed_read_again(node, rest); /* and discard it: the peer may not read before it has sent */
+    relayed_read_again(node, rest); /* to discard input: the peer may not read before it has sent */
     node_link_close_flushed(node, rest);
 }
 

@@ -16,7 +16,8 @@
 #include "engine/intercept.h"
 #include "node/bus/bus.h"
 
-/* Jobs of so long a time can go to a node that has just died. An AOF loses a second of them. */
+/* A client counts as present for this long after it was heard, so the jobs of this time can go to a
+ * node that has just died. An AOF loses a second of them. */
 #define FRESH_MS 250
 /* Other clients keep their places for so long, while the ping is unanswered. */
 #define ANSWER_MS 250
@@ -64,8 +65,8 @@ enum taker relay_find_taker(void *host, const struct session *session)
             !session->intercept.answers_ping && arrival_why_orphaned(node, relayed) != NULL;
         if (!is_orphan && node->clock.now_ms - heard_ms(node, link) < FRESH_MS)
             return TAKER_PRESENT;
-        /* The engine is in the middle of a turn, so the ping is left to the next one. The others
-         * wait only once for a dead node, however many clients it had. */
+        /* The engine is in the middle of a turn, so the ping is left to the next turn. Other
+         * clients wait only once for a dead node, however many clients it had. */
         relayed->ping = (struct client_ping){
             .due_ms = node->clock.now_ms + (is_orphan ? WAKING_MS : 0),
             .is_late = is_orphan || has_absent_client(node, &relayed->member),
@@ -75,7 +76,7 @@ enum taker relay_find_taker(void *host, const struct session *session)
     return relayed->ping.is_late ? TAKER_ABSENT : TAKER_ASKED;
 }
 
-/* NULL if the client waits for no element any more. */
+/* Returns the client's link, or NULL if the client waits for no element any more. */
 static const struct link *find_blocked(const struct node *node, const struct relayed *relayed)
 {
     const struct link *link = node_link_find(node, relayed->served);

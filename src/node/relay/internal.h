@@ -17,24 +17,25 @@
 #include "node/relay/protocol.h"
 #include "node/relay/relay.h"
 
-/* A frozen primary is replaced in a little over two seconds. */
+/* A relayed client waits this long for a primary. A frozen primary is replaced in a little over two
+ * seconds. */
 #define RELAY_WAIT_MS 5000
 
 enum relayed_state {
-    /* From primary-port: */
-    RELAYED_SILENT,     /* whether it speaks TLS, and with which certificate, is not known yet */
+    /* The states of a connection to primary-port: */
+    RELAYED_SILENT,     /* the client's use of TLS and its certificate are not known yet */
     RELAYED_WAITING,    /* for a primary, or for the next attempt to reach it */
     RELAYED_CONNECTING, /* the hop awaits its connection, then the challenge */
     RELAYED_INTRODUCED, /* the hop awaits the primary's answer */
     RELAYED_OPEN,       /* bytes pass both ways */
     RELAYED_DRAINING,   /* only replies pass, until the primary closes */
-    /* From another node's relay: */
-    RELAYED_ARRIVING,   /* its hello is awaited */
-    RELAYED_CHALLENGED, /* its introduction is awaited */
-    RELAYED_ADMITTED,   /* it waits until this node serves */
+    /* The states of a connection from another node's relay: */
+    RELAYED_ARRIVING,   /* the relay's hello is awaited */
+    RELAYED_CHALLENGED, /* the relay's introduction is awaited */
+    RELAYED_ADMITTED,   /* the client waits until this node serves */
     RELAYED_WATCHED,    /* after SERVED: it is closed when the relaying member is gone */
-    /* Either: */
-    RELAYED_SERVED,  /* it is a client of this node now, whose first bytes the engine borrows */
+    /* The states of both kinds of connection: */
+    RELAYED_SERVED,  /* now a client of this node; the engine borrows its first bytes */
     RELAYED_CLOSING, /* what is left of its two connections closes when its output is sent */
     RELAYED_STATE_COUNT
 };
@@ -52,31 +53,31 @@ struct relayed {
     struct list_link in_state;
     struct list_link in_held;
     struct list_link in_asked;
-    struct client_ping ping;              /* only while it is in `asked` */
+    struct client_ping ping;              /* valid only while in `asked` */
     struct link *client;                  /* borrowed; NULL: gone */
     struct link *hop;                     /* borrowed; NULL: none */
     struct link *probe;                   /* borrowed; NULL: none. Only while it is in `held` */
-    connection_number served;             /* SERVED, WATCHED: the client's */
+    connection_number served;             /* SERVED, WATCHED: the client's connection */
     struct node_id primary;               /* where the hop leads */
-    char challenge[RELAY_CHALLENGE_SIZE]; /* the hop's name there */
-    struct node_id member;                /* that relays it to this node; none: no other does */
-    uint64_t member_incarnation;          /* of that member's process; 0: not heard yet */
-    struct node_id member_run_id;         /* likewise, from a node in standalone client mode */
-    enum hop_trust trust;                 /* ADMITTED */
+    char challenge[RELAY_CHALLENGE_SIZE]; /* the hop's name at the primary */
+    struct node_id member;                /* the relaying member; none: no other node relays */
+    uint64_t member_incarnation;          /* of the relaying process; 0: not heard yet */
+    struct node_id member_run_id;         /* of the relaying process, in standalone client mode */
+    enum hop_trust trust;                 /* ADMITTED: what the relaying node has proved */
 
     struct buffer early;             /* what the client has sent before it had a primary */
-    struct buffer users;             /* that its certificate names, a zero behind each */
-    enum config_tls_user user_field; /* from which they are */
+    struct buffer users;             /* named by the client's certificate, a zero behind each */
+    enum config_tls_user user_field; /* the certificate's field that `users` are from */
     bool has_ended;                  /* the client sends no more */
-    bool has_remote_hop;             /* ADMITTED */
+    bool has_remote_hop;             /* ADMITTED: the hop is not over loopback or a Unix socket */
 
-    time_ms since_ms;    /* it has waited; DRAINING: when the primary last sent or could not */
-    time_ms progress_ms; /* when the queue for the client last changed; without one, the hop's */
-    size_t unsent;       /* the size of that queue at the last look */
+    time_ms since_ms;    /* start of the wait; DRAINING: when the primary last sent or could not */
+    time_ms progress_ms; /* when the client's queue last changed; without a client, the hop's */
+    size_t unsent;       /* the bytes that were queued at the last check */
     time_ms probed_ms;
     time_ms retry_ms;
     unsigned attempts;
-    char why[128]; /* the last attempt has failed; empty: none has */
+    char why[128]; /* why the last attempt failed; empty: none has */
 };
 
 struct silence {
@@ -87,7 +88,7 @@ struct silence {
 struct relay {
     struct list states[RELAYED_STATE_COUNT];
     size_t counts[RELAYED_STATE_COUNT];
-    struct list held; /* with a side that is not read, because the other one is slow */
+    struct list held; /* clients with one side not read, because the other side is slow */
     size_t probe_count;
     struct list asked; /* WATCHED, and an element waits for the answer to a ping */
 
@@ -108,10 +109,11 @@ void relayed_destroy(struct node *node, struct relayed *relayed);
 void relayed_move(struct node *node, struct relayed *relayed, enum relayed_state state);
 /* Queues bytes for one side, and stops reading the other while too many are queued. */
 void relayed_pass(struct node *node, struct relayed *relayed, struct link *to, struct bytes bytes);
-/* Keeps bytes of a client that has no primary yet, under the same bound. */
+/* Keeps bytes of a client that has no primary yet, and stops reading when too many are kept. */
 void relayed_keep(struct node *node, struct relayed *relayed, struct bytes bytes);
 void relayed_read_again(struct node *node, struct link *link);
-/* Whether a side that is not read could be read again; the second function does that. */
+/* Whether a side that is not read could be read again; relayed_resume_drained resumes the
+ * reading. */
 bool relayed_any_drained(const struct node *node);
 void relayed_resume_drained(struct node *node);
 void relayed_drop_hop(struct node *node, struct relayed *relayed);
@@ -120,7 +122,7 @@ void relayed_drop_probe(struct node *node, struct relayed *relayed);
 void relayed_abort(struct node *node, struct relayed *relayed);
 /* Closes both sides, each when its output is sent. It may destroy `relayed`. */
 void relayed_close(struct node *node, struct relayed *relayed);
-/* The same with an error for the client, such as "ERR " and a reason. */
+/* Sends the client an error, such as "ERR " and a reason, and closes both sides. */
 void relayed_refuse(struct node *node, struct relayed *relayed, const char *code,
                     struct bytes reason);
 /* One side is gone. The other one gets what is queued for it, and is closed. */
@@ -151,11 +153,12 @@ void hop_probe(struct node *node, struct relayed *relayed, const struct cluster_
 
 /* ---- arrival.c ---- */
 
-/* Bytes from another node's relay. With the first ones, link->relayed is NULL. */
+/* Takes bytes from another node's relay. At the first call, link->relayed is NULL. */
 void arrival_received(struct node *node, struct link *link, struct bytes bytes);
-/* Why the member that relays it counts as gone, as a clause in lower case; NULL: it does not. */
+/* Why the member that relays the client counts as gone, as a clause in lower case; NULL: it does
+ * not. */
 const char *arrival_why_orphaned(const struct node *node, struct relayed *relayed);
-/* Closes the WATCHED clients of such members, and forgets those that have ended. */
+/* Closes the WATCHED clients of members that are gone, and forgets the clients that have ended. */
 void arrival_close_orphans(struct node *node);
 
 /* ---- elements.c ---- */

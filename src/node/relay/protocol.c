@@ -62,8 +62,8 @@ void introduction_write(const struct relay_introduction *introduction, const str
     buffer_append(into, bytes_of(signature, sizeof(signature)));
 }
 
-/* It goes into CLIENT LIST and the log as it is. It is empty for a client that had already gone
- * when the relay asked for its address. */
+/* The client's IP address goes into CLIENT LIST and the log as it is. It is empty for a client that
+ * had already gone when the relay asked for its address. */
 static bool read_ip(const uint8_t *at, char ip[ADDRESS_IP_SIZE])
 {
     memcpy(ip, at, ADDRESS_IP_SIZE);

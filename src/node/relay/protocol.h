@@ -23,11 +23,12 @@
 #include "cluster/codec/auth.h"
 #include "node/core/shell.h"
 
-/* It is a line, so that a server without a relay answers it at once, with an error. */
+/* The relay's greeting is a line, so that a server without a relay answers it at once, with an
+ * error. */
 #define RELAY_HELLO                                                                                \
     BYTES("\xfe"                                                                                   \
           "EIR-RELAY-1\r\n")
-/* In its place, from the proxy of a sharded cluster (node/proxy/protocol.h). */
+/* The proxy of a sharded cluster sends this in place of RELAY_HELLO (node/proxy/protocol.h). */
 #define PROXY_HELLO                                                                                \
     BYTES("\xfe"                                                                                   \
           "EIR-PROXY-1\r\n")
@@ -36,7 +37,7 @@
 #define RELAY_USERS_MAX        4096
 #define RELAY_INTRODUCTION_MAX (RELAY_USERS_MAX + 150)
 #define RELAY_ANSWER_MAX       512 /* with its line end; protected mode's error is the longest */
-/* An error that another attempt may not get. */
+/* This prefix marks an error that another attempt may not get. */
 #define RELAY_AGAIN    "TRYAGAIN "
 #define RELAY_QUESTION BYTES("?") /* no introduction begins so */
 #define RELAY_OPEN     BYTES("+OPEN\r\n")
@@ -57,7 +58,7 @@ enum relay_read { RELAY_READ_MORE, RELAY_READ_DONE, RELAY_READ_MALFORMED };
 
 void introduction_write(const struct relay_introduction *introduction, const struct auth *key,
                         struct buffer *into);
-/* Bytes behind it are malformed: the relay waits for the answer. */
+/* Bytes behind the introduction are malformed: the relay waits for the answer. */
 enum relay_read introduction_read(struct bytes input, struct relay_introduction *introduction);
 
 /* The number of the primary's connection that a challenge stands for. */

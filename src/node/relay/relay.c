@@ -14,11 +14,13 @@
 #include "node/relay/internal.h"
 #include "node/relay/verdict.h"
 
-/* Doubts end and retries fall due without an input. */
+/* The relay polls while clients wait, because doubts about the primary end and retries fall due
+ * without an input. */
 #define POLL_MS 10
 /* A former primary that sends nothing for so long has nothing left to send, or is frozen. */
 #define DRAIN_MS 1000
-/* Between a client's requests and the end of its output, if it still wants the replies. */
+/* The longest time between a client's requests and the end of its output, if it still wants the
+ * replies. */
 #define HALF_CLOSE_MS 100
 
 #define EACH_IN(state) LIST_EACH(&node->relay->states[state], struct relayed, relayed, in_state)
@@ -131,7 +133,7 @@ struct session *relay_take_hop(struct node *node, enum hop_trust *trust)
     return NULL;
 }
 
-/* The engine has taken their first bytes. */
+/* Finishes the clients that are now served here, once the engine has taken their first bytes. */
 static void settle_served(struct node *node)
 {
     EACH_IN(RELAYED_SERVED)
@@ -222,12 +224,14 @@ static void drain_open(struct node *node)
         relayed_move(node, relayed, RELAYED_DRAINING);
         relayed->since_ms = node->clock.now_ms;
         node_add_effect(node, NODE_END_OUTPUT)->connection = relayed->hop->number;
-        /* Its requests are discarded from now on. It may not read before it has sent them. */
+        /* The client's requests are discarded from now on. It may not read before it has sent
+         * them. */
         relayed_read_again(node, relayed->client);
     }
 }
 
-/* Replies that are due are still sent. Requests that have not begun never run. */
+/* Closes the clients of primary-port that are served here. Replies that are due are still sent.
+ * Requests that have not begun never run. */
 static void close_served(struct node *node)
 {
     for (uint32_t place = 0; place < node->links.count; place++) {
@@ -253,8 +257,8 @@ static void check_draining(struct node *node)
     }
 }
 
-/* Returns true for another node than before, or another process: a host that reboots quickly is
- * never replaced, and has closed nothing. */
+/* Returns true if the primary is another node than before, or another process: a host that reboots
+ * quickly is never replaced, and has closed nothing. */
 static bool note_process(struct relay *relay, const struct shard_primary *primary)
 {
     const struct node_id *run_id = &primary->peer.standalone.run_id;
@@ -288,7 +292,8 @@ static void follow_primary(struct node *node, const struct shard_primary *primar
 
 /* ---- the service --------------------------------------------------------------------------- */
 
-/* The other states end by an input, or by a timeout that the cron notices. */
+/* Only waiting and admitted clients need polling. The other states end by an input, or by a timeout
+ * that the cron notices. */
 static bool has_unplaced(const struct relay *relay)
 {
     return relay->counts[RELAYED_WAITING] + relay->counts[RELAYED_ADMITTED] > 0;

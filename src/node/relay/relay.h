@@ -17,10 +17,11 @@ struct relay_view {
 };
 struct relay_view relay_look(const struct node *node);
 
-/* The proxy introduces its clients in the same way, but has authenticated them itself. So it
+/* The proxy introduces its clients as the relay does, but has authenticated them itself. So it
  * matters what its node has proved. */
 enum hop_trust { TRUST_NONE, TRUST_REQUIREPASS, TRUST_SECRET };
-/* As login_find_key, and also for this node itself. */
+/* Returns the key that signs introductions, as login_find_key does. `peer` may also be this
+ * node. */
 const struct auth *relay_find_key(struct node *node, const struct node_id *peer, time_ms *asked_ms);
 /* Answers the challenge with the signed introduction, and clears the hop's input. */
 void relay_introduce(struct node *node, struct link *hop, struct bytes challenge,
@@ -32,7 +33,8 @@ struct session *relay_take_hop(struct node *node, enum hop_trust *trust);
 /* For the engine's `find_taker`: whether the node of a relayed or forwarded client is there. */
 enum taker relay_find_taker(void *host, const struct session *session);
 
-/* While this node stops: replies are still on their way through it. */
+/* Returns true while relayed replies are still on their way through this node, which delays its
+ * shutdown. */
 bool relay_delays_stop(const struct node *node);
 
 extern const struct service relay_service;     /* for CONNECTION_RELAYED */

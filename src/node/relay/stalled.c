@@ -24,12 +24,12 @@ static void probe_if_due(struct node *node, struct relayed *relayed)
     if (waited_ms >= RELAY_WAIT_MS) relayed_drop_probe(node, relayed);
     if (waited_ms < STALLED_MS || relay->probe_count == PROBES_MAX) return;
     ptrdiff_t index = cluster_peer_find(node->cluster, &relayed->primary);
-    if (index < 0) return; /* it is about to drain */
+    if (index < 0) return; /* the hop is about to drain */
     struct cluster_peer_view primary;
     cluster_peer_view(node->cluster, (size_t)index, &primary);
     relayed->probed_ms = node->clock.now_ms;
     hop_probe(node, relayed, &primary);
-    /* Those that have waited for a free probe come first next time. */
+    /* Clients that have waited for a free probe come first next time. */
     list_remove(&relayed->in_held);
     list_append(&relay->held, &relayed->in_held);
 }

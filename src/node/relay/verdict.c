@@ -1,7 +1,8 @@
-/* The one rule of the verdict on a member. */
+/* Decides from a member's silence whether it is late, silent or gone. */
 #include "node/relay/verdict.h"
 
-/* However short proxy-timeout is: TCP repeats a lost SYN only after a second. */
+/* A silent member gets at least this long, however short proxy-timeout is: TCP repeats a lost SYN
+ * only after a second. */
 #define UNREACHED_MIN_MS 2000
 
 enum verdict verdict_decide(const struct verdict_facts *facts)

@@ -7,25 +7,25 @@
 
 #include "base/units.h"
 
-/* Each includes the consequences of the one before. */
+/* Each verdict on a member includes the consequences of the verdict before it. */
 enum verdict {
     VERDICT_ANSWERS,
-    VERDICT_LATE,   /* a request for all members leaves it out */
-    VERDICT_SILENT, /* no hop to it is opened, and a request that has none fails at once */
+    VERDICT_LATE,   /* a request for all members leaves this member out */
+    VERDICT_SILENT, /* no hop is opened to the member; a request without a hop fails at once */
     VERDICT_GONE,   /* the proxy gives up its open hops; a relay refuses waiting clients */
 };
 
-/* A member that is well answers much sooner, from anywhere. */
+/* A healthy member answers much sooner than this, from anywhere. */
 #define VERDICT_LATE_MS 1000
 /* The kernel accepts connections for a process that runs a long command. The voters give such a
  * primary this long. */
 #define VERDICT_BUSY_MS 30000
 
 struct verdict_facts {
-    time_ms silent_ms;  /* how long it has owed an answer, and no hop has brought a byte */
+    time_ms silent_ms;  /* how long the member has owed an answer, and no hop has brought a byte */
     time_ms timeout_ms; /* proxy-timeout, or the relay's fixed wait */
-    bool accepts;       /* its host has accepted the last connection */
-    bool is_failed;     /* by the bus */
+    bool accepts;       /* the member's host has accepted the last connection */
+    bool is_failed;     /* according to the cluster bus */
 };
 
 enum verdict verdict_decide(const struct verdict_facts *facts);

@@ -67,7 +67,7 @@ static void refuse_subcommand(struct sentinel_call *call, const char *parent)
                       SHOWN(call->argv[1]), upper);
 }
 
-/* NULL: the request is answered with an error. */
+/* Returns the command's row, or NULL after replying with an error. */
 static const struct sentinel_command *look_up(struct sentinel_call *call, char name[FULL_NAME_SIZE])
 {
     const struct sentinel_command *row = find_row(sentinel_commands, call->argv[0]);
@@ -115,7 +115,8 @@ static void run_request(struct sentinel_call *call)
         row->run(call);
 }
 
-/* Runs the first request of `rest`, and takes it from there. False: there is no whole one. */
+/* Runs the first request of `rest`, and takes it from there. Returns false if no request could
+ * run. */
 static bool run_next(struct sentinel_call *call, struct request *request, struct bytes *rest)
 {
     struct request_limits limits = { .is_unauthenticated = !call->client->is_authenticated,

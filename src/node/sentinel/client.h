@@ -10,14 +10,14 @@
 #include "resp/request.h"
 
 /* The limits of one client. Requests to a Sentinel have some dozen bytes, and records 700. */
-#define SENTINEL_INPUT_MAX         (64 * KIB)  /* that has not run */
-#define SENTINEL_OUTPUT_MAX        (256 * KIB) /* that it has not read, and one more reply */
+#define SENTINEL_INPUT_MAX         (64 * KIB)  /* bytes of requests that have not run */
+#define SENTINEL_OUTPUT_MAX        (256 * KIB) /* bytes of unread replies, plus one more reply */
 #define SENTINEL_SUBSCRIPTIONS_MAX 64          /* Valkey's Sentinel has about 45 channels */
-#define SENTINEL_TEXT_MAX          128         /* a channel, a pattern, or its name */
+#define SENTINEL_TEXT_MAX          128         /* a channel, a pattern, or a client's name */
 
 struct node_measures;
 
-/* Reset by CONFIG RESETSTAT. */
+/* CONFIG RESETSTAT resets these counters. */
 struct sentinel_counters {
     uint64_t connections;
     uint64_t rejected; /* for the limit of connections, or by protected mode */
@@ -35,10 +35,10 @@ struct sentinel {
     struct bytes password; /* empty: none */
     time_ms now_ms;
     time_ms failover_until_ms; /* a request of this node is under way; 0: none */
-    uint64_t failover_epoch;   /* the primary's config epoch at that request */
+    uint64_t failover_epoch;   /* the primary's config epoch at SENTINEL FAILOVER */
     uint64_t last_client_id;
     struct sentinel_counters counters;
-    /* Only printed, by INFO. */
+    /* The remaining fields are only printed, by INFO. */
     unsigned client_count;
     uint16_t port;
     time_ms started_ms;
@@ -55,7 +55,7 @@ struct sentinel_client {
     struct request_parser parser;
     bool is_authenticated;
     bool has_given_password;
-    uint8_t password_digest[SHA256_SIZE]; /* of that password */
+    uint8_t password_digest[SHA256_SIZE]; /* of the password that the client has given */
     char name[SENTINEL_TEXT_MAX + 1];
     struct sentinel_subscription *subscriptions; /* owned */
     unsigned subscription_count;
@@ -69,14 +69,15 @@ enum client_state {
     CLIENT_WAITS,          /* run it again when the doubt ends, or at sentinel_wait_ends_ms */
     CLIENT_WANTS_FAILOVER, /* give the order, call sentinel_failover_reply, and run it again */
     CLIENT_CLOSES,         /* when its output is sent */
-    CLIENT_IS_DROPPED,     /* close it at once */
+    CLIENT_IS_DROPPED,     /* close the client at once */
 };
 
 /* `output` is borrowed for the client's life. */
 void sentinel_client_init(struct sentinel *sentinel, struct sentinel_client *client,
                           const struct sentinel_reader *reader, struct output *output);
 void sentinel_client_fini(struct sentinel_client *client);
-/* Keeps the bytes for sentinel_client_run. False: they are too many, and it is to be closed. */
+/* Keeps the bytes for sentinel_client_run. Returns false if they are too many, and the client must
+ * be closed. */
 bool sentinel_client_feed(struct sentinel *sentinel, struct sentinel_client *client,
                           struct bytes bytes);
 enum client_state sentinel_client_run(struct sentinel *sentinel, struct sentinel_client *client);
@@ -86,11 +87,13 @@ static inline time_ms sentinel_wait_ends_ms(const struct sentinel *sentinel)
     return sentinel->monitor.doubt_since_ms + SENTINEL_DOUBT_WAIT_MS;
 }
 
-/* commands.c. `error` is why the cluster has refused the order, or NULL. */
+/* Answers SENTINEL FAILOVER (commands.c). `error` is why the cluster has refused the order, or
+ * NULL. */
 void sentinel_failover_reply(struct sentinel *sentinel, struct sentinel_client *client,
                              const char *error);
 
-/* subscriptions.c: writes the messages that it has subscribed to. False: it is to be closed. */
+/* Writes the messages that the client has subscribed to (subscriptions.c). Returns false if the
+ * client must be closed. */
 bool sentinel_client_publish(struct sentinel *sentinel, struct sentinel_client *client,
                              const struct sentinel_event *events, size_t count);
 

@@ -11,7 +11,7 @@ static bool has_our_name(const struct sentinel_call *call)
     return bytes_equal(call->argv[2], bytes_text(call->sentinel->name));
 }
 
-/* False: answered with an error. */
+/* Returns false, after replying with an error, if the request names another primary. */
 static bool check_name(struct sentinel_call *call)
 {
     if (has_our_name(call)) return true;
@@ -19,7 +19,7 @@ static bool check_name(struct sentinel_call *call)
     return false;
 }
 
-/* For a question: NULL is counted. */
+/* Returns the primary for a client's question, or NULL, which is counted as unanswered. */
 static const struct sentinel_node *ask_primary(struct sentinel_call *call)
 {
     const struct sentinel_node *primary = monitor_primary(&call->sentinel->monitor);
@@ -27,9 +27,10 @@ static const struct sentinel_node *ask_primary(struct sentinel_call *call)
     return primary;
 }
 
-/* Predis goes on only after the code IDONTKNOW. */
+/* Predis tries the next Sentinel only after the code IDONTKNOW. */
 #define CANNOT_TELL "IDONTKNOW"
-/* redis-py asks for MASTERS, and goes on only after what it takes for a failed connection. */
+/* redis-py asks for MASTERS, and tries the next Sentinel only after what it takes for a failed
+ * connection. */
 #define CANNOT_LIST "LOADING"
 
 static void refuse_for_doubt(struct sentinel_call *call, const char *code)
@@ -76,7 +77,7 @@ static void run_primaries(struct sentinel_call *call)
     records_write_primary(&context, call->writer);
 }
 
-/* A node that is out of touch would show every other one as down, or none at all. */
+/* A node that is out of touch would show every other node as down, or none at all. */
 static void list_members(struct sentinel_call *call, enum sentinel_role role)
 {
     struct record_context context = sentinel_context(call->sentinel, call->client);
@@ -145,7 +146,7 @@ static const struct sentinel_node *choose_successor(const struct sentinel_view *
     return best;
 }
 
-/* Both forms are a planned failover, as COORDINATED is in Valkey. */
+/* Both forms of SENTINEL FAILOVER are a planned failover, as COORDINATED is in Valkey. */
 static void run_failover(struct sentinel_call *call)
 {
     const struct sentinel *sentinel = call->sentinel;
@@ -228,7 +229,7 @@ const struct sentinel_command sentinel_subcommands[] = {
     { "replicas",                 .run = run_replicas, .arity = 3 },
     { "sentinels",                .run = run_sentinels, .arity = 3 },
     { "slaves",                   .run = run_replicas, .arity = 3 },
-    /* By these, operators configure a Sentinel, and Sentinels vote. */
+    /* By the remaining subcommands, operators configure a Sentinel, and Sentinels vote. */
     { "config",                   .run = sentinel_refuse_change, .arity = -2 },
     { "debug",                    .run = sentinel_refuse_change, .arity = -2 },
     { "flushconfig",              .run = sentinel_refuse_change, .arity = -2 },

@@ -19,7 +19,7 @@ static void run_ping(struct sentinel_call *call)
     }
 }
 
-/* The only user is `default`. False: answered with an error. */
+/* The only user is `default`. Returns false after replying with an error. */
 static bool log_in(struct sentinel_call *call, struct bytes user, struct bytes password)
 {
     struct sentinel_client *client = call->client;
@@ -50,7 +50,8 @@ static void run_auth(struct sentinel_call *call)
         resp_ok(call->writer);
 }
 
-/* False: answered with an error. A longer name is cut: nothing but GETNAME reads it. */
+/* Sets the client's name, or replies with an error and returns false. A long name is cut: nothing
+ * but GETNAME reads it. */
 static bool set_name(struct sentinel_call *call, struct bytes name)
 {
     if (!client_name_is_valid(name)) {
@@ -153,8 +154,8 @@ static void run_client_getname(struct sentinel_call *call)
         resp_bulk_text(call->writer, call->client->name);
 }
 
-/* Libraries send these on every connection. Here there is no list of clients to show a library's
- * name in, no key to track, and no eviction. */
+/* Libraries send CLIENT SETINFO, TRACKING or NO-EVICT on every connection. Here there is no list of
+ * clients to show a library's name in, no key to track, and no eviction. */
 static void run_without_effect(struct sentinel_call *call)
 {
     resp_ok(call->writer);

@@ -7,7 +7,8 @@
 #include "node/core/shard_primary.h"
 #include "node/core/state.h"
 
-/* As in a redirect, except that a Sentinel client can do nothing with "?" or an empty host. */
+/* Addresses are chosen as in a redirect, except that a Sentinel client can do nothing with "?" or
+ * an empty host. */
 static void gather_addresses(const struct node *node, const struct cluster_peer_view *peer,
                              struct sentinel_node *shown)
 {
@@ -38,7 +39,7 @@ static time_ms age_of(const struct node *node, time_ms wall_ms)
     return wall_ms == 0 ? 0 : MAX(0, node->clock.wall_ms - wall_ms);
 }
 
-/* A replica in cluster client mode redirects them. The replica-serve-stale-data of other nodes is
+/* A replica in cluster client mode redirects reads. The replica-serve-stale-data of other nodes is
  * not known, and is taken to be this node's. */
 static bool refuses_reads(const struct node *node, const struct cluster_peer_view *peer,
                           const struct shard_primary *primary)

@@ -6,7 +6,8 @@
 
 struct node;
 
-/* The node must have a cluster. The caller owns the result. */
+/* Returns the cluster as the Sentinel port shows it. The node must have a cluster. The caller owns
+ * the result. */
 struct sentinel_view sentinel_gather(const struct node *node);
 
 #endif

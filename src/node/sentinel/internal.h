@@ -5,7 +5,7 @@
 #include "node/sentinel/client.h"
 
 #define SHOWN_MAX 128 /* of a client's word in an error */
-/* The two arguments of "%.*s" for such a word. */
+/* The two arguments of "%.*s" for a client's word in an error. */
 #define SHOWN(word) (int)MIN((word).size, SHOWN_MAX), (word).data
 
 struct sentinel_command;
@@ -14,7 +14,7 @@ struct sentinel_call {
     struct sentinel *sentinel;
     struct sentinel_client *client;
     struct resp_writer *writer;
-    const struct sentinel_command *command; /* that of the first word */
+    const struct sentinel_command *command; /* the row of the first word */
     const struct bytes *argv;
     uint32_t argc;
     enum client_state state; /* CLIENT_IDLE, unless the command sets another */
@@ -26,7 +26,7 @@ enum sentinel_command_flag {
     NEEDS_PRIMARY = 4,    /* waits during the beginning of a doubt */
 };
 
-/* Arrays of rows end with one without a name. */
+/* Arrays of rows end with a row without a name. */
 struct sentinel_command {
     const char *name;
     void (*run)(struct sentinel_call *call); /* NULL: it needs a subcommand */
@@ -47,7 +47,7 @@ static inline bool client_is_over_output(const struct sentinel_client *client)
     return client->writer.output->size > SENTINEL_OUTPUT_MAX;
 }
 
-/* Whether it has given the password that is in force now. */
+/* Whether the client has given the password that is in force now. */
 static inline bool client_knows_password(const struct sentinel *sentinel,
                                          const struct sentinel_client *client)
 {

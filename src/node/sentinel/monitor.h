@@ -6,7 +6,7 @@
 
 /* Questions for the primary wait during the beginning of a doubt. That covers the failover after a
  * crash, which clients would otherwise see as an error, followed by their own pause. After this
- * time a node that is cut off sends them on to the next one. */
+ * time a node that is cut off sends them on to the next Sentinel. */
 #define SENTINEL_DOUBT_WAIT_MS 500
 
 /* All that is ever published on the Sentinel port. */
@@ -26,7 +26,7 @@ enum sentinel_channel {
 
 enum sentinel_role { ROLE_PRIMARY, ROLE_REPLICA, ROLE_SENTINEL };
 
-/* The nodes are borrowed until the next update. */
+/* An event's nodes are borrowed until the next monitor_update. */
 struct sentinel_event {
     enum sentinel_channel channel;
     enum sentinel_role role;
@@ -35,11 +35,11 @@ struct sentinel_event {
     bool is_repeat; /* nothing has changed: only for those who subscribed during a doubt */
 };
 
-/* All zero is valid. */
+/* A zeroed struct is a valid monitor. */
 struct monitor {
     struct sentinel_view view;    /* the latest */
     struct sentinel_view trusted; /* the latest without a doubt; empty before the first */
-    struct sentinel_view before;  /* the trusted one before that, to which events point */
+    struct sentinel_view before;  /* the previous trusted view, to which events point */
     bool is_in_doubt;
     time_ms doubt_since_ms;
     bool is_listening; /* false: the port refuses connections, so that clients ask another node */
@@ -53,7 +53,7 @@ void monitor_fini(struct monitor *monitor);
 void monitor_update(struct monitor *monitor, struct sentinel_view view, time_ms now_ms);
 /* The primary that clients may be sent to, or NULL. */
 const struct sentinel_node *monitor_primary(const struct monitor *monitor);
-/* The last one that they were sent to, or NULL. */
+/* The last primary that clients were sent to, or NULL. */
 const struct sentinel_node *monitor_last_primary(const struct monitor *monitor);
 
 #endif

@@ -13,9 +13,9 @@ struct record_context {
     time_ms now_ms;
 };
 
-/* Only while monitor_primary names one. */
+/* Writes the primary's record. Call this only while monitor_primary names a primary. */
 void records_write_primary(const struct record_context *context, struct resp_writer *writer);
-/* An array of the replicas, or of the other Sentinels. */
+/* Writes an array with the records of the replicas, or of the other Sentinels. */
 void records_write_all(const struct record_context *context, enum sentinel_role role,
                        struct resp_writer *writer);
 /* The line `master0` of INFO; nothing before a primary was named. */

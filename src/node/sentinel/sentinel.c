@@ -33,10 +33,10 @@ struct sentinel_port {
     struct sentinel sentinel;
     struct number_map by_number; /* struct sentinel_connection */
     struct list connections;
-    struct list ready;   /* they have input, or something to send */
+    struct list ready;   /* connections with input, or something to send */
     struct list waiting; /* for the end of a doubt */
     bool is_view_due;
-    bool has_logged_refusal; /* and not yet its end */
+    bool has_logged_refusal; /* the log last said that the port refuses connections */
 };
 
 static struct sentinel_port *service_of(const struct node *node)

@@ -16,7 +16,7 @@
 
 struct node;
 
-/* For INFO and /metrics; borrowed. */
+/* Returns the Sentinel port's state, borrowed, for INFO and /metrics. */
 const struct sentinel *sentinel_of(const struct node *node);
 void sentinel_reset_counters(struct node *node);
 

@@ -48,7 +48,7 @@ static void add(struct sentinel_client *client, struct bytes text, bool is_patte
     }
 }
 
-/* Keeps the order, which is that of the messages. */
+/* Removes a subscription and keeps the others in order, since messages follow that order. */
 static void drop(struct sentinel_client *client, struct sentinel_subscription *subscription)
 {
     struct sentinel_subscription *end = client->subscriptions + --client->subscription_count;
@@ -56,7 +56,7 @@ static void drop(struct sentinel_client *client, struct sentinel_subscription *s
     memmove(subscription, subscription + 1, (size_t)(end - subscription) * sizeof(*end));
 }
 
-/* `text` may be NULL. */
+/* Confirms a change of a subscription to the client. `text` may be NULL. */
 static void confirm(struct sentinel_call *call, const char *kind, const struct bytes *text)
 {
     resp_push(call->writer, 3);

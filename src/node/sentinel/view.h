@@ -4,7 +4,8 @@
 
 #include "cluster/codec/message.h"
 
-/* One member. Each is a Sentinel if it has a Sentinel port; witnesses and spares are no more. */
+/* One member. Each is a Sentinel if it has a Sentinel port; witnesses and spares are shown only as
+ * Sentinels. */
 struct sentinel_node {
     struct node_id id;
     struct node_id run_id;           /* none: not heard yet */
@@ -23,7 +24,7 @@ struct sentinel_node {
     uint64_t offset;
     time_ms ping_age_ms; /* of the PING that it has not answered; 0: none */
     time_ms pong_age_ms;
-    /* Set by monitor_update: */
+    /* monitor_update sets the remaining fields. */
     time_ms role_since_ms;
     time_ms unusable_since_ms;
 };
@@ -46,7 +47,7 @@ struct sentinel_view {
 struct sentinel_reader {
     bool is_ip6;
     bool is_tls;
-    char local_ip[ADDRESS_IP_SIZE]; /* at which it has reached this node */
+    char local_ip[ADDRESS_IP_SIZE]; /* at which the client has reached this node */
 };
 
 static inline bool sentinel_lists_replica(const struct sentinel_node *node)

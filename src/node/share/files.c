@@ -46,8 +46,8 @@ static uint32_t digest_of_users(const struct shared_items *items)
     return digest;
 }
 
-/* False for what no file holds. A file that an upgrade leaves alone must keep its digest, or it
- * would count as changed, and undo a later CONFIG SET. */
+/* Returns false for a setting that no file holds. A file that an upgrade leaves alone must keep its
+ * digest, or it would count as changed, and undo a later CONFIG SET. */
 static bool entry_of(const struct own_files *files, struct bytes setting, struct note_entry *entry)
 {
     if (bytes_equal(setting, BYTES(SHARED_USERS))) {
@@ -72,7 +72,7 @@ static uint32_t digest_in_effect(const struct shared_items *items, struct bytes 
     return row != NULL ? shared_digest(bytes_text(row->preset)) : 0;
 }
 
-/* The settings that files can change: the list, and what it names. */
+/* The settings that files can change: the list cluster-share, and what it names. */
 static struct buffer settings_of(const struct shared_items *items)
 {
     struct buffer names = { 0 };
@@ -100,7 +100,8 @@ static void compare(struct node *node, const struct shared_items *items, struct 
         node_emit(node, EVENT_SHARED_FILE_DIFFERS, .name = setting, .cause = remedy);
 }
 
-/* Each note costs a commit, so a cluster that has only the defaults writes none. */
+/* Each note of what a member's files say costs a commit, so a cluster that has only the defaults
+ * writes none. */
 static bool are_guarantees_used(const struct config *config, const struct shared_items *items)
 {
     for (size_t i = 0; i < shared_guarantee_count; i++) {
@@ -205,7 +206,8 @@ static void propose_from_files(struct node *node, struct proposal *proposal,
     shared_change_settle(&proposal->change, entry->setting, entry->digest);
 }
 
-/* One setting at a time, but the sync options together. Those stay due while they are refused. */
+/* Proposes one setting at a time, but the sync options together. Those stay due while they are
+ * refused. */
 static void propose_due(struct node *node, struct proposal *proposal)
 {
     bool has_sync_option = false;

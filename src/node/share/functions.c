@@ -27,7 +27,7 @@ static void put_library(void *items, struct bytes name, struct bytes code)
     shared_items_put(items, SHARED_LIBRARY, name, code);
 }
 
-/* What a client's write needs too. */
+/* Changing the libraries needs the same conditions as a client's write. */
 static bool may_write(struct node *node)
 {
     if (!node->has_begun || node->is_stopping || node_is_replica(node)) return false;
@@ -50,7 +50,8 @@ static void propagate(struct node *node, const struct bytes *argv, uint32_t argc
     engine_propagate(node->engine, -1, argc, argv);
 }
 
-/* All at once, because a function may have moved from one library to another. */
+/* The missing libraries are loaded all at once, because a function may have moved from one library
+ * to another. */
 static void load_missing(struct node *node, const struct bytes *codes, size_t count)
 {
     char reason[256];

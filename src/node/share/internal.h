@@ -21,13 +21,13 @@
 
 #define SYNC_REASON_SIZE 160
 
-/* A change in the making. */
+/* A change of the shared settings that is being computed. */
 struct proposal {
     const struct shared_items *base; /* committed */
     struct shared_items change;
     struct buffer
         reply;      /* a line for engine_answer_part; empty: OK. With an error nothing changes */
-    bool must_wait; /* it cannot be computed yet */
+    bool must_wait; /* the change cannot be computed yet */
 };
 
 /* A client's command. It is computed anew whenever another change has come first. */
@@ -38,7 +38,7 @@ struct share_command {
     void (*committed)(struct node *node, const struct share_command *command); /* may be NULL */
     void (*finished)(struct node *node); /* whatever the outcome; may be NULL */
     time_ms extra_ms;                    /* how much longer than others it may wait */
-    const char *setting;                 /* static; the one that it changes, or the first of them */
+    const char *setting;                 /* static; the first setting that the command changes */
     const struct bytes *words;           /* in the queue: copies, in the command's block */
     size_t word_count;
     enum library_action action; /* FUNCTION */
@@ -63,26 +63,26 @@ struct share {
     struct list commands; /* owned; oldest first */
     size_t command_bytes;
 
-    /* The one order that the cluster core has. */
+    /* The order that the cluster core is working on; there is at most one. */
     bool is_ordered;
-    struct share_command *ordered; /* borrowed; NULL: it is of files.c */
+    struct share_command *ordered; /* borrowed; NULL: the order is from files.c */
     struct buffer change, reply;
     struct cluster_answer answer;
 
     /* The metadata that this node has followed. */
     uint64_t group_number, revision, change_id;
-    time_ms entered_ms; /* when that group began or was joined; 0: before this process started */
-    bool is_current;    /* users and options are as they say */
-    uint32_t stored_guarantees; /* a bit for each that they have ever had a value of */
+    time_ms entered_ms; /* when the group began or was joined; 0: before this process started */
+    bool is_current;    /* users and options are as the metadata say */
+    uint32_t stored_guarantees; /* a bit for each guarantee that the metadata have ever held */
     bool are_functions_current, have_functions_failed;
     bool is_unprotected_logged, is_refusal_logged;
-    bool is_due; /* a review, in the next turn */
+    bool is_due; /* a review is due in the next turn */
 
     struct own_files files;
     struct sync_settings configured; /* at the last change of the configuration */
-    bool keeps_sync_options;         /* its own, while the metadata have none yet */
+    bool keeps_sync_options;         /* this node's own, while the metadata have none yet */
     bool is_sync_refusal_logged;
-    char reason[SYNC_REASON_SIZE]; /* of the last refusal of these two options */
+    char reason[SYNC_REASON_SIZE]; /* of the last refusal of the two sync options */
 };
 
 static inline struct share *share_of(const struct node *node)
@@ -100,16 +100,19 @@ enum share_route share_route(const struct node *node, const char *setting);
 bool share_is_guarantee(struct bytes setting);
 bool share_is_always(const char *setting);
 bool share_is_in(const struct shared_items *items, const char *setting);
-/* This node has a list, and its group has none yet. */
+/* Returns true if this node has a cluster-share list, and its group has none yet. */
 bool share_awaits_list(const struct node *node);
-/* The short time in which the founder's values come before those of most files. */
+/* Returns true for a short time after this node has entered a group, in which the founder's values
+ * come before those of most files. */
 bool share_is_founders_time(const struct node *node);
-bool share_awaits_founder(const struct node *node); /* both */
+bool share_awaits_founder(const struct node *node); /* in the founder's time, and without a list */
 bool share_is_founder(const struct node *node);
-/* Whether the metadata, if they lack that option, still wait for this node's value. */
+/* Whether the metadata, if they lack the option with this index, still wait for this node's
+ * value. */
 bool share_gives_first_value(const struct node *node, size_t guarantee_index);
 bool share_bus_is_protected(const struct config *config);
-/* False for ROUTE_LOCAL. It copies the words, and takes the users unless it returns false. */
+/* Queues or refuses a command that changes a shared setting; returns false for a local setting. It
+ * copies the words, and takes the users unless it returns false. */
 bool share_take(struct call *call, struct share_command *model);
 /* Sends the reply, and frees the command. */
 void share_finish(struct node *node, struct share_command *command, const char *line);
@@ -121,7 +124,7 @@ void share_command_destroy(struct share_command *command);
 
 /* --- users.c --- */
 void shared_users_collect(const struct node *node, struct shared_items *into);
-/* Makes the proposal replace all users by these. */
+/* Makes the proposal replace all users by `users`. */
 void shared_users_replace(struct proposal *proposal, const struct shared_items *users);
 void shared_users_require_password(struct node *node, struct proposal *proposal,
                                    struct bytes password);
@@ -140,20 +143,23 @@ const char *shared_list_obstacle(const struct config *config, struct bytes list)
 /* Proposes the value that the option has in `config`. */
 void shared_option_propose(struct node *node, struct proposal *proposal,
                            const struct config *config, const char *name);
-/* False if it has to wait for a CONFIG SET that is under way. */
+/* Applies the shared options to this node. Returns false if a CONFIG SET is under way, which must
+ * end first. */
 bool shared_options_apply(struct node *node, const struct shared_items *items);
 
 /* --- sync_options.c --- */
 #define SYNC_OPTION_COUNT 2
 extern const char *const sync_options[SYNC_OPTION_COUNT];
 bool sync_option_is_one(struct bytes setting);
-/* Whether `setting` is one of them, and `config` has a weaker value than the items. */
+/* Whether `setting` is one of the two sync options, and `config` has a weaker value than the
+ * items. */
 bool sync_option_is_weaker(const struct config *config, const struct shared_items *items,
                            struct bytes setting);
 /* At the start: raises the configuration to what nodes.conf has kept. */
 void sync_options_restore(struct node *node);
 void sync_options_on_configure(struct node *node);
-/* Whether an earlier group had more than the items; the second proposes that. */
+/* Whether an earlier group had stronger sync options than the items have.
+ * sync_options_propose_missing proposes those values. */
 bool sync_options_are_missing(const struct node *node, const struct shared_items *items);
 void sync_options_propose_missing(struct node *node, struct proposal *proposal);
 /* Whether the metadata may be about to get this node's values, which it must then keep. */
@@ -163,7 +169,8 @@ bool sync_options_may_follow_files(struct node *node, const struct metadata *met
 /* For a CONFIG SET that would result in `config`: NULL, or why it is refused. */
 const char *sync_options_refusal(const struct node *node, const struct config *before,
                                  const struct config *config, const char **blamed);
-/* The other option, if the value that `config` has for `setting` makes sense only with it. */
+/* Returns the other sync option, if the value that `config` has for `setting` makes sense only with
+ * it. */
 const char *sync_option_implied(const struct config *config, const char *setting);
 
 /* --- source_commands.c --- */
@@ -172,9 +179,10 @@ void source_run_replicaof(struct call *call);
 /* --- files.c --- */
 void own_files_init(struct node *node);
 void own_files_fini(struct own_files *files);
-/* Writes the note anew, and logs once where the files differ from the metadata. */
+/* Writes anew the note of what this node's files say, and logs once where the files differ from the
+ * metadata. */
 void own_files_review(struct node *node, const struct shared_items *items);
-/* False if there is nothing to propose. */
+/* Proposes a change that no client has asked for. Returns false if there is nothing to propose. */
 bool own_files_propose(struct node *node, struct proposal *proposal);
 
 #endif

@@ -81,8 +81,8 @@ static void set_here(struct node *node, struct bytes name, struct bytes value, b
         buffer_fini(&error);
         return;
     }
-    /* An earlier release may have stored a number that is pulled in. It differs from this node's
-     * value at every commit, and is told only when it changes that value. */
+    /* An earlier release may have stored a number that this release adjusts to a limit. It differs
+     * from this node's value at every commit, and is told only when it changes that value. */
     if (result.areas != 0) config_warnings_of_change(node->config, result.before, log_line, NULL);
     if (keeps_user) node->config->requirepass_sets = result.before->requirepass_sets;
     options_apply(node, result.areas);
@@ -93,7 +93,7 @@ static void set_here(struct node *node, struct bytes name, struct bytes value, b
 
 bool shared_options_apply(struct node *node, const struct shared_items *items)
 {
-    /* If that change fails, it puts all former values back. */
+    /* A pending CONFIG SET must end first: if it fails, it puts all former values back. */
     if (node->change->before != NULL) return false;
     bool is_protected = share_bus_is_protected(node->config);
     SHARED_EACH(items, SHARED_OPTION, item)
@@ -153,7 +153,7 @@ static void review_requirepass(struct node *node, struct proposal *proposal, str
         put_option(proposal, node->config, name);
 }
 
-/* What the list names anew starts with the value that this node has. */
+/* A setting that is new in cluster-share starts with the value that this node has. */
 static void propose_list(struct node *node, struct proposal *proposal, struct bytes list)
 {
     struct bytes old = shared_list(proposal->base), name;
@@ -255,7 +255,7 @@ static void compute_set(struct node *node, const struct share_command *command,
     buffer_fini(&error);
 }
 
-/* Other nodes get only the digest of requirepass, but this one can show what it was told. */
+/* Other nodes get only the digest of requirepass, but this node can show what it was told. */
 static void on_set(struct node *node, const struct share_command *command)
 {
     const struct metadata *metadata = cluster_shared_metadata(node->cluster);
@@ -268,8 +268,8 @@ static void on_set(struct node *node, const struct share_command *command)
 
 /* The options of one CONFIG SET. */
 struct option_routes {
-    const char *shared, *local; /* the first of each */
-    const char *changed;        /* the first shared one that gets another value */
+    const char *shared, *local; /* the first option of each kind */
+    const char *changed;        /* the first shared option that gets another value */
 };
 
 static struct option_routes routes_of(const struct call *call, const struct config *config)
@@ -310,7 +310,8 @@ bool share_takes_config_set(struct call *call, bool is_local_client)
     buffer_fini(&error);
     if (config == NULL) return false; /* the local command replies with that error */
     struct option_routes routes = routes_of(call, config);
-    /* Only the usable value is stored, which no release aborts on, so no other node can tell. */
+    /* An adjusted value is logged here. Only the usable value is stored, which no release aborts
+     * on, so no other node sees the adjustment. */
     if (routes.local == NULL)
         config_warnings_of_change(config, node_of(call)->config, log_line, NULL);
     config_destroy(config);
@@ -320,7 +321,8 @@ bool share_takes_config_set(struct call *call, bool is_local_client)
                                                          .setting = routes.shared,
                                                          .words = call->argv + 2,
                                                          .word_count = call->argc - 2 });
-    /* One half could fail after the other has taken effect. */
+    /* One CONFIG SET must not change both shared and local options: one half could fail after the
+     * other has taken effect. */
     if (routes.changed != NULL)
         reply_error_format(call,
                            "ERR CONFIG SET failed (possibly related to argument '%s') - it is "

@@ -110,7 +110,7 @@ static void take_answer(struct node *node)
     struct share_command *command = share->ordered;
     if (command == NULL) {
         if (share->answer.is_error) share->files.next_ms = node->clock.now_ms + RETRY_MS;
-        /* The core refuses nothing else for good. */
+        /* A change of cluster-sync-copies is the only change that the core refuses for good. */
         if (strncmp(share->answer.text, COPIES_REFUSED, strlen(COPIES_REFUSED)) == 0 &&
             !share->is_refusal_logged) {
             node_emit(node, EVENT_SHARED_REFUSED, .name = BYTES(SHARED_SYNC_COPIES),
@@ -182,7 +182,8 @@ static void propose_command(struct node *node, const struct metadata *metadata,
     proposal_fini(&proposal);
 }
 
-/* Only with a quorum: an order that waits in vain delays those of the operator. */
+/* This node proposes its own changes only with a quorum: an order that waits in vain delays those
+ * of the operator. */
 static void propose_own(struct node *node, const struct metadata *metadata)
 {
     struct share *share = share_of(node);
@@ -201,7 +202,7 @@ static void propose_own(struct node *node, const struct metadata *metadata)
     } else if (note.size > 0 &&
                shared_digest(note) != shared_digest(shared_note_of(metadata, &me))) {
         buffer_append(&share->change, note);
-        share->files.next_ms = node->clock.now_ms + 1; /* it may be answered without a commit */
+        share->files.next_ms = node->clock.now_ms + 1; /* the answer may come without a commit */
         give(node, (struct cluster_order){ .type = ORDER_NOTE_FILES }, NULL);
     }
     proposal_fini(&proposal);
@@ -257,7 +258,7 @@ static void share_cron(struct node *node)
     if (node->cluster == NULL) return;
     struct share *share = share_of(node);
     share->is_due = true;
-    /* The founder's time may be over. */
+    /* The settings are applied again, because the wait for the founder's values may be over. */
     share->is_current &= share->files.is_compared && !share->keeps_sync_options;
 }
 
@@ -275,7 +276,7 @@ static bool share_is_busy(const struct node *node)
 
 static void share_configure(struct node *node, enum config_stage stage, uint32_t areas)
 {
-    /* The bus may be protected now. */
+    /* The settings are applied again, because the bus may be protected now. */
     if (stage == CONFIG_STAGE_FINAL && areas & (CONFIG_AREA_SECRET | CONFIG_AREA_TLS))
         share_of(node)->is_current = false;
     if (stage == CONFIG_STAGE_FINAL && node->cluster != NULL) sync_options_on_configure(node);

@@ -14,8 +14,8 @@ struct node;
 /* Whether a change of this option, or of SHARED_USERS or SHARED_FUNCTIONS, reaches all nodes. */
 bool share_is_shared(const struct node *node, const char *setting);
 
-/* Each returns false if the command is about this node alone. Otherwise it has replied, or has
- * deferred the reply until the commit. */
+/* Each share_takes_* function returns false if the command is about this node alone. Otherwise it
+ * has replied, or has deferred the reply until the commit. */
 bool share_takes_config_set(struct call *call, bool is_local_client);
 bool share_takes_setuser(struct call *call);
 bool share_takes_deluser(struct call *call);

@@ -27,7 +27,8 @@ static bool is_no_one(const struct bytes *words)
     return bytes_is_word(words[0], "no") && bytes_is_word(words[1], "one");
 }
 
-/* NULL, or the error. Only the primary knows whether the shard has data. */
+/* Returns why this node cannot change the source, or NULL. Only the primary knows whether the shard
+ * has data. */
 static const char *why_not_here(const struct node *node)
 {
     if (!config_hides_cluster(node->config))
@@ -51,8 +52,8 @@ static const char *why_not_replaced(const struct node *node)
                                                                               : NULL;
 }
 
-/* Replication would go in a circle. A name or an address that no member announces is not noticed.
- */
+/* With a member as the source, replication would go in a circle. A name or an address that no
+ * member announces is not noticed.  */
 static bool is_member(const struct node *node, const struct source *source)
 {
     const char *host = strcmp(source->host, "localhost") == 0 ? "127.0.0.1" : source->host;
@@ -77,7 +78,8 @@ static void compute_source(struct node *node, const struct share_command *comman
     if (source_parse_address(command->words[0], command->words[1], &source)) {
         if (error == NULL && is_member(node, &source)) error = "ERR That is a node of this cluster";
         if (error == NULL) error = why_not_replaced(node);
-        /* Above the epoch of any data that the shard has had, whatever the clock says. */
+        /* The source's mark must be above the epoch of any data that the shard has had, whatever
+         * the clock says. */
         uint64_t past_ms =
             MAX(backlog_lineage(node->backlog)->epoch.restart_ms, node->follow->restart_ms_min);
         source.mark_ms = node->follow->source.port != 0
@@ -90,7 +92,7 @@ static void compute_source(struct node *node, const struct share_command *comman
         put_source(proposal, &source);
 }
 
-/* A Sentinel that is late must not start again what has ended. */
+/* A late REPLICAOF from a Sentinel must not restart replication from a source that was removed. */
 static void compute_replicaof(struct node *node, const struct share_command *command,
                               struct proposal *proposal)
 {
@@ -115,7 +117,7 @@ static void change_source(struct call *call, struct share_command *model)
         reply_error(call, error);
         return;
     }
-    /* A cut-over that the voters have already is theirs to decide. */
+    /* A cut-over that has reached the voters is not cancelled; they decide it. */
     const struct share_command *ordered = share_of(node)->ordered;
     if (!share_take(call, model))
         reply_error(call, NO_CLIENT);
@@ -135,7 +137,7 @@ void share_run_source(struct call *call)
     change_source(call, &(struct share_command){ .compute = compute_source });
 }
 
-/* By this the source's Sentinels name its successor. They must not promote this node. */
+/* By REPLICAOF the source's Sentinels name its successor. They must not promote this node. */
 void source_run_replicaof(struct call *call)
 {
     if (is_no_one(call->argv + 1))
@@ -147,7 +149,7 @@ void source_run_replicaof(struct call *call)
 
 /* --- CLUSTER CUTOVER --- */
 
-/* The words are the record of the source for which it was started. */
+/* The command's words are the record of the source for which the cut-over was started. */
 static void compute_cutover(struct node *node, const struct share_command *command,
                             struct proposal *proposal)
 {

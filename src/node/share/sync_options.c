@@ -116,11 +116,11 @@ void sync_options_propose_missing(struct node *node, struct proposal *proposal)
 
 struct shard_size {
     unsigned nodes;    /* that are connected, not suspected to have failed, and replicate */
-    unsigned unsynced; /* further ones that run, but do not replicate */
+    unsigned unsynced; /* further nodes that run, but do not replicate */
     unsigned one_slot; /* names the shard */
 };
 
-/* Of the shards that have slots. Without any, `nodes` is IN_SYNC_MAX. */
+/* Returns the smallest of the shards that have slots. Without any, `nodes` is IN_SYNC_MAX. */
 static struct shard_size smallest_shard(const struct node *node, const struct metadata *metadata)
 {
     struct shard_size *sizes = memory_alloc_zero((metadata->shard_count + 1) * sizeof(*sizes));
@@ -225,7 +225,7 @@ const char *sync_option_implied(const struct config *config, const char *setting
 
 /* --- files --- */
 
-/* Most files have changed the option to what this node's says. */
+/* Returns whether most members' files have changed the option to the value in this node's file. */
 static bool is_due(const struct node *node, const struct shared_items *items, const char *name)
 {
     const struct shared_item *agreed = shared_items_find(items, SHARED_AGREED, bytes_text(name));
@@ -258,8 +258,8 @@ bool sync_options_may_follow_files(struct node *node, const struct metadata *met
     return false;
 }
 
-/* The founder proposes its first values before its note, and writes one as soon as any member has.
- * A node that has restarted in its group is past all that. */
+/* The founder proposes its first values before its note, and writes a note as soon as any member
+ * has. A node that has restarted in its group is past all that. */
 static bool awaits_founder(const struct node *node, const struct metadata *metadata)
 {
     time_ms entered_ms = share_of(node)->entered_ms;
@@ -269,7 +269,8 @@ static bool awaits_founder(const struct node *node, const struct metadata *metad
                                             shared_note_of(metadata, founder).size == 0);
 }
 
-/* Meanwhile clients that expect synchronous commands get an error, and no asynchronous command. */
+/* While the sync options are awaited, clients that expect synchronous commands get an error, and no
+ * asynchronous command. */
 bool sync_options_are_awaited(const struct node *node, const struct metadata *metadata)
 {
     const struct shared_items *items = &metadata->shared.items;

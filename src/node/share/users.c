@@ -88,7 +88,7 @@ static bool are_in_force(const struct node *node, const struct shared_items *ite
     return are_same;
 }
 
-/* All at once, so that no client meets a new role with an old user. */
+/* All users and roles are replaced at once, so that no client meets a new role with an old user. */
 void shared_users_apply(struct node *node, const struct shared_items *items)
 {
     if (shared_items_find(items, SHARED_USER, ACL_DEFAULT_USER) == NULL) return;
@@ -118,7 +118,8 @@ void shared_users_replace(struct proposal *proposal, const struct shared_items *
     }
 }
 
-/* As on a single node, the same value again does not take away passwords that rules gave. */
+/* As on a single node, setting requirepass to its present value does not take away passwords that
+ * rules gave. */
 void shared_users_require_password(struct node *node, struct proposal *proposal,
                                    struct bytes password)
 {

@@ -72,7 +72,7 @@ static time_ms not_before_ms(const struct snapshot_job *snapshot)
     return snapshot->started_ms + (delay_us > 0 ? keys * delay_us : keys / -delay_us) / 1000;
 }
 
-/* False: no batch is needed now. */
+/* Prepares the next batch for the worker. Returns false if no batch is needed now. */
 static bool batch_prepare(const struct node *node, struct snapshot_job *snapshot)
 {
     snapshot->err = ERR_CLOSED;

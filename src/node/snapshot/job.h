@@ -38,7 +38,7 @@ struct snapshot_job_target {
     void (*destroy)(struct snapshot_job *snapshot);
 };
 
-/* Embedded in the target's own struct. */
+/* A snapshot job is embedded in its target's own struct. */
 struct snapshot_job {
     const struct snapshot_job_target *target;
     struct list_link link;
@@ -50,7 +50,7 @@ struct snapshot_job {
     bool is_written;      /* all bytes have reached the sink */
     bool is_out;          /* a batch is with the worker */
 
-    /* These belong to the worker while it has a batch. */
+    /* The remaining fields belong to the worker while it has a batch. */
     struct node_job job;
     struct snapshot_writer *writer; /* owned */
     struct chunks chunks;

@@ -22,11 +22,11 @@ struct snapshots {
     struct snapshot_jobs snapshot_jobs;
 
     struct snapshot_job *file;      /* borrowed; NULL: no file is being written */
-    snapshots_written base_written; /* not NULL: it is a base */
-    snapshots_saved for_replicas;   /* not NULL: replicas wait for it */
+    snapshots_written base_written; /* not NULL: the file is an AOF base */
+    snapshots_saved for_replicas;   /* not NULL: replicas wait for the file */
     bool is_cancelled;
     bool is_save_queued;      /* BGSAVE SCHEDULE */
-    time_ms refuses_since_ms; /* writes, after a failed save; 0: it does not */
+    time_ms refuses_since_ms; /* since when a failed save stops writes; 0: none does */
     bool is_flush_unsaved;    /* the file still has the keys that FLUSHALL removed */
     bool wants_save;          /* from the end of this turn on */
 
@@ -41,17 +41,17 @@ struct snapshots {
     uint64_t saves;
     /* Imports of slots: all so far, those in the running save, and those in the file. */
     uint64_t imports, imports_at_start, imports_saved;
-    time_ms imported_ms;                  /* of the last one */
+    time_ms imported_ms;                  /* of the last import */
     size_t last_memory, last_base_memory; /* peak unwritten bytes of the last save and base */
     struct key_delay loading_delay;
     struct key_delay saving_delay;
 };
 
-/* In the foreground; false: failed (logged). */
+/* Saves a snapshot in the foreground. Logs a failure, and returns false then. */
 bool snapshots_save(struct node *node);
-/* Rises every 10 s while a failed save stops writes; else 0. */
+/* Returns a count that rises every 10 s while a failed save stops writes; else 0. */
 unsigned snapshots_alarms(const struct node *node);
-/* The same to another file, which does not count as a save. */
+/* Saves a snapshot in the foreground to another file, which does not count as a save. */
 NODISCARD enum err snapshots_save_as(struct node *node, const char *name);
 /* Replaces the data with the file's; on false they are unchanged. */
 bool snapshots_reload(struct node *node);
@@ -60,13 +60,14 @@ bool snapshots_reload(struct node *node);
 bool snapshots_merge(struct node *node, bool replaces);
 enum snapshot_start { SNAPSHOT_STARTED, SNAPSHOT_BUSY, SNAPSHOT_SCHEDULED };
 enum snapshot_start snapshots_save_in_background(struct node *node, bool may_wait);
-/* With save points: saves soon, after any save that is running, whatever they say. */
+/* If there are save points, saves soon after any running save, even if no save point is reached. */
 void snapshots_renew(struct node *node);
-/* A full sync has brought so many keys, which no file of this node has. */
+/* A full sync has brought `key_count` keys, which no file of this node has. */
 void snapshots_data_replaced(struct node *node, uint64_t key_count);
-/* This shard has gained slots. With save points and no AOF, that counts as reaching one. */
+/* This shard has gained slots. With save points and no AOF, that counts as reaching a save
+ * point. */
 void snapshots_slots_imported(struct node *node);
-/* Starts at once; no other file may be in progress. */
+/* Starts a save for replicas at once; no other file may be in progress. */
 void snapshots_save_for_replicas(struct node *node, enum codec strongest, snapshots_saved then);
 bool snapshots_is_saving(const struct node *node);
 /* Cancels the file that is being written; its job ends in a later turn. */
