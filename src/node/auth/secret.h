@@ -49,8 +49,8 @@ const char *secret_configure(struct node *node);
 /* Reads cluster-secret-file again when that is due. */
 void secret_watch(struct node *node);
 /* The authenticator for the current requirepass or primaryauth. An empty requirepass gives no
- * value. An empty primaryauth does, but only in standalone client mode: the relay needs a key for
- * the link also where members have no password. */
+ * value. An empty primaryauth does, because relay and proxy need a key for the link also where
+ * members have no password. */
 struct authenticator *secret_password(struct node *node, enum auth_kind kind);
 
 /* ---- link_auth.c ---- */
