@@ -3,7 +3,6 @@
 The test is the host. It has a network namespace of its own, and forwards its ports on 127.0.0.1 to
 the container as Docker's proxy does. The container's own ports are closed on 127.0.0.1."""
 import contextlib
-import ctypes
 import json
 import os
 import shutil
@@ -14,8 +13,8 @@ import tempfile
 import threading
 
 import eirtest
+import namespaces
 
-CLONE_NEWNET = 0x40000000
 ADDRESS = "10.0.0.2"
 NODE_PORTS = range(7000, 7006)
 # crun 1.8 does not start where cgroups of both versions are mounted, even if it is to use none. So
@@ -46,17 +45,14 @@ def accept(listener, port):
 
 
 def become_host(case):
-    case.assertEqual(ctypes.CDLL(None).unshare(CLONE_NEWNET), 0)
+    """Moves the test into a new network namespace, and returns that."""
+    return case.enterContext(contextlib.closing(namespaces.enter_new()))
 
 
-def connect(pid):
-    """Gives the network namespace of this process its address, and a link to the host."""
-    subprocess.run(["sh", "-ec", """ip link set lo up
-        ip link add host up type veth peer name eth0 netns $0
-        ip address add 10.0.0.1/24 dev host
-        nsenter -n -t $0 sh -ec "ip link set lo up; ip link set eth0 up
-            ip address add $1/24 dev eth0"
-        """, str(pid), ADDRESS], check=True)
+def connect(host, network):
+    """Gives a container's network namespace its address, and a link to the host's."""
+    host.connect("host", network, ADDRESS)
+    host.ip("link set lo up", "address add 10.0.0.1/24 dev host")
 
 
 def publish(case, port, under=0):
@@ -94,14 +90,10 @@ class Container:
         self.image = unpack(archive, self.root)
         self.crun = [*ONE_CGROUP_VERSION, "crun", "--root", self.bundle + "/state",
                      "--cgroup-manager", "disabled"]
-        become_host(case)
-        # It outlives the container, so that a restart finds the same address.
-        self.network = subprocess.Popen(["unshare", "-n", "sh", "-c", "echo; exec sleep 100000"],
-                                        stdout=subprocess.PIPE, preexec_fn=eirtest._die_with_parent)
-        case.addCleanup(self.network.communicate)
-        case.addCleanup(self.network.kill)
-        self.network.stdout.readline()
-        connect(self.network.pid)
+        # The namespace outlives the container, so that a restart finds the same address.
+        self.network = namespaces.create()
+        case.addCleanup(self.network.close)
+        connect(become_host(case), self.network)
         case.addCleanup(self.stop, "KILL")
 
     def describe(self, words, variables):
@@ -121,7 +113,7 @@ class Container:
                          for path in self.borrowed)],
             "linux": {"namespaces": [
                 {"type": "pid"}, {"type": "mount"}, {"type": "ipc"}, {"type": "uts"},
-                {"type": "network", "path": "/proc/%d/ns/net" % self.network.pid}]}}
+                {"type": "network", "path": self.network.path}]}}
 
     def start(self, *words, **variables):
         """Returns once a command can be run in it."""

@@ -1,30 +1,33 @@
 """Simulated hosts: network namespaces, and servers that run in them."""
+import contextlib
 import subprocess
 
 import eirtest
+import namespaces
 from eirtest import wait_until
 
-SETUP = "ip link set lo up && echo ready && exec sleep 100000"
 OUTSIDE = "10.77.0.254"
 
 
 def may_make_networks():
-    script = "ip link add br0 type bridge && ip link add to0 type veth peer name eth0"
-    return subprocess.run(["unshare", "-n", "sh", "-c", script], stdout=subprocess.DEVNULL,
-                          stderr=subprocess.DEVNULL, check=False).returncode == 0
+    try:
+        with contextlib.closing(namespaces.create()) as network:
+            network.ip("link add br0 type bridge", "link add to0 type veth peer name eth0")
+    except (namespaces.Unavailable, FileNotFoundError):
+        return False
+    return True
 
 
 class Machine:
-    """A network namespace, kept alive by a sleeping process."""
+    """A host with a network namespace of its own, which lasts as long as the test case."""
 
-    def __init__(self, address):
-        self.address = address
-        self.holder = subprocess.Popen(["unshare", "-n", "sh", "-c", SETUP], text=True,
-                                       stdout=subprocess.PIPE, preexec_fn=eirtest._die_with_parent)
-        assert self.holder.stdout.readline() == "ready\n"
+    def __init__(self, case, address):
+        self.address, self.network = address, namespaces.create()
+        case.addCleanup(self.network.close)
+        self.network.ip("link set lo up")
 
     def words(self, *words):
-        return ["nsenter", "-t", str(self.holder.pid), "-n", *[str(word) for word in words]]
+        return ["nsenter", "--net=" + self.network.path, *[str(word) for word in words]]
 
     def run(self, *words):
         return subprocess.run(self.words(*words), stdout=subprocess.PIPE, text=True, timeout=60,
@@ -33,29 +36,15 @@ class Machine:
     def cli(self, host, port, *words):
         return self.run(eirtest.eir_cli(), "-h", host, "-p", port, *words)
 
-    def end(self):
-        self.holder.kill()
-        self.holder.wait()
-        self.holder.stdout.close()
-
 
 def connect_machines(case, count):
     """`count` machines, and one that belongs to none of them."""
-    outside = Machine(OUTSIDE)
-    case.addCleanup(outside.end)
-    outside.run("ip", "link", "add", "br0", "type", "bridge")
-    outside.run("ip", "address", "add", OUTSIDE + "/24", "dev", "br0")
-    outside.run("ip", "link", "set", "br0", "up")
-    machines = []
-    for index in range(count):
-        machine = Machine("10.77.0.%d" % (index + 1))
-        case.addCleanup(machine.end)
-        outside.run("ip", "link", "add", "to%d" % index, "type", "veth", "peer", "name",
-                    "eth0", "netns", machine.holder.pid)
-        outside.run("ip", "link", "set", "to%d" % index, "master", "br0", "up")
-        machine.run("ip", "address", "add", machine.address + "/24", "dev", "eth0")
-        machine.run("ip", "link", "set", "eth0", "up")
-        machines.append(machine)
+    outside = Machine(case, OUTSIDE)
+    outside.network.ip("link add br0 up type bridge", "address add %s/24 dev br0" % OUTSIDE)
+    machines = [Machine(case, "10.77.0.%d" % (index + 1)) for index in range(count)]
+    for index, machine in enumerate(machines):
+        outside.network.connect("to%d" % index, machine.network, machine.address)
+        outside.network.ip("link set to%d master br0" % index)
     return outside, machines
 
 

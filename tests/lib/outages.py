@@ -3,7 +3,6 @@
 Everything runs in a network namespace that this process creates. Each node has its own address
 there, whose packets nftables can drop silently. A test can still reach the node at 127.0.0.1."""
 import contextlib
-import ctypes
 import os
 import shutil
 import signal
@@ -13,11 +12,11 @@ import time
 from typing import Any, Callable, ContextManager, Iterator, Optional
 
 import eirtest
+import namespaces
 from eirtest import wait_until
 
-CLONE_NEWNET = 0x40000000
 KEY = eirtest.key_in_slot(0)
-_own_network: Optional[str] = None
+_own_network: Optional[namespaces.Namespace] = None
 
 # Each prints a dot for an acknowledged write. A library without a timeout would wait for an
 # unreachable host as long as TCP does.
@@ -52,17 +51,12 @@ def enter_own_network() -> bool:
     global _own_network
     if not shutil.which("nft") or not shutil.which("ip"):
         return False
-    if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
+    try:
+        _own_network = namespaces.enter_new()
+    except namespaces.Unavailable:
         return False
-    _own_network = os.readlink("/proc/thread-self/ns/net")
-    subprocess.run("ip link set lo up".split(), check=True)
+    _own_network.ip("link set lo up")
     return subprocess.run("nft list tables".split(), check=False).returncode == 0
-
-
-def _nft(script: str) -> None:
-    if os.readlink("/proc/thread-self/ns/net") != _own_network:
-        raise RuntimeError("packets are dropped only in a network of our own")
-    subprocess.run(["nft", "-f", "-"], input=script, text=True, check=True)
 
 
 def address_of(node: Any) -> str:
@@ -72,12 +66,14 @@ def address_of(node: Any) -> str:
 @contextlib.contextmanager
 def dropped(*matches: str) -> Iterator[None]:
     """Drops the packets that match one of these nftables expressions."""
-    _nft("table ip outage {\nchain arriving {\ntype filter hook input priority 0\n%s}\n}\n"
-         % "".join(match + " drop\n" for match in matches))
+    if _own_network is None:
+        raise RuntimeError("packets are dropped only in a network of our own")
+    _own_network.nft("table ip outage {", "chain arriving {", "type filter hook input priority 0",
+                     *(match + " drop" for match in matches), "}", "}")
     try:
         yield
     finally:
-        _nft("delete table ip outage\n")
+        _own_network.nft("delete table ip outage")
 
 
 def cut(*nodes: Any) -> ContextManager[None]:

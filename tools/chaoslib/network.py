@@ -1,10 +1,8 @@
 """One network namespace for each node, and a router between them that drops what a cut names.
 
 The calling process moves into the router's namespace, from where it reaches every node whatever is
-cut. No namespace has a name or a link to the machine's network, so the kernel removes all of it
-when the last process in it has ended, however that happens."""
+cut."""
 import contextlib
-import ctypes
 import os
 import shutil
 import subprocess
@@ -12,18 +10,13 @@ import sys
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from . import ROOT, Failure
+import namespaces
+from namespaces import Unavailable
 
-CLONE_NEWNET = 0x40000000
-CURRENT = "/proc/thread-self/ns/net"
+from . import ROOT
+
 NODES_MAX = 250  # one byte of the address
 PACKAGES = {"nft": "nftables", "ip": "iproute2", "setpriv": "util-linux"}
-
-_libc = ctypes.CDLL(None, use_errno=True)
-
-
-class Unavailable(Failure):
-    """This machine or user cannot make the network."""
 
 
 def address_of(node: int) -> str:
@@ -58,34 +51,14 @@ def need_programs() -> None:
             raise Unavailable("the program %s is missing; install %s" % (program, package))
 
 
-def _enter_new_namespace() -> int:
-    if _libc.unshare(CLONE_NEWNET) != 0:
-        raise Unavailable("cannot create a network namespace (%s); run as root, in a container"
-                          " with CAP_SYS_ADMIN and CAP_NET_ADMIN"
-                          % os.strerror(ctypes.get_errno()))
-    return os.open(CURRENT, os.O_RDONLY)
-
-
-def _enter(namespace: int) -> None:
-    if _libc.setns(namespace, CLONE_NEWNET) != 0:
-        raise Failure("cannot enter a network namespace: " + os.strerror(ctypes.get_errno()))
-
-
-def _run(command: list[str], lines: Iterable[str], files: Iterable[int] = ()) -> None:
-    done = subprocess.run(command, input="\n".join(lines) + "\n", text=True, check=False,
-                          capture_output=True, pass_fds=tuple(files), start_new_session=True)
-    if done.returncode != 0:
-        raise Unavailable("%s failed: %s" % (command[0], done.stderr.strip()))
-
-
 class Network:
     """Create it before any thread: threads start in the namespace of their creator."""
 
     def __init__(self, count: int) -> None:
         assert count <= NODES_MAX
         need_programs()
-        self.namespaces = [_enter_new_namespace() for _ in range(count)]
-        self.router = _enter_new_namespace()
+        self.namespaces = [namespaces.create() for _ in range(count)]
+        self.router = namespaces.enter_new()
         self.rules: list[Rule] = []
         try:
             with open("/proc/sys/net/ipv4/ip_forward", "w", encoding="ascii") as setting:
@@ -93,37 +66,26 @@ class Network:
         except OSError as error:
             raise Unavailable("cannot turn on routing in a new namespace: %s" % error) from error
         for node, namespace in enumerate(self.namespaces):
-            self._connect(node, namespace)
+            link, gateway = "node%d" % node, "10.77.%d.1" % node
+            self.router.connect(link, namespace, address_of(node))
+            self.router.ip("address add %s/24 dev %s" % (gateway, link))
+            namespace.ip("route add default via " + gateway)
         self._apply()
-
-    def _connect(self, node: int, namespace: int) -> None:
-        link, gateway = "node%d" % node, "10.77.%d.1" % node
-        _run(["ip", "-batch", "-"],
-             ["link add name %s type veth peer name eth0 netns /proc/self/fd/%d"
-              % (link, namespace),
-              "address add %s/24 dev %s" % (gateway, link), "link set %s up" % link], [namespace])
-        with self.inside(node):
-            _run(["ip", "-batch", "-"],
-                 ["link set lo up", "address add %s/24 dev eth0" % address_of(node),
-                  "link set eth0 up", "route add default via " + gateway])
 
     @contextlib.contextmanager
     def inside(self, node: int) -> Iterator[None]:
         """Sockets and processes that this thread creates meanwhile are on the node's host."""
-        _enter(self.namespaces[node])
+        self.namespaces[node].enter()
         try:
             yield
         finally:
-            _enter(self.router)
+            self.router.enter()
 
     def _apply(self) -> None:
-        if os.stat(CURRENT).st_ino != os.fstat(self.router).st_ino:
-            raise Failure("refusing to change packet filters outside the router's namespace")
-        _run(["nft", "-f", "-"],
-             ["add table ip chaos",
-              "add chain ip chaos cuts { type filter hook forward priority 0; }",
-              "flush chain ip chaos cuts",
-              *("add rule ip chaos cuts %s drop" % str(rule) for rule in self.rules)])
+        self.router.nft("add table ip chaos",
+                        "add chain ip chaos cuts { type filter hook forward priority 0; }",
+                        "flush chain ip chaos cuts",
+                        *("add rule ip chaos cuts %s drop" % str(rule) for rule in self.rules))
 
     @contextlib.contextmanager
     def dropping(self, *rules: Rule) -> Iterator[None]:

@@ -2,16 +2,15 @@
 
 The test moves itself and its servers into a new network namespace, and takes the loopback interface
 there down and up. It is skipped where that is not allowed."""
-import ctypes
 import fcntl
 import socket
 import struct
 import unittest
 
 import eirtest
+import namespaces
 from eirtest import wait_until
 
-CLONE_NEWUSER, CLONE_NEWNET = 0x10000000, 0x40000000
 SIOCGIFFLAGS, SIOCSIFFLAGS, IFF_UP = 0x8913, 0x8914, 1
 ALONE = "no majority of the voters is reachable"
 
@@ -26,12 +25,10 @@ def switch_network(is_on):
 
 def leave_network():
     """False when this process may not have a network of its own."""
-    libc = ctypes.CDLL(None, use_errno=True)
-    if libc.unshare(CLONE_NEWNET) != 0 and libc.unshare(CLONE_NEWUSER | CLONE_NEWNET) != 0:
-        return False
     try:
+        namespaces.enter_new(allows_user_namespace=True)
         switch_network(True)
-    except OSError:
+    except (namespaces.Unavailable, OSError):
         return False
     return True
 

@@ -2,6 +2,7 @@
 
 The entry point is process 1 of its own network and process namespaces, and this test publishes its
 ports under their own numbers. test_images.py has other numbers, and a real runtime."""
+import contextlib
 import json
 import os
 import shutil
@@ -15,6 +16,7 @@ import eirtest
 from containers import NODE_PORTS as PORTS
 from eirtest import wait_until
 from environments import may_unshare
+from namespaces import Namespace
 from resp_client import ClusterClient
 
 USER = "daemon"  # in the image it is valkey
@@ -30,7 +32,7 @@ exec docker-entrypoint.sh "$@"
 @unittest.skipUnless(may_unshare() and shutil.which("ip"), "skipped: needs root and iproute2")
 class Container(unittest.TestCase):
     def setUp(self):
-        containers.become_host(self)
+        self.host = containers.become_host(self)
         # Not below a directory that other users cannot enter.
         place = tempfile.mkdtemp(prefix="eirtest-")
         self.addCleanup(shutil.rmtree, place)
@@ -56,7 +58,8 @@ class Container(unittest.TestCase):
         self.addCleanup(self.runtime.kill)
         self.pid = int(self.runtime.stdout.readline())
         self.addCleanup(self.remove)
-        containers.connect(self.pid)
+        with contextlib.closing(Namespace("/proc/%d/ns/net" % self.pid)) as network:
+            containers.connect(self.host, network)
         for port in PORTS:
             containers.publish(self, port, under=port)
         print(file=self.runtime.stdin, flush=True)

@@ -199,8 +199,7 @@ class UserLines(eirtest.TestCase):
 @unittest.skipUnless(may_make_networks(), "skipped: no networks can be made here")
 class ProtectedMode(eirtest.TestCase):
     def test_it_asks_whether_default_needs_a_password(self):
-        machine = Machine("10.77.0.1")
-        self.addCleanup(machine.end)
+        machine = Machine(self, "10.77.0.1")
         machine.run("ip", "address", "add", machine.address, "dev", "lo")
         node = Node(machine, user=("admin", "on", ">x", "+@all"))
         self._servers.append(node)

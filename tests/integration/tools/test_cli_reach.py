@@ -1,12 +1,10 @@
 """eir-cli --cluster and eir-benchmark --cluster where nodes announce other addresses to clients
 than they use among themselves. The container is a network namespace."""
-import ctypes
 import json
 import socket
 import subprocess
 import tempfile
 import unittest
-from concurrent.futures import ThreadPoolExecutor
 
 import eirtest
 import machines
@@ -16,7 +14,6 @@ from eirtest import wait_until
 from encrypted import EncryptedCase
 from forwarder import Forwarder
 
-CLONE_NEWNET = 0x40000000
 needs_networks = unittest.skipUnless(machines.may_make_networks(), "needs network namespaces")
 
 
@@ -26,12 +23,8 @@ class PublishedPort(Forwarder):
         super().__init__(target, port=eirtest.free_port())
 
     def connect(self):
-        def connect_inside():
-            with open("/proc/%d/ns/net" % self.machine.holder.pid, "rb") as network:
-                assert ctypes.CDLL(None).setns(network.fileno(), CLONE_NEWNET) == 0
-            return socket.create_connection(("127.0.0.1", self.target), timeout=5)
-        with ThreadPoolExecutor(1) as thread:
-            return thread.submit(connect_inside).result()
+        return self.machine.network.call(
+            lambda: socket.create_connection(("127.0.0.1", self.target), timeout=5))
 
 
 class Side:
@@ -69,8 +62,7 @@ class Containers(eirtest.TestCase):
         return node.start()
 
     def container(self):
-        machine = machines.Machine("")
-        self.addCleanup(machine.end)
+        machine = machines.Machine(self, "")
         return machine, Side(machine, place), Side(None, lambda node: place(node.published))
 
     def create(self, side, nodes):

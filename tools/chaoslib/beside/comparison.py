@@ -11,6 +11,8 @@ from collections.abc import Callable, Generator, Iterator
 from multiprocessing.connection import Connection, wait
 from typing import Any, NamedTuple
 
+from namespaces import NamespaceError
+
 from .. import Failure
 from ..nodes import NOT_NOW
 from .hosts import Setup
@@ -22,6 +24,7 @@ from .trial import run_trial
 PR_SET_PDEATHSIG = 1
 START_SECONDS = 0.5  # between two trials, so that not all clusters form at once
 Result = dict[str, Any]
+FAILURES = Failure, NamespaceError
 
 
 class Task(NamedTuple):
@@ -38,15 +41,16 @@ def work(task: Task, parent: int, pipe: Connection) -> None:
         return
     try:
         outcome = run_trial(*task)
-    except (Failure, *NOT_NOW) as error:
-        pipe.send(error if isinstance(error, Failure) else Failure(str(error)))
+    except (*FAILURES, *NOT_NOW) as error:
+        pipe.send(error if isinstance(error, FAILURES) else Failure(str(error)))
         return
     with open(os.path.join(task.directory, "outcome.json"), "w", encoding="utf-8") as file:
         json.dump(dataclasses.asdict(outcome), file)
     pipe.send(outcome)
 
 
-def run_all(tasks: list[Task], jobs: int) -> Generator[tuple[Task, Outcome | Failure], None, None]:
+def run_all(tasks: list[Task],
+            jobs: int) -> Generator[tuple[Task, Outcome | Failure | NamespaceError], None, None]:
     """A pool would fork from a thread of its own, whose end counts as that of the parent."""
     waiting = collections.deque(tasks)
     running: dict[Any, tuple[Task, Any]] = {}  # by pipe, with the process
@@ -89,7 +93,7 @@ def compare(eir: Setup, valkey: Setup, plans: list[Round], jobs: int, directory:
     cases, troubles = [], []
     with contextlib.closing(run_all(tasks, jobs)) as results:
         for (setup, plan, _), outcome in results:
-            if isinstance(outcome, Failure):
+            if isinstance(outcome, FAILURES):
                 if not outcomes:  # probably no other will run either
                     raise outcome
                 troubles.append("round %d, %s: %s" % (plan.number, setup.program, outcome))
