@@ -2,7 +2,7 @@
 import contextlib
 
 import eirtest
-from mixed import (VALKEY, TestCase, Writer, content, fill, info, kind_of, node_id, program_of,
+from mixed import (VALKEY, TestCase, Writer, content, fill, info, kind_of, program_of,
                    wait_agreed, wait_caught_up, wait_role)
 
 EIR_OPTIONS = ("cluster-seeds", "cluster-shards", "cluster-replicas-per-shard", "cluster-consensus")
@@ -26,7 +26,7 @@ class Deaths(TestCase):
 
     def kill_and_return(self, kinds, successor, seconds=30.0, **options):
         nodes, primary, replica = self.start_shard(kinds, successor, **options)
-        before, dead = content(primary), node_id(primary)
+        before, dead = content(primary), primary.id
         self.assertTrue(before)
         primary.kill()
         wait_role(replica, "master", seconds)

@@ -9,7 +9,7 @@ import re
 import tempfile
 
 import eirtest
-from cluster_cli import Tool, masked, node_id, place, run
+from cluster_cli import Tool, masked, run
 from mixed import EIR, VALKEY, fill, program_of, wait_agreed
 
 ADDRESSES = ["127.0.0.1", "127.0.0.2", "127.0.0.3", "127.0.0.4"]
@@ -23,7 +23,8 @@ def start_nodes(case, kinds, count, **options):
 
 
 def create(nodes, *words):
-    done = run(eirtest.eir_cli(), "create", *map(place, nodes), *words, "--cluster-yes")
+    done = run(eirtest.eir_cli(), "create", *(node.address for node in nodes), *words,
+               "--cluster-yes")
     assert done.status == 0, done
     wait_agreed(nodes, len(nodes))
 
@@ -43,7 +44,7 @@ class Looking:
                                             repl_diskless_sync_delay=0).start())
         create(cls.nodes, "--cluster-replicas", 1)
         fill(cls.nodes, 200)
-        cls.place, cls.ids = place(cls.nodes[0]), [node_id(node) for node in cls.nodes]
+        cls.place, cls.ids = cls.nodes[0].address, [node.id for node in cls.nodes]
 
     def same(self, *words, answers=(), checked_at=None):
         theirs = run(eirtest.peer("valkey-cli"), *words, answers=answers)
@@ -58,7 +59,7 @@ class Looking:
 
     def test_reports(self):
         self.assertIn("200 keys in 3 primaries", self.same("info", self.place).out)
-        self.same("info", place(self.nodes[4]))  # a replica knows as much
+        self.same("info", self.nodes[4].address)  # a replica knows as much
         self.same("check", self.place, checked_at=0)
         self.same("check", "127.0.0.1", self.nodes[1].port, "--cluster-search-multiple-owners",
                   checked_at=1)
@@ -105,13 +106,13 @@ class Looking:
         self.same("fix", self.place)
 
     def test_refusals(self):
-        self.same("create", *map(place, self.nodes[:3]), "--cluster-yes")
-        self.same("add-node", place(self.nodes[1]), self.place)
+        self.same("create", *(node.address for node in self.nodes[:3]), "--cluster-yes")
+        self.same("add-node", self.nodes[1].address, self.place)
         self.same("del-node", self.place, "bogus")
         self.same("del-node", self.place, self.ids[1])
         self.same("import", self.place)
         self.same("import", self.place, "--cluster-from", "bogus")
-        self.same("import", self.place, "--cluster-from", place(self.nodes[1]))
+        self.same("import", self.place, "--cluster-from", self.nodes[1].address)
 
     def test_wrong_arguments(self):
         for words in (["bogus"], ["create"], ["create", "127.0.0.1"], ["fix"],
@@ -193,10 +194,10 @@ class Changing:
 
     def test_a_cluster_lives(self):
         def at(index):
-            return lambda nodes: place(nodes[index])
+            return lambda nodes: nodes[index].address
 
         def named(index, suffix=""):
-            return lambda nodes: node_id(nodes[index]) + suffix
+            return lambda nodes: nodes[index].id + suffix
         self.both("create", *map(at, range(4)), "--cluster-replicas", 0, "--cluster-yes")
         self.both("reshard", at(0), "--cluster-from", named(1), "--cluster-to", named(0),
                   "--cluster-slots", 12, "--cluster-yes")
@@ -232,9 +233,9 @@ class ChangingBoth(Changing, eirtest.TestCase):
 class Passwords(eirtest.TestCase):
     def test_all_ways_to_give_one(self):
         nodes = start_nodes(self, [VALKEY], 3, requirepass="secret", primaryauth="secret")
-        first = place(nodes[0])
+        first = nodes[0].address
         secret = {"REDISCLI_AUTH": "secret"}
-        done = run(eirtest.eir_cli(), "create", *map(place, nodes), "--cluster-yes",
+        done = run(eirtest.eir_cli(), "create", *(node.address for node in nodes), "--cluster-yes",
                    environment=secret)
         self.assertEqual(done.status, 0, done)
         for options, environment, status in (
@@ -252,7 +253,7 @@ class Backups(eirtest.TestCase):
     def found(self, program, node):
         """Returns the output, the directory's files, and the contents of nodes.json."""
         with tempfile.TemporaryDirectory() as folder:
-            done = run(program, "backup", place(node), folder)
+            done = run(program, "backup", node.address, folder)
             names = {name: os.path.getsize(os.path.join(folder, name)) > 100
                      for name in os.listdir(folder) if name != "backup.manifest"}
             with open(os.path.join(folder, "nodes.json"), encoding="utf-8") as file:
@@ -264,8 +265,8 @@ class Backups(eirtest.TestCase):
         fill(nodes, 100)
         for is_in_order in (True, False):
             if not is_in_order:
-                nodes[0].call("CLUSTER", "SETSLOT", 5, "MIGRATING", node_id(nodes[1]))
-                nodes[1].call("CLUSTER", "SETSLOT", 5, "IMPORTING", node_id(nodes[0]))
+                nodes[0].call("CLUSTER", "SETSLOT", 5, "MIGRATING", nodes[1].id)
+                nodes[1].call("CLUSTER", "SETSLOT", 5, "IMPORTING", nodes[0].id)
             theirs, ours = [self.found(program, nodes[0])
                             for program in (eirtest.peer("valkey-cli"), eirtest.eir_cli())]
             self.assertEqual(ours, theirs)

@@ -5,7 +5,7 @@ import signal
 import tempfile
 
 import eirtest
-from cluster_cli import Tool, eir, node_id, place
+from cluster_cli import Tool, eir
 from eirtest import key_slot, owned_slots, wait_until
 from mixed import EIR, VALKEY, Writer, program_of, wait_agreed, wait_same_view
 from slot_moves import BY_KEYS, jobs
@@ -49,12 +49,12 @@ class TestCase(eirtest.TestCase):
                    "enable_debug_command": "yes", "repl_diskless_sync_delay": 0, **options}
         self.nodes = [self.start_server(program=program_of(kinds[index % len(kinds)]), **options)
                       for index in range(count)]
-        self.first = place(self.nodes[0])
+        self.first = self.nodes[0].address
         return self.nodes
 
     def create(self, count=3, **options):
         nodes = self.start_valkeys(count, **options)
-        eir("create", *map(place, nodes), "--cluster-yes")
+        eir("create", *(node.address for node in nodes), "--cluster-yes")
         self.settle()
         return nodes
 
@@ -73,8 +73,8 @@ class TestCase(eirtest.TestCase):
         return owners[0]
 
     def reshard(self, source, target, count, *words, **options):
-        return eir("reshard", self.first, "--cluster-from", node_id(source), "--cluster-to",
-                   node_id(target), "--cluster-slots", count, "--cluster-yes", *words, **options)
+        return eir("reshard", self.first, "--cluster-from", source.id, "--cluster-to",
+                   target.id, "--cluster-slots", count, "--cluster-yes", *words, **options)
 
 
 @eirtest.needs_peer
@@ -106,7 +106,7 @@ class Resharding(TestCase):
                 client.call("SELECT", database)
                 client.call("SET", tag, database)
         for source, target, words in ((one, two, BY_KEYS), (two, one, ())):
-            self.assertIn("%s...\n" % place(target), self.reshard(source, target, 1, *words))
+            self.assertIn("%s...\n" % target.address, self.reshard(source, target, 1, *words))
             for database in range(3):
                 with target.client() as client:
                     client.call("SELECT", database)
@@ -115,12 +115,12 @@ class Resharding(TestCase):
 
     def test_keys_move_between_nodes_with_a_password(self):
         nodes = self.start_valkeys(3, requirepass="secret", primaryauth="secret")
-        eir("create", *map(place, nodes), "--cluster-yes", options=["-a", "secret"])
+        eir("create", *(node.address for node in nodes), "--cluster-yes", options=["-a", "secret"])
         tag = tags_of([0])[0]
         ends = [node.client(password="secret") for node in nodes[:2]]
         wait_until(lambda: ends[0].call("SET", tag, "v") == "OK")
         for options in (["-a", "secret"], ["--user", "default", "--pass", "secret"]):
-            source, target = [end.call("CLUSTER", "MYID").decode() for end in ends]
+            source, target = [end.id for end in ends]
             eir("reshard", self.first, "--cluster-from", source, "--cluster-to", target,
                 "--cluster-slots", 1, "--cluster-yes", *BY_KEYS, options=options)
             ends.reverse()
@@ -134,8 +134,8 @@ class Resharding(TestCase):
                                   commandlog_execution_slower_than=0)
         tag = tags_of([0])[0]
         one.call("SET", tag, "v")
-        eir("reshard", "127.0.0.2:%d" % two.port, "--cluster-from", node_id(one), "--cluster-to",
-            node_id(two), "--cluster-slots", 1, "--cluster-yes", *BY_KEYS)
+        eir("reshard", "127.0.0.2:%d" % two.port, "--cluster-from", one.id, "--cluster-to",
+            two.id, "--cluster-slots", 1, "--cluster-yes", *BY_KEYS)
         log = one.call("COMMANDLOG", "GET", -1, "slow")
         places = [entry[3][1:3] for entry in log if entry[3][0] == b"MIGRATE"]
         self.assertEqual(places, [[b"127.0.0.1", b"%d" % two.port]])
@@ -147,7 +147,7 @@ class Resharding(TestCase):
             hide(two, key, value)
             one.call("SET", key, "v")
         out = self.reshard(one, two, 2, status=1)
-        self.assertIn("Key '%s' exists at %s and at %s" % (other, place(one), place(two)), out)
+        self.assertIn("Key '%s' exists at %s and at %s" % (other, one.address, two.address), out)
         self.assertEqual(self.owner(0).call("GET", same), b"v")
         self.assertEqual(one.call("GET", other), b"v")
         eir("fix", self.first, "--cluster-replace")
@@ -156,15 +156,15 @@ class Resharding(TestCase):
 
     def test_a_node_comes_gets_slots_and_goes(self):
         nodes = self.start_valkeys(4)
-        eir("create", *map(place, nodes[:3]), "--cluster-yes")
+        eir("create", *(node.address for node in nodes[:3]), "--cluster-yes")
         self.settle(nodes[:3])
         client = self.client()
         keys = eirtest.keys_of_slots([slot for slot in range(16384) if slot % 5461 < 20])
         for slot, key in keys.items():
             client.call("SET", key, slot)
-        eir("add-node", place(nodes[3]), self.first)
+        eir("add-node", nodes[3].address, self.first)
         self.settle()
-        gone = node_id(nodes[3])
+        gone = nodes[3].id
         eir("reshard", self.first, "--cluster-from", "all", "--cluster-to", gone,
             "--cluster-slots", 45, "--cluster-yes")
         self.settle()
@@ -217,8 +217,8 @@ class Interruptions(TestCase):
 
     def start_move(self):
         one, two, _ = self.nodes
-        tool = Tool(eirtest.eir_cli(), "reshard", self.first, "--cluster-from", node_id(one),
-                    "--cluster-to", node_id(two), "--cluster-slots", 1, "--cluster-yes",
+        tool = Tool(eirtest.eir_cli(), "reshard", self.first, "--cluster-from", one.id,
+                    "--cluster-to", two.id, "--cluster-slots", 1, "--cluster-yes",
                     "--cluster-pipeline", 1)
         tool.read(until="." * 100)
         return tool
@@ -267,7 +267,7 @@ class Interruptions(TestCase):
         target = self.kill_target()
         wait_same_view([self.nodes[2]], 3, dead=[row["id"] for row in
                                                  eirtest.cluster_nodes(self.nodes[2].client())
-                                                 if row["address"].startswith(place(target))])
+                                                 if row["address"].startswith(target.address)])
         self.assertIn("Case 4", eir("fix", self.first, answers=["yes"], status=1))
         target.start()
         self.assertIn("Case 2", self.finish())
@@ -294,9 +294,9 @@ class Repairs(TestCase):
 
     def open(self, slot, sources, targets):
         for node in sources:
-            node.call("CLUSTER", "SETSLOT", slot, "MIGRATING", node_id(targets[0]))
+            node.call("CLUSTER", "SETSLOT", slot, "MIGRATING", targets[0].id)
         for node in targets:
-            node.call("CLUSTER", "SETSLOT", slot, "IMPORTING", node_id(self.one))
+            node.call("CLUSTER", "SETSLOT", slot, "IMPORTING", self.one.id)
 
     def keys(self, slot, count=5):
         keys = [self.tags[slot] + str(number) for number in range(count)]
@@ -342,7 +342,7 @@ class Repairs(TestCase):
 
     def test_a_slot_that_goes_nowhere_is_closed(self):
         keys = self.keys(4)
-        self.one.call("CLUSTER", "SETSLOT", 4, "MIGRATING", node_id(self.two))
+        self.one.call("CLUSTER", "SETSLOT", 4, "MIGRATING", self.two.id)
         self.assertIn("Case 4", self.fix())
         self.assertIs(self.expect(keys), self.one)
 
@@ -388,13 +388,13 @@ class Repairs(TestCase):
 class DeadPrimaries(TestCase):
     def test_their_slots_are_given_away_only_when_asked_to(self):
         one, two, three = self.start_valkeys(3)
-        eir("create", place(one), place(two), "--cluster-yes")
+        eir("create", one.address, two.address, "--cluster-yes")
         self.settle([one, two])
-        eir("add-node", place(three), self.first)
+        eir("add-node", three.address, self.first)
         self.settle()
         self.reshard(one, three, 5)
         self.settle()
-        dead = node_id(three)
+        dead = three.id
         three.kill()
         wait_same_view([one, two], 3, dead=[dead])
         self.assertIn("--cluster-fix-with-unreachable-primaries",
@@ -414,7 +414,7 @@ class Importing(TestCase):
             for tag in tags:
                 write_all(source.call, tag)
             before = [read_all(source.call, tag) for tag in tags]
-            words = ["import", self.first, "--cluster-from", place(lone), "--cluster-from-pass",
+            words = ["import", self.first, "--cluster-from", lone.address, "--cluster-from-pass",
                      "secret"]
             eir(*words[:-1], "wrong", status=1)
             out = eir(*words, "--cluster-copy")
@@ -459,17 +459,17 @@ class Functions(TestCase):
 
     def test_a_new_primary_knows_the_functions_of_the_others(self):
         nodes = self.start_valkeys(5)
-        eir("create", *map(place, nodes[:3]), "--cluster-yes")
+        eir("create", *(node.address for node in nodes[:3]), "--cluster-yes")
         self.settle(nodes[:3])
         for node in nodes[:3]:
             node.call("FUNCTION", "LOAD", self.LIBRARY)
-        eir("add-node", place(nodes[3]), self.first)
+        eir("add-node", nodes[3].address, self.first)
         self.settle(nodes[:4])
         self.assertEqual(nodes[3].call("FCALL", "one", 0), 1)
 
         nodes[4].call("FUNCTION", "LOAD", self.LIBRARY.replace("one", "another"))
         self.assertIn("already has functions",
-                      eir("add-node", place(nodes[4]), self.first, status=1))
+                      eir("add-node", nodes[4].address, self.first, status=1))
         self.assertEqual(nodes[4].client().cluster_info()["cluster_known_nodes"], "1")
 
 

@@ -4,7 +4,7 @@ import eirtest
 import mixed_stories
 import voters
 from eirtest import wait_until
-from mixed import VALKEY, content, node_id, wait_agreed, wait_caught_up
+from mixed import VALKEY, content, wait_agreed, wait_caught_up
 
 
 def wait_refused(member):
@@ -30,7 +30,7 @@ class Meet(voters.VotersCase, mixed_stories.InPlace):
         cluster.replicas_of(primary)[0].call("CLUSTER", "MEET", "127.0.0.1", guest.port)
         voters.wait_classic(cluster)
         wait_agreed([*cluster.nodes, guest], 4)
-        guest.call("CLUSTER", "REPLICATE", node_id(primary))
+        guest.call("CLUSTER", "REPLICATE", primary.id)
         self.expect_healed(cluster)
         wait_caught_up(primary, guest)
         self.assertEqual(content(guest), content(primary))
@@ -65,7 +65,7 @@ class Meet(voters.VotersCase, mixed_stories.InPlace):
         for node in cluster.nodes:
             wait_until(lambda: "no other node that could take over"
                        in str(node.call("CLUSTER", "CONSENSUS")), what="%s says so" % node.name)
-        wait_until(lambda: node_id(older) not in str(cluster.nodes[0].call("CLUSTER", "CONSENSUS")),
+        wait_until(lambda: older.id not in str(cluster.nodes[0].call("CLUSTER", "CONSENSUS")),
                    what="it does not vote")
         voters.wait_all_vote(cluster)
         cluster.primary_of(0).kill()

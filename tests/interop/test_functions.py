@@ -68,8 +68,8 @@ class Functions(eirtest.TestCase):
             source = self.start_cluster(shards=1, replicas=0, form="commands").nodes[0]
             source.call("FUNCTION", "LOAD", LONG)
             target = self.start_server(cluster_enabled="yes")
-            done = subprocess.run([tool, "--cluster", "add-node", "127.0.0.1:%d" % target.port,
-                                   "127.0.0.1:%d" % source.port],
+            done = subprocess.run([tool, "--cluster", "add-node", target.address,
+                                   source.address],
                                   check=False, capture_output=True, timeout=120)
             self.assertEqual(done.returncode, 0, done)
             self.has_arrived(source, target)

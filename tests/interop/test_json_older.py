@@ -87,7 +87,7 @@ class Older:
         older = self.start_older(**{name: value for name, value in cluster.options.items()
                                     if name in ("cluster_enabled", "cluster_node_timeout")})
         primary.call("CLUSTER", "MEET", "127.0.0.1", older.port)
-        wait_until(lambda: ask(older, "CLUSTER", "REPLICATE", primary.call("CLUSTER", "MYID"))
+        wait_until(lambda: ask(older, "CLUSTER", "REPLICATE", primary.id)
                    == "OK", 20)
         return older
 
@@ -123,7 +123,7 @@ class Older:
         source.call("JSON.SET", key, "$", "[1]")
         slot_moves.begin(source, older, 0, 0)
         slot_moves.wait_state(source, "failed")
-        older.call("CLUSTER", "SETSLOT", 0, "IMPORTING", source.call("CLUSTER", "MYID"))
+        older.call("CLUSTER", "SETSLOT", 0, "IMPORTING", source.id)
         self.assertIn("Target instance replied with error",
                       str(ask(source, "MIGRATE", "127.0.0.1", older.port, key, 0, 5000)))
         older.call("CLUSTER", "SETSLOT", 0, "STABLE")
@@ -137,9 +137,9 @@ class Older:
     def test_a_backup_is_not_restored_to_its_primary(self):
         cluster = self.form([None, self.program()], shards=1, replicas=1)
         ours, older = cluster.nodes
-        words = [eirtest.eir_cli(), "--cluster", "restore", "127.0.0.1:%d" % ours.port,
+        words = [eirtest.eir_cli(), "--cluster", "restore", ours.address,
                  os.path.join(SAMPLES, "snapshot", "dump.rdb"), "--cluster-yes",
-                 "--cluster-flush", "127.0.0.1:%d" % ours.port]
+                 "--cluster-flush", ours.address]
         wait_until(lambda: ours.call("SET", "precious", 1))
         done = subprocess.run(words, capture_output=True, text=True, timeout=60, check=False)
         self.assertIn("cannot hold JSON", done.stdout + done.stderr)

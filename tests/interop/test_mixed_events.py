@@ -2,7 +2,6 @@
 import cluster_cli
 import eirtest
 import events
-from cluster_cli import node_id, place
 
 
 @eirtest.needs_peer
@@ -15,12 +14,12 @@ class Mixed(eirtest.TestCase):
                                             programs=programs).nodes
         for entry in today, others[0]:
             history = events.history(entry)
-            self.assertEqual({event["reporter"] for event in history["events"]}, {node_id(today)})
+            self.assertEqual({event["reporter"] for event in history["events"]}, {today.id})
             self.assertEqual({node["id"]: node["reason"] for node in history["missing"]},
-                             dict.fromkeys(map(node_id, others),
+                             dict.fromkeys((node.id for node in others),
                                            "it runs Valkey, or a release without CLUSTER EVENTS"))
         today.kill()
-        self.assertIn("No events from node", cluster_cli.eir("events", place(others[0]), status=1))
+        self.assertIn("No events from node", cluster_cli.eir("events", others[0].address, status=1))
         today.program = programs[3]  # it leaves the file alone
         self.assertEqual(today.start().call("PING"), "PONG")
 

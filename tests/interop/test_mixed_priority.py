@@ -12,7 +12,8 @@ import voters  # noqa: E402
 class Priority(voters.VotersCase):
     def fail_over(self, cluster, primary):
         """Prefers the highest id, which would come last. Returns the winner, and all by id."""
-        replicas = sorted((node for node in cluster.nodes if node is not primary), key=voters.id_of)
+        replicas = sorted((node for node in cluster.nodes if node is not primary),
+                          key=lambda node: node.id)
         for priority, replica in enumerate(reversed(replicas)):
             if replica.program == eirtest.eir_server():
                 replica.call("CONFIG", "SET", "cluster-replica-priority", priority)

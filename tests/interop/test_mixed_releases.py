@@ -6,7 +6,7 @@ import eirtest
 import mixed_stories
 import voters
 from mixed import (EIR, FOURTH_RELEASE, RELEASED, RELEASES, SECOND_RELEASE, THIRD_RELEASE, fill,
-                   info, kind_of, place, program_of, wait_agreed)
+                   info, kind_of, program_of, wait_agreed)
 from slot_moves import Appender, move, reshard
 
 
@@ -69,7 +69,7 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
         for node in cluster.nodes:
             node.require("sesame")
             if not self.has_consensus:
-                node.options["cluster-seeds"] = tuple(map(place, cluster.nodes))
+                node.options["cluster-seeds"] = tuple(node.address for node in cluster.nodes)
         wait_agreed(cluster.start().nodes, 4)
 
     def test_an_upgrade_is_taken_back_node_by_node(self):
@@ -108,7 +108,7 @@ class First(WithRelease):
                                      programs=[program_of(EIR), program_of(RELEASED)])
         named = next(node for node in cluster.nodes if kind_of(node) == EIR)
         other = next(node for node in cluster.nodes if kind_of(node) == RELEASED)
-        name = named.call("CLUSTER", "MYID").decode()
+        name = named.id
 
         def heard():
             """When `other` last had an answer of it, in milliseconds."""

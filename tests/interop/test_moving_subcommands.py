@@ -25,22 +25,22 @@ class Subcommands(eirtest.TestCase):
                                      repl_diskless_sync_delay=0,
                                      cluster_allow_replica_migration="no")
         one, lone = cluster.nodes[0], self.start_server()
-        first = "127.0.0.1:%d" % one.port
+        first = one.address
         keys = [key_in_slot(slot) + str(n) for slot in (0, 1, 2, 3, 9000) for n in range(25)]
         lone.client().pipeline([("SET", key, key) for key in keys])
-        subcommand("import", first, "--cluster-from", "127.0.0.1:%d" % lone.port)
+        subcommand("import", first, "--cluster-from", lone.address)
         self.assertEqual(lone.call("DBSIZE"), 0)
 
         new = self.start_server(**cluster.options)
-        name = new.client().text("CLUSTER", "MYID")
-        subcommand("add-node", "127.0.0.1:%d" % new.port, first)
+        name = new.id
+        subcommand("add-node", new.address, first)
         wait_until(lambda: name.encode() in cluster.nodes[1].call("CLUSTER", "NODES"))
         cluster.nodes.append(new)
         expect_all_keys()
         reshard(cli, one, new, 3, *BY_KEYS)
         expect_all_keys()
 
-        new.call("CLUSTER", "SETSLOT", 3, "IMPORTING", one.call("CLUSTER", "MYID"))
+        new.call("CLUSTER", "SETSLOT", 3, "IMPORTING", one.id)
         one.call("CLUSTER", "SETSLOT", 3, "MIGRATING", name)
         one.call("MIGRATE", "127.0.0.1", new.port, keys[75], 0, 60000)
         subcommand("fix", first)

@@ -38,7 +38,7 @@ class Mixed(proxies.ProxyCase):
         self.assertIn("before 0.5", str(client.ask("CLIENT", "TRACKING", "ON")))
         client.send("SUBSCRIBE", "news")
         wait_until(lambda: self.new.call("PUBSUB", "NUMSUB", "news")[1] == 1)
-        self.old.call("DEBUG", "CLUSTERLINK", "KILL", "TO", self.new.call("CLUSTER", "MYID"))
+        self.old.call("DEBUG", "CLUSTERLINK", "KILL", "TO", self.new.id)
         self.assertEqual(client.read_until_closed().count(b"news"), 1)
 
 

@@ -6,10 +6,6 @@ import eirtest
 import redis_data
 
 
-def place(server):
-    return f"127.0.0.1:{server.port}"
-
-
 def first_database(server):
     """MIGRATE sends the time that is left, so only whether a key expires is the same afterwards."""
     return {part: value > 0 if part[-1] == "expiry" else value
@@ -39,7 +35,7 @@ class FromRedis(eirtest.TestCase):
         redis, eir = self.start_redis(), self.one_node()
         redis_data.Writer(redis.client(), 1).write(6)
         wanted = first_database(redis)
-        out = self.subcommand("import", place(eir), "--cluster-from", place(redis))
+        out = self.subcommand("import", eir.address, "--cluster-from", redis.address)
         self.assertEqual(redis_data.differences(wanted, first_database(eir)), [])
         self.assertRegex(out, r"Not imported: keys outside DB 0 \(db15:keys=\d+\)")
         self.assertNotIn("db0:", out)
@@ -49,7 +45,7 @@ class FromRedis(eirtest.TestCase):
         redis, eir = self.start_redis(), self.one_node()
         self.add_vector_set(redis)
         redis.call("MSET", *range(200))
-        words = ["import", place(eir), "--cluster-from", place(redis)]
+        words = ["import", eir.address, "--cluster-from", redis.address]
         self.assertIn('1 vectorset ("vectors")', self.subcommand(*words, status=1))
         self.assertEqual([redis.call("DBSIZE"), eir.call("DBSIZE")], [101, 0])
 
@@ -61,8 +57,8 @@ class FromRedis(eirtest.TestCase):
         redis, eir = self.one_node(eirtest.redis()), self.one_node()
         redis_data.Writer(redis.client(), 1, databases=(0,)).write(4)
         with tempfile.TemporaryDirectory() as folder:
-            self.subcommand("backup", place(redis), folder)
-            self.subcommand("restore", place(eir), folder, "--cluster-yes")
+            self.subcommand("backup", redis.address, folder)
+            self.subcommand("restore", eir.address, folder, "--cluster-yes")
         self.assertEqual(redis_data.differences(*map(redis_data.state_of, (redis, eir))), [])
 
     def test_a_restore_of_unsupported_types_flushes_nothing_unless_they_are_skipped(self):
@@ -71,7 +67,7 @@ class FromRedis(eirtest.TestCase):
         redis.call("SET", "new", 1)
         redis.call("SAVE")
         eir.call("SET", "old", 1)
-        words = ["restore", place(eir), redis.folder + "/dump.rdb", "--cluster-flush", place(eir)]
+        words = ["restore", eir.address, redis.folder + "/dump.rdb", "--cluster-flush", eir.address]
         self.assertIn('1 vectorset ("vectors")', self.subcommand(*words, status=1))
         self.assertEqual(eir.call("KEYS", "*"), [b"old"])
 

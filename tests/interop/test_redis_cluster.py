@@ -115,10 +115,6 @@ def field(node, name):
         return client.info("everything").get(name)
 
 
-def node_id(node):
-    return node.call("CLUSTER", "MYID").decode()
-
-
 def known(node):
     with node.client() as client:
         return {row["id"]: row for row in eirtest.cluster_nodes(client)}
@@ -137,7 +133,7 @@ class Replacement(eirtest.TestCase):
         for node, primary in zip(nodes, primaries):
             node.call("CLUSTER", "MEET", "127.0.0.1", primary.port)
         for node, primary in zip(nodes, primaries):
-            wait_until(lambda: node.call("CLUSTER", "REPLICATE", node_id(primary)))
+            wait_until(lambda: node.call("CLUSTER", "REPLICATE", primary.id))
         return nodes
 
     def wait_following(self, replica, primary):
@@ -147,7 +143,7 @@ class Replacement(eirtest.TestCase):
 
     def fail_over(self, heir, nodes):
         """Voters must know whose replica it is. A slow machine may need a second attempt."""
-        heir_id = node_id(heir)
+        heir_id = heir.id
         wait_until(lambda: all(known(node).get(heir_id, {"primary": "-"})["primary"] != "-"
                                for node in nodes), 30, "all know %s" % heir.name)
         for _ in range(2 * eirtest.PATIENCE):
@@ -189,7 +185,7 @@ class Replacement(eirtest.TestCase):
             self.assertEqual(field(node, "sync_full"), "0")
             self.assertEqual(field(node, "eir_consensus"), "off")
 
-        ids = [node_id(node) for node in redis]
+        ids = [node.id for node in redis]
         for node in redis:
             node.stop()
         for node in eir:

@@ -4,7 +4,7 @@ import subprocess
 import tempfile
 
 import eirtest
-from cluster_cli import eir, place
+from cluster_cli import eir
 from restores import content, fill, snapshot_of
 
 
@@ -20,13 +20,13 @@ class Restore(eirtest.TestCase):
                                     programs=[eirtest.peer("valkey-server")] * 3,
                                     repl_diskless_sync_delay=0)
         fill(source.primaries())
-        subprocess.run([eirtest.peer("valkey-cli"), "--cluster", "backup", place(source.nodes[0]),
+        subprocess.run([eirtest.peer("valkey-cli"), "--cluster", "backup", source.nodes[0].address,
                         self.folder], check=True, capture_output=True)
         target = self.start_server()
-        eir("restore", place(target), self.folder)
+        eir("restore", target.address, self.folder)
         self.assertEqual(content([target]), content(source.primaries()))
         self.assertIn("is Valkey or an earlier Eir",
-                      eir("restore", place(source.nodes[0]), self.folder, status=1))
+                      eir("restore", source.nodes[0].address, self.folder, status=1))
 
     def check_replica(self, program):
         source = self.start_server()
@@ -34,7 +34,7 @@ class Restore(eirtest.TestCase):
         primary = self.start_server(repl_diskless_sync_delay=0, appendonly="yes")
         replica = self.start_server(program=program, replicaof=("127.0.0.1", primary.port))
         eirtest.wait_replicated(primary)
-        eir("restore", place(primary), snapshot_of(source, self.folder))
+        eir("restore", primary.address, snapshot_of(source, self.folder))
         self.assertEqual(content([replica]), content([source]))
         self.assertEqual(primary.client().info("stats")["sync_full"], "1")
         primary.stop()

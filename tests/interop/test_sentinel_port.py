@@ -130,7 +130,7 @@ class Compared(sentinels.TestCase):
     def test_older_nodes_skip_the_extension(self):
         programs = [eirtest.peer("valkey-server"), *map(eirtest.released_server, (1, 2))]
         node = self.start_alone(cluster_consensus="no")
-        node_id = node.call("CLUSTER", "MYID").decode()
+        node_id = node.id
         node.call("CONFIG", "SET", "cluster-announce-hostname", "eir.example")
         for program in programs:
             other = self.start_server(program=program, cluster_enabled="yes",

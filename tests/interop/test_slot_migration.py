@@ -85,13 +85,13 @@ class WithValkey(Mixed):
             self.expect_at(source, contents(source))
             source.call("FLUSHALL")
 
-            target.call("CLUSTER", "SETSLOT", slot, "IMPORTING", source.call("CLUSTER", "MYID"))
+            target.call("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id)
             wait_until(lambda: b"-<-" in replica.call("CLUSTER", "NODES"))
             replica.kill()
             # SETSLOT waits for every replica that is connected, and a link outlives its process.
             wait_until(lambda: int(target.client().info("replication")["connected_slaves"]) == 0)
             target.call("CLUSTER", "SETSLOT", slot, "STABLE")
-            target.call("CLUSTER", "SETSLOT", slot + 1, "IMPORTING", source.call("CLUSTER", "MYID"))
+            target.call("CLUSTER", "SETSLOT", slot + 1, "IMPORTING", source.id)
             force_full_sync(target)
             wait_until(lambda: b"[%d-<-" % (slot + 1) in replica.call("CLUSTER", "NODES"))
             target.call("CLUSTER", "SETSLOT", slot + 1, "STABLE")
@@ -110,8 +110,8 @@ class WithValkey(Mixed):
         for line in (["MIGRATESLOTS " + words for words in migrate] + ["CANCELSLOTMIGRATIONS"]
                      + ["SYNCSLOTS " + words for words in sync]):
             self.assertEqual(*[node.client().ask("CLUSTER", *line.format(
-                me=node.client().text("CLUSTER", "MYID"), mine=ranges[node], name="a" * 40,
-                other=other.client().text("CLUSTER", "MYID"), foreign=ranges[other]).split())
+                me=node.id, mine=ranges[node], name="a" * 40,
+                other=other.id, foreign=ranges[other]).split())
                 for node, other in self.ways], line)
 
 

@@ -7,13 +7,12 @@ import tarfile
 from typing import Any
 
 import eirtest
-from cluster_cli import place
 
 MANIFEST = "backup.manifest"
 
 
 def command(node: eirtest.Server, target: str, *words: object) -> list[str]:
-    return [eirtest.eir_cli(), "--cluster", "backup", place(node), target, *map(str, words)]
+    return [eirtest.eir_cli(), "--cluster", "backup", node.address, target, *map(str, words)]
 
 
 def attempt(node: eirtest.Server, target: str, *words: object,

@@ -111,6 +111,7 @@ class Mock:
     def __init__(self, *replies):
         self.replies = replies
         self.port = eirtest.free_port()
+        self.address = "127.0.0.1:%d" % self.port
         self.name = "mock"
         self.listener = socket.create_server(("127.0.0.1", self.port))
         threading.Thread(target=self.serve, daemon=True).start()

@@ -74,19 +74,11 @@ def run(program, *words, **options):
     return Tool(program, *words, **options).end()
 
 
-def place(node):
-    return "127.0.0.1:%d" % node.port
-
-
-def node_id(node):
-    return node.call("CLUSTER", "MYID").decode()
-
-
 def masked(text, nodes):
     """With <0>, <1>, ... for the ids and <port 0>, ... for the ports of these nodes."""
     for index, node in enumerate(nodes):
         if node.is_running():
-            name = node_id(node)
+            name = node.id
             text = text.replace(name, "<%d>" % index).replace(name[:8] + "...", "<%d>..." % index)
         text = eirtest.replace_port(text, node.port, "<port %d>" % index)
     return text

@@ -253,6 +253,16 @@ class Server:
         self.was_ended = False  # by kill() or stop()
         self.log_path = os.path.join(self.folder, self.name + ".log")
 
+    @property
+    def id(self):
+        """The node id, as text. The server is asked each time, so it must be running."""
+        return self.call("CLUSTER", "MYID").decode()
+
+    @property
+    def address(self):
+        """HOST:PORT on the loopback interface, as tools and options take it."""
+        return "127.0.0.1:%d" % self.port
+
     def fill(self, text):
         return text.replace("{port}", str(self.port)).replace("{folder}", self.folder)
 

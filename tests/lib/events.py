@@ -24,7 +24,7 @@ def wait(node: Any, kind: str, text: str = "") -> Event:
 
 
 def history(node: Any) -> Dict[str, List[Event]]:
-    done = cluster_cli.run(eirtest.eir_cli(), "events", cluster_cli.place(node),
+    done = cluster_cli.run(eirtest.eir_cli(), "events", node.address,
                            options=["--json", "-t", "30"])
     assert done.status == 0, done
     document: Dict[str, List[Event]] = json.loads(done.out)

@@ -94,7 +94,7 @@ class PlannerCase(voters.VotersCase):
         nodes = [self.new_server(name="node-%d" % (len(cluster.nodes) + number),
                                  **{**cluster.options, **options}) for number in range(count)]
         for node in nodes:
-            node.options["cluster-seeds"] = "127.0.0.1:%d" % cluster.running()[0].port
+            node.options["cluster-seeds"] = cluster.running()[0].address
             if cluster.form != "seeds":
                 del node.options["cluster-seeds"]
             node.start()

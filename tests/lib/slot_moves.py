@@ -30,8 +30,7 @@ def wait_state(node: Server, *states: str) -> Job:
 
 
 def begin(source: Server, target: Server, *bounds: int) -> None:
-    source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", *bounds, "NODE",
-                target.call("CLUSTER", "MYID"))
+    source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", *bounds, "NODE", target.id)
 
 
 def move(source: Server, target: Server, *bounds: int) -> None:
@@ -41,9 +40,9 @@ def move(source: Server, target: Server, *bounds: int) -> None:
 
 
 def reshard(cli: str, source: Server, target: Server, count: int, *words: str) -> None:
-    subprocess.run([cli, "--cluster", "reshard", "127.0.0.1:%d" % source.port, "--cluster-yes",
-                    "--cluster-from", source.call("CLUSTER", "MYID"), "--cluster-to",
-                    target.call("CLUSTER", "MYID"), "--cluster-slots", str(count), *words],
+    subprocess.run([cli, "--cluster", "reshard", source.address, "--cluster-yes",
+                    "--cluster-from", source.id, "--cluster-to",
+                    target.id, "--cluster-slots", str(count), *words],
                    check=True, stdout=subprocess.DEVNULL)
 
 

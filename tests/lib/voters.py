@@ -19,7 +19,7 @@ def info(node):
 
 
 def id_of(node):
-    return node.call("CLUSTER", "MYID").decode()
+    return node.id
 
 
 def is_on(node):

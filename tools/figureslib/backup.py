@@ -40,7 +40,7 @@ def _expect_keys(nodes: Cluster, count: int) -> None:
 
 def _timed(cli: list[str], subcommand: str, nodes: Cluster, path: str) -> tuple[float, str]:
     start = time.monotonic()
-    said = output_of(*cli, "--cluster", subcommand, "127.0.0.1:%d" % nodes.nodes[0].port, path)
+    said = output_of(*cli, "--cluster", subcommand, nodes.nodes[0].address, path)
     return time.monotonic() - start, said
 
 

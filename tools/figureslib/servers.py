@@ -99,4 +99,4 @@ def join_by_valkey_cli(nodes: Cluster) -> None:
         node.wait_ready()
     output_of(eirtest.peer("valkey-cli"), "--cluster", "create", "--cluster-yes",
               "--cluster-replicas", nodes.replicas,
-              *("127.0.0.1:%d" % node.port for node in nodes.nodes))
+              *(node.address for node in nodes.nodes))

@@ -37,7 +37,7 @@ def main() -> None:
     try:
         voters.wait_voters(cluster.start(), 5)
         make_history(cluster)
-        facts = {"keys": KEYS, "ids": [voters.id_of(node) for node in cluster.nodes],
+        facts = {"keys": KEYS, "ids": [node.id for node in cluster.nodes],
                  "version": int(voters.info(cluster.nodes[0])["eir_metadata_version"]),
                  "ranges": sorted(row[:2] for row in cluster.nodes[0].call("CLUSTER", "SLOTS"))}
         for node in cluster.nodes:

@@ -15,7 +15,6 @@ import eirtest
 import encrypted
 import slot_moves
 from backups import MANIFEST, attempt, lines, read_directory, take
-from cluster_cli import node_id, place
 from eirtest import wait_until
 
 LIBRARY = "#!lua name=tools\nredis.register_function('one', function() return 1 end)"
@@ -84,7 +83,7 @@ class Contents(BackupCase):
     def test_a_witness_does_not_prevent_a_cut(self):
         self.begin(shards=1, replicas=1)
         witness = self.start_server(**self.cluster.options, cluster_voter_only="yes")
-        wait_until(lambda: node_id(witness).encode() in self.first.call("CLUSTER", "NODES"))
+        wait_until(lambda: witness.id.encode() in self.first.call("CLUSTER", "NODES"))
         wait_until(lambda: witness.client().cluster_info()["cluster_state"] == "ok")
         self.assertTrue(take(witness, self.path)["cut"])
         self.expect_whole(read_directory(self.path))
@@ -109,8 +108,8 @@ class Contents(BackupCase):
         self.expect_whole(read_directory(self.path))
 
         source, target = self.cluster.primary_of(0), self.cluster.primary_of(16383)
-        target.call("CLUSTER", "SETSLOT", 0, "IMPORTING", node_id(source))
-        source.call("CLUSTER", "SETSLOT", 0, "MIGRATING", node_id(target))
+        target.call("CLUSTER", "SETSLOT", 0, "IMPORTING", source.id)
+        source.call("CLUSTER", "SETSLOT", 0, "MIGRATING", target.id)
         report = take(self.first, self.path, "--cluster-with-users")
         self.assertEqual((report["cut"], report["no_cut_reason"], report["keys"]),
                          (False, "a slot is open", 60))
@@ -127,13 +126,13 @@ class Contents(BackupCase):
         take(self.first, self.path)
         before = read_directory(self.path)
         source, target = self.cluster.primary_of(0), self.cluster.primary_of(16383)
-        target.call("CLUSTER", "SETSLOT", 0, "IMPORTING", node_id(source))
-        source.call("CLUSTER", "SETSLOT", 0, "MIGRATING", node_id(target))
+        target.call("CLUSTER", "SETSLOT", 0, "IMPORTING", source.id)
+        source.call("CLUSTER", "SETSLOT", 0, "MIGRATING", target.id)
         target.call("CONFIG", "SET", "rdb-key-save-delay", 400_000)
         with subprocess.Popen(backups.command(self.first, self.path), stdout=subprocess.PIPE,
                               stderr=subprocess.DEVNULL) as tool:
             wait_until(lambda: target.client().info()["eir_pictures_open"] == "1")
-            target.call("CLUSTER", "SETSLOT", 1, "IMPORTING", node_id(source))
+            target.call("CLUSTER", "SETSLOT", 1, "IMPORTING", source.id)
             target.call("CONFIG", "SET", "rdb-key-save-delay", 0)
             self.assertIn(b"slots moved while the shards were read", tool.stdout.read())
         self.assertEqual((tool.returncode, read_directory(self.path)), (1, before))
@@ -271,7 +270,7 @@ class Keeping(BackupCase):
         defaults, words = (re.search("^%s=(.*)" % name, unit, re.M)[1]
                            for name in ("Environment", "ExecStart"))
         script = "%s NODE=%s DIRECTORY=%s; %s" % (
-            defaults, place(self.first), self.path,
+            defaults, self.first.address, self.path,
             words.replace("/usr/bin/eir-cli", eirtest.eir_cli()))
         subprocess.run(["sh", "-c", script], check=True, capture_output=True, timeout=120)
         (name,) = os.listdir(self.path)
@@ -282,7 +281,8 @@ class Keeping(BackupCase):
         down, empty = self.new_server(), self.start_server(cluster_enabled="yes")
 
         def command(*nodes):
-            return [eirtest.eir_cli(), "--cluster", "backup", ",".join(map(place, nodes)),
+            return [eirtest.eir_cli(), "--cluster", "backup",
+                    ",".join(node.address for node in nodes),
                     self.path, "--cluster-retries"]
 
         subprocess.run(command(down, empty, self.first) + ["0"], check=True, capture_output=True,

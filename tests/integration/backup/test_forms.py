@@ -12,7 +12,7 @@ import tempfile
 
 import backups
 import eirtest
-from cluster_cli import eir, place
+from cluster_cli import eir
 from rdb_files import expiry, select, snapshot, string
 from restores import content, fill, piped
 
@@ -60,17 +60,17 @@ class TestCase(eirtest.TestCase):
     def assert_restores(self, path):
         """By its name, and a file also from a pipe."""
         eir("verify", path)
-        eir("restore", place(self.target), path)
+        eir("restore", self.target.address, path)
         self.assert_has_values()
         if os.path.isfile(path):
-            piped(path, "restore", place(self.target), "-")
+            piped(path, "restore", self.target.address, "-")
             self.assert_has_values()
 
     def assert_refused(self, why, *paths):
         self.target.call("SET", "old", "kept")
         self.assertIn(why, eir("verify", *paths, status=1))
-        self.assertIn(why, eir("restore", place(self.target), *paths, "--cluster-flush",
-                               place(self.target), status=1))
+        self.assertIn(why, eir("restore", self.target.address, *paths, "--cluster-flush",
+                               self.target.address, status=1))
         self.assertEqual(self.target.call("KEYS", "*"), [b"old"])
         self.target.call("FLUSHALL")
 
@@ -134,7 +134,7 @@ class Archives(TestCase):
             with self.subTest(line):
                 self.assertIn("Keys: 1,", eir("verify", self.make(line.replace("HARM", "cat"))))
                 self.assert_refused("damaged", self.make(line.replace("HARM", harm)))
-        piped(self.make("gzip < dump.rdb | %s > f" % harm), "restore", place(self.target), "-",
+        piped(self.make("gzip < dump.rdb | %s > f" % harm), "restore", self.target.address, "-",
               status=1)
         self.assertIsNone(self.target.call("GET", "key"))
 
@@ -213,7 +213,7 @@ class Texts(TestCase):
             folder = self.make("cp -r all f; " + harm)
             self.assertIn("can be restored", eir("verify", folder, status=1))
             self.assertIn("A restore does not need this file",
-                          eir("restore", place(self.target), folder))
+                          eir("restore", self.target.address, folder))
             self.assert_has_values()
         eir("verify", self.make(r"cp -r all f; sed -i 's/$/\r/' f/users.acl"))
 
@@ -221,7 +221,7 @@ class Texts(TestCase):
         folder = self.make("cp -r b f; rm f/backup.manifest; echo damaged > f/nodes.json")
         for paths in [folder], glob.glob(folder + "/*.rdb"):
             self.assert_refused("whether each shard has a file", *paths)
-            eir("restore", place(self.target), *paths, "--cluster-yes")
+            eir("restore", self.target.address, *paths, "--cluster-yes")
             self.assert_has_values()
 
 
@@ -236,10 +236,10 @@ class Files(TestCase):
             files.append(shutil.copy(node.folder + "/dump.rdb",
                                      self.path("export/nightly-%04d.rdb" % number)))
         source.cleanup()
-        eir("restore", place(self.target), *files)
+        eir("restore", self.target.address, *files)
         self.assertEqual(content([self.target]), expected)
         two = self.start_cluster(shards=2, replicas=0)
-        eir("restore", place(two.nodes[0]), self.make("cp -r export f; gzip f/*"))
+        eir("restore", two.nodes[0].address, self.make("cp -r export f; gzip f/*"))
         self.assertEqual(content(two.nodes), expected)
         self.assertEqual([node.call("FCALL_RO", "answer", 0) for node in two.nodes], [42, 42])
 
@@ -250,7 +250,7 @@ class Files(TestCase):
         self.assert_restores(self.path("f"))
         files = [self.put("a.rdb", snapshot(string(b"{t}a"), expiry(1), string(b"{t}b"))),
                  self.put("b.rdb", snapshot(string(b"{t}b"), select(1), string(b"{t}a")))]
-        report = json.loads(eir("restore", place(self.target), *files, options=["--json"]))
+        report = json.loads(eir("restore", self.target.address, *files, options=["--json"]))
         self.assertEqual((report["keys"], report["expired_keys"]), (3, 1))
 
     def test_what_may_be_a_snapshot_is_never_skipped_and_other_files_are_named(self):
@@ -279,7 +279,7 @@ class Files(TestCase):
         why = 'the key "both" of database 2 is in both a.rdb and c.rdb. Duplicate keys: 1.'
         self.assert_refused(why, self.path("f"))
         packed = shutil.make_archive(self.path("packed"), "gztar", self.path("f"))
-        self.assertIn(why, piped(packed, "restore", place(self.target), "-", status=1))
+        self.assertIn(why, piped(packed, "restore", self.target.address, "-", status=1))
         self.assertEqual(self.target.call("DBSIZE"), 0)
 
     def test_the_memory_grows_neither_with_the_keys_nor_with_a_value(self):

@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 
 import eirtest
-from cluster_cli import eir, place
+from cluster_cli import eir
 from rdb_files import expiry, members, select, snapshot, string, text
 from restores import piped
 
@@ -53,8 +53,8 @@ class OneReader(eirtest.TestCase):
         return done.stdout + done.stderr
 
     def restore(self, *words, status=0):
-        return eir("restore", place(self.target), self.path, "--cluster-flush", place(self.target),
-                   *words, status=status)
+        return eir("restore", self.target.address, self.path, "--cluster-flush",
+                   self.target.address, *words, status=status)
 
     def test_what_one_accepts_all_accept(self):
         for name, data in GOOD.items():

@@ -7,7 +7,7 @@ import tempfile
 
 import backups
 import eirtest
-from cluster_cli import eir, place, run
+from cluster_cli import eir, run
 from eirtest import wait_until
 from restores import bitmap, is_closed, restore_in_steps, snapshot_of
 
@@ -36,7 +36,7 @@ class FailureCase(eirtest.TestCase):
     def begin(self, node):
         """A restore from a pipe that has loaded most keys, and waits for the rest."""
         tool = self.enterContext(subprocess.Popen(
-            [eirtest.eir_cli(), "--cluster", "restore", place(node), "-"],
+            [eirtest.eir_cli(), "--cluster", "restore", node.address, "-"],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
         self.addCleanup(tool.kill)
         tool.stdin.write(self.data[:-100])
@@ -60,13 +60,13 @@ class WaysOut(FailureCase):
         for way_out, count in ("--cluster-abort", 0), (self.path, KEYS):
             self.begin(node).kill()
             self.assertTrue(is_closed(node))
-            eir("restore", place(node), way_out)
+            eir("restore", node.address, way_out)
             eirtest.wait_replicated(node)
             self.assertEqual([copy.call("DBSIZE") for copy in (node, replica)], [count, count])
             self.assertEqual(node.restart().call("DBSIZE"), count)
             eirtest.wait_replicated(node)
-        self.assertIn("unknown command", eir("restore", place(node), self.path, "--cluster-flush",
-                                             place(node), status=1))
+        self.assertIn("unknown command", eir("restore", node.address, self.path, "--cluster-flush",
+                                             node.address, status=1))
         self.assertEqual(node.call("DBSIZE"), KEYS)
 
     def test_a_stalled_download_outlasts_the_idle_timeout(self):
@@ -79,7 +79,7 @@ class WaysOut(FailureCase):
 
     def test_so_does_one_that_only_opens_the_remaining_shards(self):
         alone, cluster = self.start_server(), self.start_cluster(shards=2, replicas=0)
-        eir("restore", place(alone), self.path)
+        eir("restore", alone.address, self.path)
         digest = alone.client().info("persistence")["eir_restore_mark"].split(":")[2]
         for node in cluster.nodes:
             with node.client() as earlier:
@@ -97,12 +97,12 @@ class WaysOut(FailureCase):
     def test_a_displaced_run_says_so_and_deletes_nothing(self):
         node = self.start_server()
         tool = self.begin(node)
-        eir("restore", place(node), self.path)
+        eir("restore", node.address, self.path)
         self.assertIn("another restore has taken over", self.finish(tool, 1))
         self.assertEqual(node.call("DBSIZE"), KEYS)
         with node.client() as earlier:
             earlier.call("LOADBACKUP", "CLOSE", 7, bitmap(range(16384)), "FORCE")
-            eir("restore", place(node), self.path)
+            eir("restore", node.address, self.path)
             self.assertIn("no restore in progress", str(earlier.ask("LOADBACKUP", "FLUSH")))
         self.assertEqual(node.call("DBSIZE"), KEYS)
 
@@ -166,10 +166,10 @@ class Release3(FailureCase):
         node = self.start_server(program=program, maxmemory="100mb")
         node.call("SET", "old", 1)
         self.assertIn("cannot measure",
-                      eir("restore", place(node), self.path, "--cluster-flush", place(node)))
+                      eir("restore", node.address, self.path, "--cluster-flush", node.address))
         self.assertEqual(node.call("DBSIZE"), KEYS)
         node = self.start_server(program=program, rename_command=("FLUSHALL", ""))
-        self.assertIn("FLUSHALL", eir("restore", place(node), self.path, status=1))
+        self.assertIn("FLUSHALL", eir("restore", node.address, self.path, status=1))
         self.assertFalse(is_closed(node))
 
     def test_the_steps_of_its_tool_restore_and_evict_nothing(self):
@@ -186,7 +186,7 @@ class Release3(FailureCase):
 
 class Json(FailureCase):
     def test_every_failure_gives_one_document_with_its_reason(self):
-        node, gone = self.start_server(), place(self.new_server())
+        node, gone = self.start_server(), self.new_server().address
         locked = self.start_server(requirepass="word")
         node.call("SET", "a", 1)
         cut = os.path.join(self.folder, "cut.rdb")
@@ -194,14 +194,14 @@ class Json(FailureCase):
             file.write(self.data[:-12])
         for words, reason in ((["verify", cut], "unexpected end"),
                               (["verify"], "Wrong number of arguments"),
-                              (["restore", place(node), self.path], "The server has keys"),
-                              (["restore", place(node), cut], "unexpected end"),
-                              (["restore", place(node)], "either a backup"),
-                              (["restore", place(locked), self.path], "NOAUTH"),
+                              (["restore", node.address, self.path], "The server has keys"),
+                              (["restore", node.address, cut], "unexpected end"),
+                              (["restore", node.address], "either a backup"),
+                              (["restore", locked.address, self.path], "NOAUTH"),
                               (["restore", gone, "--cluster-abort"], "Could not connect"),
                               (["restore", "nonsense", self.path], "valid address"),
                               (["backup", gone, self.folder], "Could not connect"),
-                              (["backup", place(node), self.folder], "cluster"),
+                              (["backup", node.address, self.folder], "cluster"),
                               (["backup", gone, "-"], "Could not connect"),
                               (["backup", gone, "-", "--cluster-keep", 1], "needs a directory"),
                               *[([name, gone, *more], "Could not connect") for name, *more in (

@@ -7,7 +7,7 @@ import tempfile
 
 import backups
 import eirtest
-from cluster_cli import eir, place, run
+from cluster_cli import eir, run
 from restores import FAR_MS, LIBRARY, bitmap, is_closed, piped, snapshot_of
 
 MB = 1 << 20
@@ -65,7 +65,7 @@ def digests(node):
 
 
 def restore(node, path, *words):
-    done = run(eirtest.eir_cli(), "restore", place(node), path, *words, options=["--json"])
+    done = run(eirtest.eir_cli(), "restore", node.address, path, *words, options=["--json"])
     report = json.loads(done.out)
     assert report["ok"] == (done.status == 0), done
     return report
@@ -99,7 +99,7 @@ class EveryEncoding(MemoryCase):
     def check_restore(self, node, path, expected):
         """Returns whether the backup was accepted."""
         before, evicted_before = digests(node), number(node, "evicted_keys")
-        report = restore(node, path, "--cluster-flush", place(node))
+        report = restore(node, path, "--cluster-flush", node.address)
         self.assertFalse(is_closed(node))
         limit = number(node, "maxmemory")
         node.call("CONFIG", "SET", "maxmemory", 0)
@@ -107,7 +107,7 @@ class EveryEncoding(MemoryCase):
         if not report["ok"]:
             self.assertIn("would need about", report["error"])
             self.assertEqual(found, before)
-            self.assertTrue(restore(node, path, "--cluster-flush", place(node))["ok"])
+            self.assertTrue(restore(node, path, "--cluster-flush", node.address)["ok"])
             self.assertGreater(used(node), limit, "it would have fitted")
             return False
         self.assertLess(used(node), limit * 1.1 + MB / 2)
@@ -188,7 +188,7 @@ class Full(MemoryCase):
         path = snapshot_of(source, self.folder)
         node = self.start_cluster(shards=1, replicas=1, repl_backlog_size="3mb",
                                   repl_diskless_sync_delay=0).primaries()[0]
-        words = ("restore", place(node), path, "--cluster-flush",
+        words = ("restore", node.address, path, "--cluster-flush",
                  node.client().cluster_info()["eir_cluster_id"])
         base = number(node, "used_memory_startup")
         node.call("SET", "live", "key")
@@ -219,8 +219,8 @@ class Full(MemoryCase):
         node = self.start_server(maxmemory="1gb")
         node.call("DEBUG", "POPULATE", 200000)
         path = snapshot_of(node, self.folder)
-        words = [eirtest.eir_cli(), "--cluster", "restore", place(node), path, "--cluster-flush",
-                 place(node)]
+        words = [eirtest.eir_cli(), "--cluster", "restore", node.address, path, "--cluster-flush",
+                 node.address]
         with subprocess.Popen(words, stdout=subprocess.PIPE) as tool, node.client() as other:
             while tool.poll() is None:
                 other.call("LOADBACKUP", "MEASURE")
@@ -250,8 +250,9 @@ class Full(MemoryCase):
         target.call("SET", "live", "key")
         target.call("CONFIG", "SET", "maxmemory", used(target) + os.path.getsize(path) * 3 // 2)
         for words in [], ["--cluster-yes"]:
-            self.assertIn("would need about", eir("restore", place(target), path, "--cluster-flush",
-                                                  place(target), *words, status=1))
+            self.assertIn("would need about",
+                          eir("restore", target.address, path, "--cluster-flush", target.address,
+                              *words, status=1))
             self.assertEqual(target.call("GET", "live"), b"key")
 
     def test_keys_are_evicted_as_the_policy_says(self):
@@ -264,8 +265,8 @@ class Full(MemoryCase):
         for is_piped in False, True:
             target = self.start_server(maxmemory_policy="volatile-ttl")
             target.call("CONFIG", "SET", "maxmemory", used(target) + 7 * MB)
-            said = (piped(path, "restore", place(target), "-") if is_piped
-                    else eir("restore", place(target), path))
+            said = (piped(path, "restore", target.address, "-") if is_piped
+                    else eir("restore", target.address, path))
             self.assertRegex(said, r"has evicted \d\d keys")
             self.assertEqual(len(target.call("KEYS", "lasting:*")), 20)
             self.assertEqual(target.call("EXISTS", "volatile:0"), 0)
@@ -290,8 +291,8 @@ class Full(MemoryCase):
         self.assertEqual(target.call("DBSIZE"), 30)
         source.call("SETRANGE", "large", 5 * limit, "x")
         path = snapshot_of(source, self.folder)
-        self.assertIn("does not fit", eir("restore", place(target), path, "--cluster-flush",
-                                          place(target), status=1))
+        self.assertIn("does not fit", eir("restore", target.address, path, "--cluster-flush",
+                                          target.address, status=1))
         self.assertEqual(target.call("DBSIZE"), 30)
 
     def test_an_evicted_key_of_an_open_slot_does_not_come_back_as_its_older_copy(self):
@@ -328,15 +329,15 @@ class Full(MemoryCase):
         tight.call("FLUSHALL")
         tight.call("CONFIG", "SET", "maxmemory", used(tight) + MB)
         kept = roomy.call("DBSIZE")
-        self.assertIn(place(tight) + " would need", restore(roomy, path, *words)["error"])
+        self.assertIn(tight.address + " would need", restore(roomy, path, *words)["error"])
         self.assertEqual(roomy.call("DBSIZE"), kept)
 
 
 class Tool(MemoryCase):
     def peak_bytes(self, source, target):
         """Of the program alone: getrusage would count the process that it was forked from."""
-        words = [eirtest.eir_cli(), "--cluster", "restore", place(target),
-                 snapshot_of(source, self.folder), "--cluster-flush", place(target)]
+        words = [eirtest.eir_cli(), "--cluster", "restore", target.address,
+                 snapshot_of(source, self.folder), "--cluster-flush", target.address]
         options = os.environ.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=0"
         peaks = []
         with subprocess.Popen(words, stdout=subprocess.DEVNULL,

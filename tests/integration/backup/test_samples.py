@@ -4,7 +4,6 @@ import subprocess
 
 import backups
 import eirtest
-from cluster_cli import place
 
 SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released", "backup")
 VALUES = {b"key:%d" % number: b"value %d" % number for number in range(60)}
@@ -25,7 +24,7 @@ class Samples(eirtest.TestCase):
     def test_they_are_restored(self):
         for source in self.directory, "-":
             server = self.start_server()
-            subprocess.run([eirtest.eir_cli(), "--cluster", "restore", place(server), source],
+            subprocess.run([eirtest.eir_cli(), "--cluster", "restore", server.address, source],
                            input=self.stream, check=True, capture_output=True, timeout=120)
             self.assertEqual(server.call("MGET", *VALUES), list(VALUES.values()))
             self.assertEqual(server.call("FCALL", "one", 0), 1)
@@ -35,7 +34,7 @@ class Samples(eirtest.TestCase):
         self.assertTrue(backups.lines(backups.read_directory(directory)[backups.MANIFEST],
                                       "importing"))
         server = self.start_server()
-        subprocess.run([eirtest.eir_cli(), "--cluster", "restore", place(server), directory],
+        subprocess.run([eirtest.eir_cli(), "--cluster", "restore", server.address, directory],
                        check=True, capture_output=True, timeout=120)
         self.assertEqual(server.call("MGET", "{b}stays", "{b}moved", "{b}copied"),
                          [b"old", b"old", b"new"])

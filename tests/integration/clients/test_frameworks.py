@@ -86,7 +86,7 @@ class Frameworks(one_shard.TestCase):
 
     def replace(self, old):
         """A node at new addresses, of which no Sentinel client was told, becomes the primary."""
-        old_id = voters.id_of(old)
+        old_id = old.id
         old.kill()
         self.nodes.remove(old)
         self.wait_replaced(self.nodes)

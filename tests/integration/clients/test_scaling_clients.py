@@ -5,7 +5,7 @@ import os
 import threading
 
 import eirtest
-from cluster_cli import eir, place
+from cluster_cli import eir
 from eirtest import wait_until
 from node_libraries import NodeProcess, modules
 from planner import PlannerCase
@@ -69,7 +69,7 @@ class Scaling(PlannerCase):
         self.addCleanup(python.ends.set)
         python.start()
         for shards in (1, 3, 6, 2, 3):
-            eir("scale", place(first), shards, 1)
+            eir("scale", first.address, shards, 1)
             self.assertEqual(len(cluster.primaries()), shards)
             python.wait_progress(KEY_COUNT)
             for client in others:

@@ -55,7 +55,7 @@ class AllAtOnce(EncryptedCase):
         source = cluster.primary_of(slot)
         target = chance.choice([node for node in cluster.primaries() if node is not source])
         wait_until(lambda: source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE",
-                                       target.call("CLUSTER", "MYID")))
+                                       target.id))
         wait_until(lambda: slot in eirtest.owned_slots(target.client()))
 
     def save(self, cluster, chance):

@@ -21,7 +21,7 @@ class Announce(eirtest.TestCase):
             node.call("CONFIG", "SET", "cluster-node-timeout", 2 * HOUR_MS,
                       "cluster-ping-interval", HOUR_MS)
         node, other = cluster.nodes[4], cluster.nodes[5]
-        name = node.call("CLUSTER", "MYID").decode()
+        name = node.id
         usual = shown(other, name)
 
         def expect(address):

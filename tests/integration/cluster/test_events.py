@@ -11,7 +11,6 @@ import events
 import one_shard
 import outages
 import voters
-from cluster_cli import node_id, place
 from eirtest import wait_until
 
 SAMPLE = pathlib.Path(eirtest.ROOT, "tests", "data", "released", "events")
@@ -35,7 +34,7 @@ class Failovers(eirtest.TestCase):
 
     def crash_and_return(self, consensus):
         cluster, primary, replica = self.shard(consensus, cluster_silence_timeout=5000)
-        old, new = node_id(primary), node_id(replica)
+        old, new = primary.id, replica.id
         before_ms = int(time.time() * 1000)
         voters.write_everywhere(cluster, "heard")
         primary.kill()
@@ -49,11 +48,11 @@ class Failovers(eirtest.TestCase):
 
         history = events.history(replica)
         self.assertEqual([node["id"] for node in history["missing"]], [old])
-        self.assertIn({**failover, "reporter": new, "address": place(replica)}, history["events"])
+        self.assertIn({**failover, "reporter": new, "address": replica.address}, history["events"])
         self.assertEqual(len({event["reporter"] for event in history["events"]}), 5)
         times = [event["time"] for event in history["events"]]
         self.assertEqual(times, sorted(times))
-        self.assertRegex(cluster_cli.eir("events", place(replica)),
+        self.assertRegex(cluster_cli.eir("events", replica.address),
                          r" notice  failover: .*\n    last heard \S+, detected \+\d+ ms, "
                          r"elected \+\d+ ms, first write \+\d+ ms\n")
 
@@ -75,7 +74,7 @@ class Failovers(eirtest.TestCase):
     def test_follow_shows_each_event_once_while_nodes_fall_silent_and_restart(self):
         cluster, primary, replica = self.shard("yes", node_timeout_ms=2000,
                                                cluster_silence_timeout=2000)
-        tool = cluster_cli.Tool(eirtest.eir_cli(), "events", place(primary), "--follow",
+        tool = cluster_cli.Tool(eirtest.eir_cli(), "events", primary.address, "--follow",
                                 options=["--json"])
         self.addCleanup(tool.process.kill)
         tool.read(until='"kind":"started"')
@@ -99,14 +98,14 @@ class Planner(eirtest.TestCase):
         cluster = self.start_cluster(shards=3, replicas=0, cluster_consensus="yes")
         voters.wait_voters(cluster, 3)
         node = cluster.nodes[0]
-        cluster_cli.eir("scale", place(node), 2, 0)
+        cluster_cli.eir("scale", node.address, 2, 0)
 
         def by_kind():
             found = {event["kind"]: event for event in events.history(node)["events"]}
             kinds = {"plan-removes-shard", "plan-moves-slots", "export-succeeded", "import-started"}
             return kinds <= set(found) and found
         step = wait_until(by_kind)["plan-moves-slots"]
-        self.assertLessEqual({step["node"], step["other"]}, set(map(node_id, cluster.nodes)))
+        self.assertLessEqual({step["node"], step["other"]}, {node.id for node in cluster.nodes})
         self.assertRegex(step["slots"], r"^\d+")
         self.assertTrue(step["message"].endswith("; " + step["cause"]))
 
@@ -138,7 +137,7 @@ class OneNode(eirtest.TestCase):
         events.wait(node, "maxmemory-refuses")
 
         def run(*words):
-            return cluster_cli.Tool(eirtest.eir_cli(), "events", place(node), *words,
+            return cluster_cli.Tool(eirtest.eir_cli(), "events", node.address, *words,
                                     options=["--json"], environment={"TZ": "EAST-2"}).end()
 
         def shown(*words):
@@ -173,7 +172,7 @@ class OneNode(eirtest.TestCase):
         self.assertEqual(events.history(member)["missing"], [])
         alone = self.start_server()
         self.assertIn("disabled", str(alone.client().ask("CLUSTER", "EVENTS")))
-        cluster_cli.eir("events", place(alone), status=1)
+        cluster_cli.eir("events", alone.address, status=1)
         self.assertEqual(alone.stop(), 0)
         self.assertNotIn(events.FILE, os.listdir(alone.folder))
 

@@ -7,7 +7,7 @@ import subprocess
 import eirtest
 from eirtest import SLOT_COUNT, wait_until
 from pages import ask, give_pages, status
-from voters import VotersCase, id_of, info, is_primary, kill_all, stopped
+from voters import VotersCase, info, is_primary, kill_all, stopped
 
 RECOVER = "eir-cli --cluster recover HOST:PORT"
 KEYS = eirtest.keys_of_slots([0, 8000, 16000])
@@ -28,16 +28,12 @@ def worst(node):
     return as_map(problems[0]) if problems else {"kind": None}
 
 
-def address(node):
-    return "127.0.0.1:%d" % node.port
-
-
 def tool(*words):
     return subprocess.run([eirtest.eir_cli(), *words], capture_output=True, text=True, timeout=60)
 
 
 def check(node, *options):
-    return tool(*options, "--cluster", "check", address(node))
+    return tool(*options, "--cluster", "check", node.address)
 
 
 def stop_replication(primary, *replicas):
@@ -64,7 +60,7 @@ class Health(VotersCase):
         cluster = self.start(cluster_accept_loss="no", cluster_secret="s" * 32)
         primary, other = cluster.primary_of(0), cluster.primary_of(8000)
         replica, = cluster.replicas_of(primary)
-        awaited, count = id_of(replica), int(info(primary)["eir_slots_owned"])
+        awaited, count = replica.id, int(info(primary)["eir_slots_owned"])
         replica.kill()
         self.wait_all(cluster.running(), "node-down", "ok")
         self.assertEqual((health(other)["state"], check(other).returncode), ("at-risk", 0))
@@ -84,7 +80,7 @@ class Health(VotersCase):
         self.assertIn("\neir_slots_refused %d\n" % count, ask(other.pages, "/metrics")[1])
         checked = check(other)
         self.assertEqual(checked.returncode, 1)
-        remedy = problem["remedy"].replace("HOST:PORT", address(other))
+        remedy = problem["remedy"].replace("HOST:PORT", other.address)
         self.assertIn("%s. %s" % (problem["reason"], remedy), checked.stdout)
         self.assertEqual(status(other)["health"]["remedy"], remedy)
         self.assertIn("[ERR]", checked.stdout.splitlines()[-1])
@@ -104,7 +100,7 @@ class Health(VotersCase):
         found = json.loads(checked.stdout)
         self.assertEqual((checked.returncode, found["ok"], found["health"]), (1, False, "down"))
         self.assertIn(RECOVER, found["problems"][0]["remedy"])
-        seeds = ["127.0.0.1:%d" % primary.port]
+        seeds = [primary.address]
         new = self.start_server(**{**cluster.options, "cluster_seeds": seeds})
         self.wait_all([new], "no-quorum", "fail")
         self.assertNotIn("Cluster state changed: ok", new.log())
@@ -145,7 +141,7 @@ class Health(VotersCase):
     def test_ok_does_not_begin_while_only_the_first_node_suspects_a_missing_primary(self):
         cluster = self.start(3, 1, appendonly="yes", node_timeout_ms=5000)
         first, second, missing = (cluster.primary_of(slot) for slot in sorted(KEYS))
-        missing_id = id_of(missing)
+        missing_id = missing.id
         kill_all(cluster)
         first.start()
         wait_until(lambda: int(info(first)["cluster_slots_fail"]) > 0, 30)  # the silence timeout
@@ -179,7 +175,7 @@ class Health(VotersCase):
         self.assertEqual(info(node)["cluster_state"], "fail")
         for other in others:
             other.call("DEBUG", "DROP-CLUSTER-PACKET-FILTER", -1)
-            node.call("DEBUG", "CLUSTERLINK", "KILL", "TO", id_of(other))
+            node.call("DEBUG", "CLUSTERLINK", "KILL", "TO", other.id)
         self.wait_all([node], None, "ok")
 
     def test_the_wait_for_the_report_of_a_running_primary_has_a_bound(self):
@@ -207,7 +203,7 @@ class Health(VotersCase):
                              ("at-risk", "not-replicating"))
             self.assertEqual(as_map(node.call("CLUSTER", "CONSENSUS"))["losses-survived"], 0)
         self.assertIn("\neir_successors 0\n", ask(primary.pages, "/metrics")[1])
-        self.assertIn("[WARNING] Replica %s does not replicate" % address(first),
+        self.assertIn("[WARNING] Replica %s does not replicate" % first.address,
                       check(primary).stdout)
         wait_until(lambda: primary.log().count("counts as no copy") == 2, 30)
         self.assertEqual(primary.call("SET", KEYS[0], "v"), "OK")
@@ -215,7 +211,7 @@ class Health(VotersCase):
         first.call("CONFIG", "SET", "primaryuser", "", "primaryauth", "")
         for node in cluster.nodes:
             wait_until(lambda node=node: info(node)["eir_losses_survived"] == "1", 30)
-            self.assertEqual(worst(node)["node"], id_of(second))
+            self.assertEqual(worst(node)["node"], second.id)
             self.assertIn("has 2 running nodes in sync",
                           str(node.client().ask("CONFIG", "SET", "cluster-sync-copies", 3)))
         self.assertIn("acknowledges writes again", primary.log())
@@ -235,7 +231,7 @@ class Health(VotersCase):
         wait_until(lambda: status(viewer)["health"]["impact"] == "All requests are refused", 30)
         found = status(viewer)
         blamed, = (node for node in found["nodes"] if node["shard_down"])
-        self.assertEqual(blamed["address"], address(lost))
+        self.assertEqual(blamed["address"], lost.address)
         # A primary without a replica is marked FAIL only after the node timeout.
         self.assertGreater(found["health"]["since"], blamed["down_since"] + 1000)
 
@@ -243,11 +239,11 @@ class Health(VotersCase):
         cluster = self.start(2, 2)
         primary = cluster.primary_of(0)
         gone, = cluster.replicas_of(primary)
-        its_id = id_of(gone)
+        its_id = gone.id
         gone.kill()
-        self.assertEqual(tool("--cluster", "del-node", address(primary), its_id).returncode, 0)
+        self.assertEqual(tool("--cluster", "del-node", primary.address, its_id).returncode, 0)
         self.wait_all(cluster.running(), "no-replica", "ok")
-        self.assertEqual(worst(primary)["node"], id_of(primary))
+        self.assertEqual(worst(primary)["node"], primary.id)
 
         gone.start()
         self.wait_all([gone], "removed", "fail")
@@ -255,13 +251,13 @@ class Health(VotersCase):
         self.assertIn("an empty directory", advice)
         self.assertEqual(len(health(gone)["problems"]), 1)
         wait_until(lambda: advice in gone.log(), 30)
-        for words in ["check"], ["recover"], ["add-node", address(primary)]:
-            said = tool("--cluster", words[0], address(gone), *words[1:]).stdout
+        for words in ["check"], ["recover"], ["add-node", primary.address]:
+            said = tool("--cluster", words[0], gone.address, *words[1:]).stdout
             self.assertIn(advice, said)
         gone.kill()
         shutil.rmtree(gone.folder)
         os.mkdir(gone.folder)
-        gone.options["cluster-seeds"] = [address(primary)]  # it may itself be the only seed
+        gone.options["cluster-seeds"] = [primary.address]  # it may itself be the only seed
         gone.start()
         self.wait_all(cluster.nodes, None, "ok")
 

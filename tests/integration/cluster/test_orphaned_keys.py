@@ -38,8 +38,7 @@ class Slots(eirtest.TestCase):
         cluster = self.start_cluster(shards=3, replicas=0, form="commands")
         source = cluster.primary_of(key_slot("moved"))
         target = [node for node in cluster.nodes if node is not source][0]
-        target.call("CLUSTER", "SETSLOT", key_slot("moved"), "IMPORTING",
-                    source.call("CLUSTER", "MYID"))
+        target.call("CLUSTER", "SETSLOT", key_slot("moved"), "IMPORTING", source.id)
         with target.client() as client:
             client.call("ASKING")
             client.call("SET", "moved", "here")

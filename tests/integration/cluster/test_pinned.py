@@ -6,7 +6,6 @@ import cluster_cli
 import eirtest
 import pinned
 import slot_moves
-from cluster_cli import place
 from eirtest import wait_until
 from pinned import KEYS, SLOTS, ask
 
@@ -89,14 +88,14 @@ class Shared(eirtest.TestCase):
         pinned.fill(self.high, 1)
         for node, state, other in (self.high, "MIGRATING", self.low), (self.low, "IMPORTING",
                                                                        self.high):
-            error, = ask(node, 0, ("CLUSTER", "SETSLOT", 8192, state, cluster_cli.node_id(other)))
+            error, = ask(node, 0, ("CLUSTER", "SETSLOT", 8192, state, other.id))
             self.assertIn("pinned database 1", str(error))
         error, = ask(self.high, 1, ("MIGRATE", "127.0.0.1", self.low.port, KEYS[0], 2, 1000))
         self.assertIn("cannot be migrated", str(error))
         slot_moves.reshard(eirtest.eir_cli(), self.high, self.low, 2, *slot_moves.BY_KEYS)
         self.assertEqual(pinned.keys(self.low, 1), KEYS)
         self.cluster.wait_ok()
-        cluster_cli.eir("check", place(self.low))
+        cluster_cli.eir("check", self.low.address)
         slot_moves.move(self.low, self.high, 8192, 8193)
         self.cluster.wait_ok()
 
@@ -137,7 +136,7 @@ class Shared(eirtest.TestCase):
         with lone.client() as client:
             client.pipeline([("AUTH", "secret"), ("SET", "zero", 0), ("SELECT", 3), ("SET", "b", 3),
                              ("SELECT", 5), *[("SET", key, key) for key in KEYS]])
-        words = ["import", place(self.low), "--cluster-from", place(lone), "--cluster-from-pass",
+        words = ["import", self.low.address, "--cluster-from", lone.address, "--cluster-from-pass",
                  "secret", "--cluster-copy", "--cluster-replace"]
         said = cluster_cli.eir(*words, "-n", 5)
         self.assertIn("Not imported: keys outside DB 5 (db0:keys=1)", said)
@@ -156,20 +155,20 @@ class Shared(eirtest.TestCase):
         backups.take(self.low, backup)
         target = self.start_cluster(shards=3, replicas=0, form="commands", cluster_databases=2,
                                     cluster_pinned_databases="0")
-        self.assertIn("database 2, which node", cluster_cli.eir("restore", place(target.nodes[0]),
+        self.assertIn("database 2, which node", cluster_cli.eir("restore", target.nodes[0].address,
                                                                 backup, status=1))
         for value, differs in ("0,2", True), ("1-2", False):
             for node in target.nodes:
                 pinned.restart(node, value)
             target.wait_ok()
-            said = cluster_cli.eir("restore", place(target.nodes[0]), backup)
+            said = cluster_cli.eir("restore", target.nodes[0].address, backup)
             self.assertEqual("pin different databases" in said, differs, said)
             self.assertIn("Keys: 600", said)
             for db in range(3):
                 is_pinned = db in ((0, 2) if differs else (1, 2))
                 holders = [target.primary_of(SLOTS[db])] if is_pinned else target.nodes
                 self.assertEqual(sorted(sum((pinned.keys(node, db) for node in holders), [])), KEYS)
-            cluster_cli.eir("check", place(target.nodes[0]))
+            cluster_cli.eir("check", target.nodes[0].address)
             for node in target.nodes:
                 node.call("FLUSHALL")
 

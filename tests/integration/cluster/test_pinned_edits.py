@@ -9,7 +9,6 @@ import one_shard
 import pinned
 import slot_moves
 import voters
-from cluster_cli import place
 from eirtest import wait_until
 from pinned import KEYS, OPTION, ask
 
@@ -109,7 +108,7 @@ class Files(eirtest.TestCase):
     def test_the_released_backup_is_restored(self):
         node = self.owner(16383, "1,5")
         wait_until(lambda: eirtest.Cluster.node_is_ok(node), 20)
-        cluster_cli.eir("restore", place(node), os.path.join(SAMPLES, "backup"))
+        cluster_cli.eir("restore", node.address, os.path.join(SAMPLES, "backup"))
         self.assertEqual((pinned.keys(node, 1), pinned.keys(node, 5)), (KEYS, [b"later"]))
 
 
@@ -127,7 +126,8 @@ class Replicas(one_shard.TestCase):
         self.assertIn("differ in cluster-pinned-databases, for 1", second.log())
         for request in ("SET", "a", 1), ("EVAL", "return redis.call('SET', 'a', 1)", 0):
             self.assertEqual(ask(second, 1, request)[0].code, "NOREPLICAS")
-        self.assertIn("Nodes differ in " + OPTION, cluster_cli.eir("check", place(first), status=1))
+        self.assertIn("Nodes differ in " + OPTION,
+                      cluster_cli.eir("check", first.address, status=1))
         voters.write_everywhere(cluster, "after")
 
         pinned.restart(first, "1")
@@ -145,7 +145,7 @@ class Replicas(one_shard.TestCase):
         slot_moves.move(second, other, 8192, 8192)
         eirtest.wait_replicated(other)
         self.assertEqual(pinned.keys(cluster.replicas_of(other)[0], 1), KEYS)
-        cluster_cli.eir("check", place(first))
+        cluster_cli.eir("check", first.address)
 
     def test_a_replica_that_cannot_keep_the_keys_is_refused_but_keeps_its_data(self):
         cluster = self.start_cluster(shards=1, replicas=2, repl_diskless_sync_delay=0,
@@ -222,12 +222,12 @@ class Replicas(one_shard.TestCase):
         node = cluster.nodes[0]
         spare = self.start_server(**{**cluster.options, OPTION: ""})
         wait_until(lambda: node.call("CLUSTER", "SCALE", "SHARDS", 4), 20)
-        reason = "node %s differs in %s" % (voters.id_of(spare), OPTION)
+        reason = "node %s differs in %s" % (spare.id, OPTION)
         wait_until(lambda: reason in str(node.call("CLUSTER", "PLAN")), 30)
-        self.assertIn(reason, cluster_cli.eir("scale", place(node), 4, "--cluster-timeout", 1000,
+        self.assertIn(reason, cluster_cli.eir("scale", node.address, 4, "--cluster-timeout", 1000,
                                               status=1))
         pinned.restart(spare, "1-15")
-        cluster_cli.eir("scale", place(node), 4)
+        cluster_cli.eir("scale", node.address, 4)
 
     def test_a_spare_with_another_value_is_passed_over(self):
         cluster = self.start_cluster(shards=1, replicas=2, repl_diskless_sync_delay=0,
@@ -285,14 +285,14 @@ class Replicas(one_shard.TestCase):
         low, high = cluster.nodes
         key = eirtest.key_in_slot(8192)
         high.call("SET", key, 1)
-        low.call("CLUSTER", "SETSLOT", 8192, "IMPORTING", voters.id_of(high))
-        high.call("CLUSTER", "SETSLOT", 8192, "MIGRATING", voters.id_of(low))
+        low.call("CLUSTER", "SETSLOT", 8192, "IMPORTING", high.id)
+        high.call("CLUSTER", "SETSLOT", 8192, "MIGRATING", low.id)
         for node in cluster.nodes:
             pinned.restart(node, "1")
         wait_until(lambda: all(map(cluster.node_is_ok, cluster.nodes)), 20)
         wait_until(lambda: ask(high, 1, ("SET", "a", 1))[0].code == "TRYAGAIN", 20)
         self.assertEqual(ask(low, 1, ("ASKING",), ("SET", "a", 1))[1].code, "MOVED")
-        cluster_cli.eir("fix", place(low))
+        cluster_cli.eir("fix", low.address)
         self.assertEqual(low.call("GET", key), b"1")
         pinned.fill(low, 1)
 

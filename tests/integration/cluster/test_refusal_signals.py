@@ -110,7 +110,7 @@ class RefusalSignals(PagesCase):
     def test_a_restarted_primary_that_lacks_writes_and_waits_for_its_replica(self):
         cluster, primary = self.start_shard(cluster_replica_no_failover="yes")
         replica, = cluster.replicas_of(primary)
-        replica_id = replica.call("CLUSTER", "MYID").decode()
+        replica_id = replica.id
         primary.call("SAVE")
         primary.call("SET", KEY, "lost")
         eirtest.wait_replicated(primary)

@@ -30,7 +30,7 @@ class Settling(voters.VotersCase):
         cluster = self.form(1, 5)
         replica = cluster.replicas_of(cluster.primary_of(0))[0]
         others = [node for node in cluster.nodes if node is not replica]
-        self.expect_obstacle(others, voters.id_of(replica))
+        self.expect_obstacle(others, replica.id)
         replica.kill()
         cluster.wait_ok()
         self.assertEqual({voters.info(node)["eir_voters"] for node in others}, {"3"})

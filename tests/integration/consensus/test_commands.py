@@ -10,14 +10,6 @@ import outages
 from eirtest import wait_until
 
 
-def address(node):
-    return "127.0.0.1:%d" % node.port
-
-
-def id_of(node):
-    return node.call("CLUSTER", "MYID").decode()
-
-
 def consensus(node):
     with node.client(protocol=3) as client:
         return {name.decode(): value for name, value in client.call("CLUSTER", "CONSENSUS").items()}
@@ -50,23 +42,23 @@ class Verbs:
                                  repl_diskless_sync_delay=0)
 
     def move_slots(self, source, target, count, *words):
-        self.tool("reshard", address(source), "--cluster-from", id_of(source), "--cluster-to",
-                  id_of(target), "--cluster-slots", count, "--cluster-yes", *words)
+        self.tool("reshard", source.address, "--cluster-from", source.id, "--cluster-to",
+                  target.id, "--cluster-slots", count, "--cluster-yes", *words)
 
     def test_a_cluster_is_created_grown_repaired_and_shrunk(self):
         nodes = [self.start_node() for _ in range(3)]
         first, second, _ = nodes
-        self.tool("create", *map(address, nodes), "--cluster-yes")
+        self.tool("create", *(node.address for node in nodes), "--cluster-yes")
         wait_consensus(nodes)
         keys = eirtest.keys_of_slots(range(10))
         for key in keys.values():
             first.call("SET", key, key)
 
         added, replica = self.start_node(), self.start_node()
-        self.tool("add-node", address(added), address(first))
+        self.tool("add-node", added.address, first.address)
         wait_consensus(nodes + [added])
-        self.tool("add-node", address(replica), address(first), "--cluster-slave",
-                  "--cluster-master-id", id_of(added))
+        self.tool("add-node", replica.address, first.address, "--cluster-slave",
+                  "--cluster-master-id", added.id)
         wait_consensus(nodes + [added, replica])
         self.move_slots(first, added, 5, "--cluster-pipeline", 10)
         self.assertEqual(slots_of(added), set(range(5)))
@@ -74,20 +66,20 @@ class Verbs:
 
         # An interrupted move, and a slot without an owner.
         wait_consensus(nodes + [added, replica])
-        second.call("CLUSTER", "SETSLOT", 7, "IMPORTING", id_of(first))
+        second.call("CLUSTER", "SETSLOT", 7, "IMPORTING", first.id)
         first.call("MIGRATE", "127.0.0.1", second.port, keys[7], 0, 5000)
-        self.tool("fix", address(first), "--cluster-yes")
+        self.tool("fix", first.address, "--cluster-yes")
         first.call("CLUSTER", "DELSLOTS", 100)
         wait_until(lambda: all(node.client().cluster_info()["cluster_slots_assigned"] == "16383"
                                for node in nodes + [added, replica]))
-        self.tool("fix", address(first), "--cluster-yes", answer="yes\n")
+        self.tool("fix", first.address, "--cluster-yes", answer="yes\n")
         wait_consensus(nodes + [added, replica])
 
-        self.tool("del-node", address(first), id_of(replica))
+        self.tool("del-node", first.address, replica.id)
         self.move_slots(added, first, len(slots_of(added)))
-        self.tool("del-node", address(first), id_of(added))
+        self.tool("del-node", first.address, added.id)
         wait_consensus(nodes)
-        self.assertIn("All 16384 slots covered", self.tool("check", address(first)))
+        self.assertIn("All 16384 slots covered", self.tool("check", first.address))
         self.assertEqual(len(eirtest.cluster_nodes(second.client())), 3)
         self.assertEqual(sum(node.call("DBSIZE") for node in nodes), len(keys))
         with eirtest.ClusterClient([first.port]) as client:
@@ -153,7 +145,7 @@ class Orders(eirtest.TestCase):
         names = [os.path.join(target.folder, name) for name in ("nodes.conf", "nodes.conf.meta")]
         for name in names:
             shutil.copy(name, name + ".before")
-        source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", id_of(target))
+        source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", target.id)
         wait_until(lambda: target.call("DBSIZE") == 1)
         wait_consensus(cluster.nodes)
 
@@ -206,14 +198,14 @@ class Orders(eirtest.TestCase):
         view = consensus(node)
         self.assertEqual(view["losses-survived"], 1)
         self.assertEqual({(voter[b"id"].decode(), voter[b"port"]) for voter in view["voters"]},
-                         {(id_of(member), member.port) for member in cluster.nodes})
+                         {(member.id, member.port) for member in cluster.nodes})
         self.assertIsNotNone(cluster.node_by_id(view["leader"].decode()))
         self.assertEqual(node.client().cluster_info()["eir_write_guarantee"], "lease")
 
         path = os.path.join(node.folder, "nodes.conf.meta")
         self.assertEqual(stat.S_IMODE(os.stat(path).st_mode), 0o600)
         report = json.loads(subprocess.check_output([eirtest.eir_check(), "--json", path]))
-        self.assertEqual((report["verdict"], report["node"]), ("good", id_of(node)))
+        self.assertEqual((report["verdict"], report["node"]), ("good", node.id))
         cut = os.path.join(node.folder, "cut.meta")
         with open(path, "rb") as whole, open(cut, "wb") as part:
             part.write(whole.read()[:-1])

@@ -241,9 +241,9 @@ class Imports(PlannerCase):
         cluster = self.form(2, 2, save=(3600, 1))
         slot = 77
         source, target = cluster.primary_of(slot), cluster.primary_of(16383)
-        target.call("CLUSTER", "SETSLOT", slot, "IMPORTING", voters.id_of(source))
-        source.call("CLUSTER", "SETSLOT", slot, "MIGRATING", voters.id_of(target))
-        target.call("CLUSTER", "SETSLOT", slot, "NODE", voters.id_of(target))
+        target.call("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id)
+        source.call("CLUSTER", "SETSLOT", slot, "MIGRATING", target.id)
+        target.call("CLUSTER", "SETSLOT", slot, "NODE", target.id)
         for node in [target, *cluster.replicas_of(target)]:
             wait_until(lambda: "DB saved" in node.log().partition("Slots were imported")[2])
 

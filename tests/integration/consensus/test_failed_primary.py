@@ -43,7 +43,7 @@ class StopOrFailure(voters.VotersCase):
                        "both voters have saved the state %s" % wanted)
         for end in ends:
             primary, *others = shard_of(cluster)
-            primary_id = voters.id_of(primary)
+            primary_id = primary.id
             with voters.stopped(*others if pauses_voters else ()):
                 end(primary)
             wait_state(state)

@@ -89,7 +89,7 @@ class Witness(voters.VotersCase):
         voters.wait_voters(cluster, 3)
         self.assertTrue(voters.is_primary(witness))  # although the shard lacks a replica
         self.assertEqual(witness.call("DBSIZE"), 0)
-        for order in ("REPLICATE", voters.id_of(new)), ("ADDSLOTS", 0):
+        for order in ("REPLICATE", new.id), ("ADDSLOTS", 0):
             self.assertIsInstance(witness.client().ask("CLUSTER", *order), eirtest.ReplyError)
 
 
@@ -114,8 +114,7 @@ class SoleVoter(voters.VotersCase):
         primary.kill()
         for node in first, second:
             node.start()
-        self.assertEqual(first.client().ask("CLUSTER", "FORGET", voters.id_of(second)).code,
-                         "NOQUORUM")
+        self.assertEqual(first.client().ask("CLUSTER", "FORGET", second.id).code, "NOQUORUM")
         self.assertEqual([voters.is_primary(node) for node in (first, second)], [False, False])
         primary.start()
         with cluster.client() as client:

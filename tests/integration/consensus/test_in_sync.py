@@ -194,7 +194,7 @@ class Setting(voters.VotersCase):
         cluster = self.form(2, 2)
         source, target = cluster.primary_of(0), cluster.primary_of(16383)
         replica, = cluster.replicas_of(source)
-        importing = "CLUSTER", "SETSLOT", 0, "IMPORTING", voters.id_of(source)
+        importing = "CLUSTER", "SETSLOT", 0, "IMPORTING", source.id
         setting = "CONFIG", "SET", "cluster-sync-copies", 2, "cluster-sync-default", "yes"
         target.call(*importing)
         self.assertIn("migrating or importing", str(replica.client().ask(*setting)))

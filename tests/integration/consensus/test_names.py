@@ -32,14 +32,14 @@ def set_aside(node):
 class NamesCase(voters.VotersCase):
     def form_named(self, shards, size, **options):
         cluster = self.new_cluster(shards, size, **options)
-        seeds = tuple("127.0.0.1:%d" % node.port for node in cluster.nodes)
+        seeds = tuple(node.address for node in cluster.nodes)
         for node in cluster.nodes:
             node.options.update({"cluster-member-name": node.name, "cluster-seeds": seeds,
                                  "http-port": eirtest.free_port(), "http-bind": "127.0.0.1"})
         return self.settle(cluster.start())
 
     def expect_only_running_ids(self, cluster):
-        ids = set(map(voters.id_of, cluster.running()))
+        ids = {node.id for node in cluster.running()}
         for node in cluster.running():
             wait_until(lambda: known_ids(node) == ids, 40, "%s knows no dead id" % node.name)
 
@@ -148,13 +148,13 @@ class Admission(voters.VotersCase):
 
     def test_a_node_succeeds_a_member_only_with_the_password(self):
         cluster = self.new_cluster(1, 3)
-        seeds = tuple("127.0.0.1:%d" % node.port for node in cluster.nodes)
+        seeds = tuple(node.address for node in cluster.nodes)
         for node in cluster.nodes:
             node.options.update({"cluster-member-name": node.name, "cluster-seeds": seeds})
         self.settle(cluster.start())
         primary = cluster.primary_of(0)
         node = cluster.replicas_of(primary)[0]
-        former = voters.id_of(node)
+        former = node.id
         for member in cluster.nodes:
             member.call("CONFIG", "SET", "requirepass", "sesame")
 

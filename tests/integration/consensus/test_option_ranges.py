@@ -214,7 +214,7 @@ class Classic(RangesCase):
     def at(self, end):
         cluster = self.new_cluster(3, 2, cluster_consensus="no").start()
         primary = cluster.primary_of(0)
-        primary_id = voters.id_of(primary)
+        primary_id = primary.id
         for node in cluster.nodes:
             node.call("CONFIG", "SET", *pairs(changeable(values_at(end))))
             work(node)

@@ -57,7 +57,7 @@ class NoQuorum(voters.VotersCase):
     def test_a_primary_abandons_the_group_and_founds_a_new_one_with_new_nodes(self):
         cluster = self.form(1, 3)
         primary = cluster.primary_of(0)
-        lost = list(map(voters.id_of, cluster.replicas_of(primary)))
+        lost = [node.id for node in cluster.replicas_of(primary)]
         self.keep_only(cluster, primary)
         voters.wait_refusal(primary)
         self.assertEqual(primary.call("CLUSTER", "ABANDON"), "OK")
@@ -65,7 +65,7 @@ class NoQuorum(voters.VotersCase):
         self.expect_healed(cluster)
         for node_id in lost:
             primary.call("CLUSTER", "FORGET", node_id)
-        options = dict(cluster.options, cluster_seeds="127.0.0.1:%d" % primary.port)
+        options = dict(cluster.options, cluster_seeds=primary.address)
         cluster.nodes += [self.start_server(**options) for _ in lost]
         for node in cluster.nodes[3:]:
             voters.wait_follows(node, primary)

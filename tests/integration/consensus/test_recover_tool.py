@@ -12,17 +12,13 @@ from test_recovery import lose_power, shard_of, wait_awaiting, wait_bound
 OPTIONS = {"appendonly": "yes", "node_timeout_ms": 2000}
 
 
-def address(node):
-    return "127.0.0.1:%d" % node.port
-
-
 def recover(node, *words, typed=""):
-    return subprocess.run([eirtest.eir_cli(), "--cluster", "recover", address(node), *words],
+    return subprocess.run([eirtest.eir_cli(), "--cluster", "recover", node.address, *words],
                           input=typed, capture_output=True, text=True, timeout=150, check=False)
 
 
 def as_stopped(nodes):
-    return "--cluster-yes", "--cluster-stopped", ",".join(map(address, nodes))
+    return "--cluster-yes", "--cluster-stopped", ",".join(node.address for node in nodes)
 
 
 class RecoverCase(NamesCase):
@@ -35,7 +31,7 @@ class WithQuorum(RecoverCase):
     def test_a_restarted_replica_gets_the_shard_of_a_primary_that_never_boots(self):
         cluster = self.form(3, 2, **OPTIONS)
         primary, replica = shard_of(cluster)
-        entry, primary_id = cluster.primary_of(16000), voters.id_of(primary)
+        entry, primary_id = cluster.primary_of(16000), primary.id
         self.expect(recover(entry), 0, "Nothing to do")
         replica.kill()
         primary.call("SET", voters.KEY, "only here")
@@ -46,8 +42,7 @@ class WithQuorum(RecoverCase):
             document = json.loads(recover(entry, "--cluster-simulate", "--json").stdout)
             return document["outcome"] == "simulated" and len(document["shards"]) == 1 and document
         (shard,) = wait_until(plan)["shards"]
-        self.assertEqual((shard["copy"]["id"], shard["gives_up"]),
-                         (voters.id_of(replica), [primary_id]))
+        self.assertEqual((shard["copy"]["id"], shard["gives_up"]), (replica.id, [primary_id]))
         self.assertLessEqual(shard["heals_in_ms"], 60000)
         self.expect(recover(entry, typed="no\n"), 1, "Nothing was changed")
         self.assertFalse(voters.is_primary(replica))
@@ -104,7 +99,7 @@ class WithQuorum(RecoverCase):
         voters.write_everywhere(cluster, "before")
         primary, replica = shard_of(cluster)
         others = [node for node in cluster.primaries() if node is not primary]
-        vote = " eir-votes 9:%s:%s\n" % (voters.id_of(replica), voters.id_of(primary))
+        vote = " eir-votes 9:%s:%s\n" % (replica.id, primary.id)
         voters.kill_all(cluster)
         for node in others:
             conf = pathlib.Path(node.folder, "nodes.conf")
@@ -166,7 +161,7 @@ class WithoutQuorum(RecoverCase):
         gone.kill()
         new = self.start_server(cluster_enabled="yes", cluster_consensus="no")
         entry.call("CLUSTER", "MEET", "127.0.0.1", new.port)
-        wait_until(lambda: voters.id_of(new) in entry.call("CLUSTER", "NODES").decode())
+        wait_until(lambda: new.id in entry.call("CLUSTER", "NODES").decode())
         self.expect(recover(entry, *as_stopped([gone])), 0, "serves again")
         self.assertEqual(new.call("SET", voters.KEY, "after"), "OK")
 

@@ -33,7 +33,7 @@ def wait_known_loss(nodes):
 def sees_replicas(node, replicas):
     with node.client() as client:
         seen = {row["id"] for row in eirtest.cluster_nodes(client) if "slave" in row["flags"]}
-    return set(map(voters.id_of, replicas)) <= seen
+    return {node.id for node in replicas} <= seen
 
 
 class Rescue(NamesCase):
@@ -58,7 +58,7 @@ class Rescue(NamesCase):
         cluster = self.form_named(3, 2)
         reply = cluster.nodes[0].call("CLUSTER", "CONSENSUS")
         ids = {voter[1].decode() for voter in reply[reply.index(b"voters") + 1]}
-        lost = [next(node for node in shard_of(cluster, slot) if voters.id_of(node) in ids)
+        lost = [next(node for node in shard_of(cluster, slot) if node.id in ids)
                 for slot in (0, 8000, 16000)]
         restart_without_disks(lost)
         self.expect_rescue(cluster)

@@ -29,7 +29,7 @@ def remove(node):
 class Restarts(voters.VotersCase):
     def test_all_nodes_crash_and_then_all_stop(self):
         cluster = self.form(2, 2, **DURABLE)
-        ids = list(map(voters.id_of, cluster.nodes))
+        ids = [node.id for node in cluster.nodes]
         for end in voters.kill_all, lambda cluster: [node.stop() for node in cluster.nodes]:
             version = int(voters.info(cluster.nodes[0])["eir_metadata_version"])
             end(cluster)
@@ -37,7 +37,7 @@ class Restarts(voters.VotersCase):
             self.expect_healed(cluster)
             self.settle(cluster)
             self.assertGreater(int(voters.info(cluster.nodes[0])["eir_metadata_version"]), version)
-        self.assertEqual(list(map(voters.id_of, cluster.nodes)), ids)
+        self.assertEqual([node.id for node in cluster.nodes], ids)
 
     def test_a_primary_that_returns_empty_before_it_is_missed_wipes_nobody(self):
         for size in 2, 3:  # of two, it is the sole voter

@@ -177,7 +177,7 @@ class Passwords(SharedCase, EncryptedCase):
     def expect_members_to_outlive_a_new_password(self, cluster):
         source, target = cluster.primary_of(0), cluster.primary_of(16383)
         replica = cluster.replicas_of(source)[0]
-        target_id = voters.id_of(target)
+        target_id = target.id
         clients = {node: node.client() for node in cluster.nodes}
         for client in clients.values():
             self.addCleanup(client.close)

@@ -148,7 +148,7 @@ class Replies(Case):
             aborted = late.pipeline([["MULTI"], ["INCR", "n"], ["EXEC"]])[-1]
             self.assertRegex(str(aborted), "^EXECABORT.*NOREPLICAS")
             self.assertEqual(primary.call("GET", "n"), b"2")
-            run = cluster_cli.Tool(eirtest.eir_cli(), "check", "127.0.0.1:%d" % primary.port).end()
+            run = cluster_cli.Tool(eirtest.eir_cli(), "check", primary.address).end()
             self.assertRegex(run.out, r"\[ERR\] The shard .* has 2 in-sync copies and needs 3")
             self.assertEqual(run.status, 1)
             primary.call("CONFIG", "SET", "timeout", 2)  # a client that waits is not idle
@@ -264,9 +264,9 @@ class Members(Case):
         nodes = self.start_shard(2, cluster_sync_default="yes")
         nodes[0].call("SET", "a", "saved")
         with tempfile.TemporaryDirectory() as folder:
-            cluster_cli.eir("backup", cluster_cli.place(nodes[0]), folder)
+            cluster_cli.eir("backup", nodes[0].address, folder)
             nodes[0].call("FLUSHALL")
-            cluster_cli.eir("restore", cluster_cli.place(nodes[0]), folder)
+            cluster_cli.eir("restore", nodes[0].address, folder)
         for node in nodes:
             self.assertIn("db0", node.client().info("keyspace"))
         self.assertEqual(nodes[0].call("GET", "a"), b"saved")

@@ -51,7 +51,7 @@ class Floor(voters.VotersCase):
         cluster = self.form(1, 3)
         primary = cluster.primary_of(0)
         dead = cluster.replicas_of(primary)[0]
-        name = voters.id_of(dead)
+        name = dead.id
         dead.kill()
         wait_until(lambda: primary.call("CLUSTER", "FORGET", name) == "OK")
         wait_until(lambda: voters_of(cluster) == {primary})

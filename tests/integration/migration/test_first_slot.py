@@ -31,7 +31,7 @@ class FirstSlot(eirtest.TestCase):
         target_id = target.call("CLUSTER", "MYID")
         wait_until(lambda: replica.call("CLUSTER", "REPLICATE", target_id))
         eirtest.wait_settled(cluster.nodes + pair)
-        target.call("CLUSTER", "SETSLOT", SLOT, "IMPORTING", source.call("CLUSTER", "MYID"))
+        target.call("CLUSTER", "SETSLOT", SLOT, "IMPORTING", source.id)
         source.call("CLUSTER", "SETSLOT", SLOT, "MIGRATING", target_id)
         source.call("MIGRATE", "127.0.0.1", target.port, KEY, 0, 20000)
         return source, target, replica

@@ -66,8 +66,8 @@ class OpenSlot(eirtest.TestCase):
         source, target, *successors = cluster.nodes
         gone, left = (eirtest.key_in_slot(1) + name for name in "ab")
         source.call("MSET", gone, 1, left, 1)
-        target.call("CLUSTER", "SETSLOT", 1, "IMPORTING", source.call("CLUSTER", "MYID"))
-        source.call("CLUSTER", "SETSLOT", 1, "MIGRATING", target.call("CLUSTER", "MYID"))
+        target.call("CLUSTER", "SETSLOT", 1, "IMPORTING", source.id)
+        source.call("CLUSTER", "SETSLOT", 1, "MIGRATING", target.id)
         source.call("MIGRATE", "127.0.0.1", target.port, gone, 0, 60000)
         for successor in successors:
             successor.call("CLUSTER", "FAILOVER")

@@ -228,7 +228,7 @@ class Unseen(Moves):
         cache.pipeline([("GET", key) for key in (KEY, opened, stays)])
         move(self.source, self.target, 0, 9)
         self.assertEqual(list(cache.read_any()), [b"invalidate", [KEY.encode()]])
-        self.source.call("CLUSTER", "SETSLOT", 10, "MIGRATING", self.target.call("CLUSTER", "MYID"))
+        self.source.call("CLUSTER", "SETSLOT", 10, "MIGRATING", self.target.id)
         self.assertEqual(list(cache.read_any()), [b"invalidate", [opened.encode()]])
         self.assertEqual(cache.info("stats")["tracking_total_keys"], "1")
 
@@ -292,7 +292,7 @@ class ReplicaOfTarget(Moves):
     def prepare(self, **options):
         self.form(replicas=1, **options)
         self.replica = self.cluster.nodes[3]
-        self.name = self.replica.call("CLUSTER", "MYID").decode()
+        self.name = self.replica.id
         self.source.call("SET", KEY, 1)
 
     def stall(self):
@@ -317,8 +317,8 @@ class ReplicaOfTarget(Moves):
 
     def test_migrate_keeps_a_key_that_it_lacks(self):
         self.prepare(cluster_node_timeout=60000)
-        self.target.call("CLUSTER", "SETSLOT", 1, "IMPORTING", self.source.call("CLUSTER", "MYID"))
-        self.source.call("CLUSTER", "SETSLOT", 1, "MIGRATING", self.target.call("CLUSTER", "MYID"))
+        self.target.call("CLUSTER", "SETSLOT", 1, "IMPORTING", self.source.id)
+        self.source.call("CLUSTER", "SETSLOT", 1, "MIGRATING", self.target.id)
         wait_until(lambda: self.name in str(self.source.call("CLUSTER", "SLOTS")))
         self.stall()
         migrate = ("MIGRATE", "127.0.0.1", self.target.port, KEY, 0)
@@ -471,7 +471,7 @@ class Ends(Moves):
         for number, stream in enumerate(streams):
             with self.target.client() as link:
                 link.call("CLUSTER", "SYNCSLOTS", "ESTABLISH", "NAME", "%040d" % number, "SOURCE",
-                          self.source.call("CLUSTER", "MYID"), "SLOTSRANGE", 1, 1)
+                          self.source.id, "SLOTSRANGE", 1, 1)
                 link.send_bytes(stream)
                 if number < 9:
                     wait_state(self.target, "failed")

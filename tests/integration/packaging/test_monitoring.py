@@ -78,7 +78,7 @@ class RealNodes(PagesCase):
         options = dict(cluster_shards=1, cluster_replicas_per_shard=1, appendonly="yes",
                        maxmemory="64mb")
         data = self.start_nodes(2, **options)
-        seeds = "127.0.0.1:%d" % data[0].port
+        seeds = data[0].address
         self.witness, = self.start_nodes(1, cluster_seeds=seeds, cluster_voter_only="yes")
         wait_until(lambda: "eir_losses_survived:1" in str(data[0].call("CLUSTER", "INFO")), 60)
         wait_until(lambda: data[0].call("CLUSTER", "SCALE", "SHARDS", 1, "REPLICAS", 1))

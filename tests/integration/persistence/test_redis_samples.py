@@ -7,7 +7,7 @@ import subprocess
 
 import eirtest
 import restores
-from cluster_cli import eir, place
+from cluster_cli import eir
 from eirtest import wait_until
 from mock_primary import MockPrimary
 from redis_samples import RDB_VERSIONS, contents, path, read, recorded
@@ -80,7 +80,7 @@ class Portable(Samples):
 
     def test_a_restore_and_a_reload(self):
         server = self.start_server()
-        eir("restore", place(server), path("8.8", "dump.rdb"))
+        eir("restore", server.address, path("8.8", "dump.rdb"))
         self.holds(server, "8.8")
         self.logs(server, "Dropped 3 idempotency records")
         server = self.start_server()
@@ -228,7 +228,7 @@ class Unsupported(Samples):
 
     def test_a_restore_from_a_pipe(self):
         server = self.start_server()
-        words = [path("8.8", "unsupported.rdb"), "restore", place(server), "-"]
+        words = [path("8.8", "unsupported.rdb"), "restore", server.address, "-"]
         self.assertIn(REFUSAL, restores.piped(*words, status=1))
         self.assertEqual(keys(server), [])
         server.call("CONFIG", "SET", "skip-unsupported-keys", "yes")

@@ -160,7 +160,7 @@ class Samples(eirtest.TestCase):
         stored = [identity_of(node) for node in cluster.nodes]
         voters.wait_voters(cluster.start(), 5)
         self.assertEqual([identity_of(node) for node in cluster.nodes], stored)
-        self.assertEqual([voters.id_of(node) for node in cluster.nodes], expected["ids"])
+        self.assertEqual([node.id for node in cluster.nodes], expected["ids"])
         first = cluster.nodes[0]
         self.assertGreater(int(voters.info(first)["eir_metadata_version"]), expected["version"])
         self.assertEqual(sorted(row[:2] for row in first.call("CLUSTER", "SLOTS")),

@@ -48,7 +48,7 @@ class Users(proxies.ProxyCase, encrypted.EncryptedCase):
         removed = cluster.replicas_of(primary)[0]
         subscriber = connect(removed)
         subscriber.call("SUBSCRIBE", "news")
-        wait_until(lambda: primary.call("CLUSTER", "FORGET", removed.call("CLUSTER", "MYID")))
+        wait_until(lambda: primary.call("CLUSTER", "FORGET", removed.id))
         self.assertEqual(subscriber.read_until_closed(), b"")
 
     def test_a_lax_node_opens_no_way_to_the_others(self):

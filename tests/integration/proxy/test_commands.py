@@ -86,7 +86,7 @@ class Commands(eirtest.TestCase):
         self.assertEqual(client.call("CONFIG", "GET", "maxmemory"), [b"maxmemory", b"0"])
         source, target = self.cluster.primary_of(0), self.cluster.primary_of(8000)
         self.assert_error(source.client().ask("CLUSTER", "SETSLOT", 0, "MIGRATING",
-                                              target.call("CLUSTER", "MYID")), "MIGRATESLOTS")
+                                              target.id), "MIGRATESLOTS")
 
     def test_a_pinned_database_is_one_server(self):
         client = self.connect(PINNED)

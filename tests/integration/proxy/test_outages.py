@@ -200,7 +200,7 @@ class Away(Case):
         self.form_shards(2, proxy_timeout=NEVER_MS)
         subscriber, elsewhere = self.subscribe(), connect(self.primary)
         elsewhere.call("SUBSCRIBE", "news")
-        self.primary.call("CLUSTER", "FORGET", voters.id_of(self.entry))
+        self.primary.call("CLUSTER", "FORGET", self.entry.id)
         self.assertEqual(elsewhere.read_until_closed(), b"")  # it may lack that node's last message
         self.entry.call("CLUSTER", "RESET", "SOFT")
         self.assertEqual(subscriber.read_until_closed(), b"")
@@ -268,7 +268,7 @@ class Away(Case):
         self.form_shards(2, proxy_timeout=300)
         other, = self.cluster.replicas_of(self.primary)
         subscriber = self.subscribe()
-        kill_link = ("DEBUG", "CLUSTERLINK", "KILL", "TO", voters.id_of(self.entry))
+        kill_link = ("DEBUG", "CLUSTERLINK", "KILL", "TO", self.entry.id)
         for change in other.restart, lambda: other.call(*kill_link):
             change()
             self.settle(self.cluster)
@@ -355,7 +355,7 @@ class Cut(Case):
         self.form_shards(2, wired=True, proxy_timeout=500, node_timeout_ms=NEVER_MS)
         # A voter would notice by its heartbeats.
         ids = str(self.primary.client(protocol=3).call("CLUSTER", "CONSENSUS")[b"voters"])
-        entry = next(node for node in self.cluster.nodes if voters.id_of(node) not in ids)
+        entry = next(node for node in self.cluster.nodes if node.id not in ids)
         client = connect(entry)
         with outages.cut(entry):
             self.assertEqual(client.read_until_closed(), b"")
@@ -368,7 +368,7 @@ class Cut(Case):
         subscriber, direct = self.subscribe(), self.entry.client()
         direct.call("SUBSCRIBE", "news")
         with between(self.entry, other):
-            other.call("DEBUG", "CLUSTERLINK", "KILL", "TO", voters.id_of(self.entry))
+            other.call("DEBUG", "CLUSTERLINK", "KILL", "TO", self.entry.id)
             other.call("PUBLISH", "news", "lost")
         self.assertEqual(subscriber.read_until_closed(), b"")
         self.assertEqual(direct.call("PING"), [b"pong", b""])

@@ -50,7 +50,7 @@ class Positions(eirtest.TestCase):
                 fill(primary, 0, 100)
                 fill(other, LAST_SLOT, 500)
                 primary.call("CONFIG", "SET", "rdb-key-save-delay", 1000000)
-                moved.call("CLUSTER", "REPLICATE", primary.call("CLUSTER", "MYID"))
+                moved.call("CLUSTER", "REPLICATE", primary.id)
                 moved.restart()
                 wait_until(lambda: moved.client().info()["master_sync_in_progress"] == "1")
                 refusal = moved.client().ask("CLUSTER", "FAILOVER")

@@ -34,7 +34,7 @@ class Wait(eirtest.TestCase):
         primary = cluster.primary_of(0)
         replica, = cluster.replicas_of(primary)
         eirtest.wait_replicated(primary)
-        self.assertEqual(primary.call("CLUSTER", "FORGET", replica.call("CLUSTER", "MYID")), "OK")
+        self.assertEqual(primary.call("CLUSTER", "FORGET", replica.id), "OK")
         wait_until(lambda: "was removed from the cluster" in replica.log(), 20)
         self.assertEqual(int(replication(primary)["connected_slaves"]), 0)
 

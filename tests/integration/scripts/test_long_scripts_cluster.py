@@ -212,7 +212,7 @@ class Roles(Case):
         taker = self.cluster.primary_of(16383)
         caller = between_writes(primary)
         taker.call("CLUSTER", "BUMPEPOCH")
-        taker.call("CLUSTER", "SETSLOT", SLOT, "NODE", taker.call("CLUSTER", "MYID"))
+        taker.call("CLUSTER", "SETSLOT", SLOT, "NODE", taker.id)
         self.assertEqual(caller.read().code, "TRYAGAIN")
         wait_until(lambda: primary.call("DBSIZE") == 0 and replica.call("DBSIZE") == 0)
 

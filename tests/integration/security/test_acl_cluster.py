@@ -177,8 +177,7 @@ class Servers(Case):
                     for job in operator.call("CLUSTER", "GETSLOTMIGRATIONS")]
         operator = log_in(source, "_operator")
         old = {job[b"name"] for job in jobs()}
-        operator.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE",
-                      target.call("CLUSTER", "MYID"))
+        operator.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", target.id)
         return wait_until(lambda: [
             (job[b"state"] + b" " + job[b"message"]).decode() for job in jobs()
             if job[b"name"] not in old and job[b"state"] in (b"failed", b"success")])[0]

@@ -101,14 +101,14 @@ class WaysIn:
                 self.assertNotIn(private, content, path)
 
     def walk(self, credential):
-        members = {voters.id_of(node) for node in self.cluster.nodes}
+        members = {node.id for node in self.cluster.nodes}
         self.try_every_way(credential)
         callers = [node for node, _ in self.strangers[:4]]
         for node in callers:  # it has tried again, or has given up
             wait_until(lambda node=node: self.primary.call("PUBLISH", "news", SECRET_VALUE) == 0
                        and (pings_sent(node) >= 2 or has_given_up(node)))
             node.client().ask("CLUSTER", "SCALE", "SHARDS", 2, "REPLICAS", 0)
-        for name in {voters.id_of(node) for node, _ in self.strangers[:5]} - members:
+        for name in {node.id for node, _ in self.strangers[:5]} - members:
             self.assertIsInstance(
                 self.primary.client().ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 16383,
                                           "NODE", name), eirtest.ReplyError)
@@ -183,7 +183,7 @@ class Members(eirtest.TestCase):
         for node in self.cluster.nodes:
             for other in self.cluster.nodes:
                 if other is not node:
-                    node.call("DEBUG", "CLUSTERLINK", "KILL", "to", voters.id_of(other))
+                    node.call("DEBUG", "CLUSTERLINK", "KILL", "to", other.id)
         self.cluster.wait_ok()
         with self.replicas[0].client() as listener:
             listener.call("SUBSCRIBE", "news")
@@ -232,7 +232,7 @@ class Members(eirtest.TestCase):
     def test_a_removed_node_serves_no_keys_and_its_key_opens_nothing(self):
         self.form()
         gone, other = self.replicas
-        name = voters.id_of(gone)
+        name = gone.id
         with voters.stopped(gone):
             self.primary.call("CLUSTER", "FORGET", name)
             for node in self.primary, other:
@@ -253,7 +253,7 @@ class Members(eirtest.TestCase):
     def test_a_removed_node_serves_no_keys_after_the_password_has_changed(self):
         self.form()
         gone, other = self.replicas
-        name = voters.id_of(gone)
+        name = gone.id
         gone.stop()
         self.primary.call("CLUSTER", "FORGET", name)
         for node in self.primary, other:
@@ -285,7 +285,7 @@ class Members(eirtest.TestCase):
                                      programs=[eirtest.eir_server(), program])
         source, target = cluster.nodes
         source.require(PASSWORD).call("SET", voters.KEY, SECRET_VALUE)
-        source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", voters.id_of(target))
+        source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", target.id)
         wait_until(lambda: "target has no password"
                    in str(source.call("CLUSTER", "GETSLOTMIGRATIONS")))
         self.assertEqual(target.call("DBSIZE"), 0)

@@ -71,7 +71,7 @@ class Members(eirtest.TestCase):
         source, target = admin(self.source), admin(self.target)
         source.call("SET", key_in_slot(0), "moved")
         subprocess.run([eirtest.eir_cli(), "-a", PASSWORD, "--cluster", "reshard",
-                        "127.0.0.1:%d" % self.source.port, "--cluster-slots", "1", "--cluster-yes",
+                        self.source.address, "--cluster-slots", "1", "--cluster-yes",
                         "--cluster-from", source.call("CLUSTER", "MYID"),
                         "--cluster-to", target.call("CLUSTER", "MYID"),
                         "--cluster-pipeline", "10"],

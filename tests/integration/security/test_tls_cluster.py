@@ -60,11 +60,11 @@ class Clusters(ClusterCase):
         keys = eirtest.keys_of_slots(range(0, 16384, 64))
         eirtest.fill_slots(cluster, "before", keys)
         before = eirtest.read_slots(cluster, keys)
-        source, target = (node.call("CLUSTER", "MYID").decode() for node in cluster.nodes[:2])
+        source, target = (node.id for node in cluster.nodes[:2])
         for cli, ends in ((eirtest.eir_cli(), (source, target)),
                           (eirtest.peer("valkey-cli"), (target, source))):
             tool = [cli, *self.authority.words(), "--cluster"]
-            first = "127.0.0.1:%d" % cluster.nodes[0].port
+            first = cluster.nodes[0].address
             wait_until(lambda: subprocess.call([*tool, "check", first],
                                                stdout=subprocess.DEVNULL) == 0)
             subprocess.run([*tool, "reshard", first, "--cluster-from", ends[0], "--cluster-to",
@@ -85,8 +85,7 @@ class Clusters(ClusterCase):
         cluster = self.start_encrypted_cluster(replicas=0)
         source, target, key = cluster.primary_of(0), cluster.primary_of(8000), key_in_slot(0)
         source.call("SET", key, "moved")
-        source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE",
-                    target.call("CLUSTER", "MYID"))
+        source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", target.id)
         wait_until(lambda: target.call("GET", key) == b"moved")
 
     def test_the_bus_wants_a_certificate_whatever_clients_need(self):

@@ -226,7 +226,7 @@ class Renegotiation(EncryptedCase):
         output = pathlib.Path(self.folder, "output")
         with output.open("wb") as file:
             client = self.enterContext(subprocess.Popen(
-                [shutil.which("openssl"), "s_client", "-connect", "127.0.0.1:%d" % server.port,
+                [shutil.which("openssl"), "s_client", "-connect", server.address,
                  "-tls1_2", "-cert", certificate, "-key", key],
                 stdin=subprocess.PIPE, stdout=file, stderr=file, bufsize=0))
         self.addCleanup(client.kill)

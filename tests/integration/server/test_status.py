@@ -16,7 +16,7 @@ PROXIED = {"X-Forwarded-For": "192.0.2.1", **PATIENT}
 
 def entry(viewer, node):
     return next(found for found in status(viewer)["nodes"]
-                if found["address"] == "127.0.0.1:%d" % node.port)
+                if found["address"] == node.address)
 
 
 class Access(PagesCase):
@@ -249,7 +249,7 @@ class Content(PagesCase):
         cluster = self.start_named_cluster(shards=4, replicas=0, form="commands", programs=programs)
         viewer, other, valkey, released = cluster.nodes
         slot = max(eirtest.owned_slots(other.client()))
-        other.call("CLUSTER", "SETSLOT", slot, "MIGRATING", valkey.client().text("CLUSTER", "MYID"))
+        other.call("CLUSTER", "SETSLOT", slot, "MIGRATING", valkey.id)
         wait_until(lambda: status(viewer)["health"]["summary"] == "1 slot is moving")
         move, = entry(viewer, other)["stats"]["moves"]
         self.assertEqual((move["phase"], move["slots"]), ("key by key", [[slot, slot]]))

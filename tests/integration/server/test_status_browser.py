@@ -80,7 +80,7 @@ class Page(PagesCase, planner.PlannerCase):
         return cluster.start()
 
     def row(self, node):
-        address = "127.0.0.1:%d" % node.port
+        address = node.address
         return next((text for text in self.browser.texts("tr.node") if address in text), "")
 
     def wait_row(self, node, *words):

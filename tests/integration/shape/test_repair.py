@@ -1,6 +1,5 @@
 """A cluster with a shape replaces replicas, empties nodes, and spreads its shards over zones."""
 import eirtest
-import voters
 from eirtest import wait_until
 from planner import Data, PlannerCase, order, plan, slots_by_node, wait_plan
 
@@ -14,11 +13,11 @@ class Drain(PlannerCase):
         before = slots_by_node(cluster)
         order(asked, "PAUSE-PLAN")
         order(drained, "DRAIN")
-        waiting = [{"node": voters.id_of(drained), "can-go": 0}]
+        waiting = [{"node": drained.id, "can-go": 0}]
         wait_plan(asked, state="paused", pause_seconds=-1, draining=waiting)
-        order(asked, "UNDRAIN", voters.id_of(drained))
+        order(asked, "UNDRAIN", drained.id)
         wait_plan(asked, draining=[])
-        order(asked, "DRAIN", voters.id_of(drained))
+        order(asked, "DRAIN", drained.id)
         self.assertEqual((slots_by_node(cluster), spare.call("DBSIZE")), (before, 0))
 
         with eirtest.Writer(cluster) as writer:

@@ -39,7 +39,7 @@ class Doubts(sentinels.TestCase):
         primary = shard.primary()
         removed, other = shard.replicas_of(primary)
         pooled = connect(removed)
-        wait_until(lambda: primary.call("CLUSTER", "FORGET", voters.id_of(removed)))
+        wait_until(lambda: primary.call("CLUSTER", "FORGET", removed.id))
         wait_until(lambda: refuses(removed), 30, "the removed node refuses connections")
         self.assertEqual(pooled.read_until_closed(), b"")
         wait_named([primary, other], primary)

@@ -108,7 +108,7 @@ class Failover(sentinels.TestCase):
             os.remove(os.path.join(old.folder, name))
         old.start()
         sentinels.wait_all_shown(shard)
-        subscriber.wait("+sentinel", "sentinel " + old.call("CLUSTER", "MYID").decode())
+        subscriber.wait("+sentinel", "sentinel " + old.id)
 
     def test_a_spare_is_no_replica_and_a_restarted_node_names_nobody_until_it_is_sure(self):
         shard = self.start_sentinels()

@@ -25,7 +25,7 @@ class Switching(one_shard.TestCase):
     def test_no_command_splits_the_slots(self):
         shard = self.start_shard(replicas=1)
         primary = shard.primary()
-        other = voters.id_of(shard.replicas_of(primary)[0])
+        other = shard.replicas_of(primary)[0].id
         client = primary.client()
         client.call("SET", "a", 1)
         for request in ("DELSLOTS 1", "DELSLOTSRANGE 0 100", "ADDSLOTS 1", "ADDSLOTSRANGE 0 16382",
@@ -88,7 +88,7 @@ class Switching(one_shard.TestCase):
         added = self.new_member().start()
         added.call("CLUSTER", "MEET", "127.0.0.1", node.port)
         wait_until(lambda: added.client().cluster_info()["cluster_size"] == "2")
-        wait_until(lambda: added.call("CLUSTER", "REPLICATE", voters.id_of(node)) == "OK")
+        wait_until(lambda: added.call("CLUSTER", "REPLICATE", node.id) == "OK")
         wait_until(lambda: ONE_SHARD in added.log(), what="the primary refuses the replica")
         self.assertEqual(added.application().ask("GET", "a").code, "MASTERDOWN")
         node.stop()

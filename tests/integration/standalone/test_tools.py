@@ -9,7 +9,6 @@ import eirtest
 import one_shard
 import restores
 import voters
-from cluster_cli import place
 
 ONE_SHARD = "cluster-client-mode standalone allows one shard"
 
@@ -49,29 +48,29 @@ class Tools(one_shard.TestCase):
         self.assertEqual(run_cli(replica, "-c", "-n", 3, "MSET", "a", 1, "b", 2), "OK\n")
         self.assertIn("READONLY", run_cli(replica, "-c", "FLUSHALL"))
         self.assertEqual(run_cli(primary, "-n", 3, "MGET", "a", "b"), "1\n2\n")
-        self.assertIn("All 16384 slots covered", cluster_cli.eir("check", place(replica)))
-        cluster_cli.eir("info", place(replica))
+        self.assertIn("All 16384 slots covered", cluster_cli.eir("check", replica.address))
+        cluster_cli.eir("info", replica.address)
 
         for node, words in (primary, []), (replica, ["--cluster"]):
             done = cli.run(eirtest.eir_benchmark(), "-p", node.port, "-n", 100, "-c", 2, "-q", "-t",
                            "set,get,mset", *words)
             self.assertEqual(done.status, 0, done)
 
-        self.assertIn(ONE_SHARD, cluster_cli.eir("scale", place(replica), 2, status=1))
+        self.assertIn(ONE_SHARD, cluster_cli.eir("scale", replica.address, 2, status=1))
         added = self.new_member().start()
-        cluster_cli.eir("add-node", place(added), place(primary))
+        cluster_cli.eir("add-node", added.address, primary.address)
         self.assertIn(ONE_SHARD, cluster_cli.eir(
-            "reshard", place(primary), "--cluster-from", voters.id_of(primary), "--cluster-to",
-            voters.id_of(added), "--cluster-slots", 1, "--cluster-yes", status=1))
+            "reshard", primary.address, "--cluster-from", primary.id, "--cluster-to",
+            added.id, "--cluster-slots", 1, "--cluster-yes", status=1))
         self.assertEqual(len(eirtest.owned_slots(primary.client())), eirtest.SLOT_COUNT)
-        cluster_cli.eir("del-node", place(primary), voters.id_of(added))
+        cluster_cli.eir("del-node", primary.address, added.id)
 
-        cluster_cli.eir("drain", place(primary))
+        cluster_cli.eir("drain", primary.address)
         self.assertIsNot(shard.primary(), primary)
 
     def test_create_builds_one_shard_and_no_more(self):
         nodes = [self.new_member().start() for _ in range(3)]
-        places = list(map(place, nodes))
+        places = [node.address for node in nodes]
         self.assertIn(ONE_SHARD, cluster_cli.eir("create", *places, "--cluster-yes", status=1))
         cluster_cli.eir("create", *places, "--cluster-replicas", 2, "--cluster-yes")
         voters.wait_writer(nodes)
@@ -89,30 +88,30 @@ class Tools(one_shard.TestCase):
         self.assertIn(" 48 keys", cluster_cli.eir("verify", backup))
 
         primary.call("FLUSHALL")
-        cluster_cli.eir("restore", place(replica), backup)
+        cluster_cli.eir("restore", replica.address, backup)
         eirtest.wait_replicated(primary, 2)
         for node in shard.nodes:
             self.assertEqual(content([node]), wanted)
 
         server = self.start_server()
-        cluster_cli.eir("restore", place(server), backup)
+        cluster_cli.eir("restore", server.address, backup)
         self.assertEqual(content([server]), wanted)
         sharded = self.start_cluster(shards=2, replicas=0, cluster_databases=16)
-        cluster_cli.eir("restore", place(sharded.nodes[0]), backup)
+        cluster_cli.eir("restore", sharded.nodes[0].address, backup)
         self.assertEqual(content(sharded.nodes), wanted)
 
         small = (self.start_cluster(shards=1, replicas=0), "cluster-databases")
         for cluster, option in small, (self.start_shard(replicas=0, databases=4), "databases"):
             node = cluster.nodes[0]
             self.assertIn("Raise '%s'" % option,
-                          cluster_cli.eir("restore", place(node), backup, status=1))
+                          cluster_cli.eir("restore", node.address, backup, status=1))
             self.assertFalse(restores.is_closed(node))
             self.assertEqual(node.client().info("keyspace"), {})
 
         # The other way: two shards into one.
         backups.take(sharded.nodes[0], backup + "2")
         primary.call("FLUSHALL")
-        cluster_cli.eir("restore", place(primary), backup + "2")
+        cluster_cli.eir("restore", primary.address, backup + "2")
         self.assertEqual(content([primary]), wanted)
 
 

@@ -7,7 +7,7 @@ from eirtest import wait_until
 
 
 def tool(node, *words):
-    command = [eirtest.eir_cli(), *words[:-1], "--cluster", words[-1], "127.0.0.1:%d" % node.port]
+    command = [eirtest.eir_cli(), *words[:-1], "--cluster", words[-1], node.address]
     return subprocess.run(command, capture_output=True, text=True, timeout=60)
 
 
@@ -16,7 +16,7 @@ class CheckReplicas(eirtest.TestCase):
         cluster = self.start_cluster(shards=1, form="commands", repl_diskless_sync_delay=0,
                                      **options)
         self.primary, self.replica = cluster.nodes
-        self.address = "127.0.0.1:%d" % self.replica.port
+        self.address = self.replica.address
         wait_until(lambda: tool(self.primary, "check").returncode == 0)
 
     def expect_refusal(self):

@@ -3,7 +3,7 @@ import pathlib
 import re
 
 import eirtest
-from cluster_cli import Tool, eir, node_id, place, run
+from cluster_cli import Tool, eir, run
 from eirtest import key_in_slot, owned_slots, wait_until
 from slot_moves import BY_KEYS, jobs, wait_state
 
@@ -23,8 +23,8 @@ class AtomicMoves(eirtest.TestCase):
         self.source.call("SET", KEY, "v")
 
     def words(self, count, source=None, target=None):
-        return ["reshard", place(self.source), "--cluster-from", node_id(source or self.source),
-                "--cluster-to", node_id(target or self.target), "--cluster-slots", count,
+        return ["reshard", self.source.address, "--cluster-from", (source or self.source).id,
+                "--cluster-to", (target or self.target).id, "--cluster-slots", count,
                 "--cluster-yes"]
 
     def expect_moved(self, by_keys):
@@ -38,7 +38,7 @@ class AtomicMoves(eirtest.TestCase):
             self.source.call("SET", key_in_slot(2) + str(number), number)
         atomic = eir(*self.words(4))
         self.expect_moved(by_keys=False)
-        self.assertRegex(atomic, r"Moving slot 2 from \S+ to %s\.{25}\n" % place(self.target))
+        self.assertRegex(atomic, r"Moving slot 2 from \S+ to %s\.{25}\n" % self.target.address)
         eir(*self.words(4, self.target, self.source))
         self.assertEqual(eir(*self.words(4), *BY_KEYS), atomic)
         self.expect_moved(by_keys=True)
@@ -48,9 +48,9 @@ class AtomicMoves(eirtest.TestCase):
         self.form()
         scattered = [slot for slot in range(1, 200, 2) for _ in range(2)]
         self.source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", *scattered, "NODE",
-                         node_id(self.target))
+                         self.target.id)
         wait_state(self.source, "success")
-        out = eir("rebalance", place(self.source), "--cluster-weight", node_id(self.target) + "=3")
+        out = eir("rebalance", self.source.address, "--cluster-weight", self.target.id + "=3")
         self.assertEqual(re.findall("#+", out), ["#" * 3996])
         self.assertEqual(len(owned_slots(self.source.client())), 4096)
         self.assertEqual([job["state"] for job in jobs(self.source)], ["success"] * 5)
@@ -95,7 +95,7 @@ class AtomicMoves(eirtest.TestCase):
             self.assertEqual(done.status, 1)
             self.assertIn("MISCONF Errors writing to the AOF file", done.out)
             self.assertEqual(self.source.call("GET", KEY), b"v")
-            eir("check", place(self.source))
+            eir("check", self.source.address)
         self.assertIn("The target cannot write its AOF", jobs(self.source)[0]["message"])
         self.target.call("CONFIG", "SET", "appendonly", "no")
         eir(*self.words(2), *BY_KEYS)
@@ -103,10 +103,10 @@ class AtomicMoves(eirtest.TestCase):
 
     def test_a_slot_that_was_open_before_the_aof_failed_gets_no_keys_either(self):
         self.form()
-        self.target.call("CLUSTER", "SETSLOT", 0, "IMPORTING", node_id(self.source))
-        self.source.call("CLUSTER", "SETSLOT", 0, "MIGRATING", node_id(self.target))
+        self.target.call("CLUSTER", "SETSLOT", 0, "IMPORTING", self.source.id)
+        self.source.call("CLUSTER", "SETSLOT", 0, "MIGRATING", self.target.id)
         self.fail_first_aof()
-        self.assertIn("MISCONF", run(eirtest.eir_cli(), "fix", place(self.source)).out)
+        self.assertIn("MISCONF", run(eirtest.eir_cli(), "fix", self.source.address).out)
         self.assertEqual(self.source.call("GET", KEY), b"v")
 
     @eirtest.needs_peer
@@ -125,8 +125,8 @@ class AtomicMoves(eirtest.TestCase):
     def test_the_copies_of_a_running_job_are_no_orphaned_keys(self):
         tool = self.start_held()
         wait_until(lambda: self.target.call("CLUSTER", "COUNTKEYSINSLOT", eirtest.key_slot(KEY)))
-        eir("check", place(self.source))
-        eir("fix", place(self.source), "--cluster-search-multiple-owners")
+        eir("check", self.source.address)
+        eir("fix", self.source.address, "--cluster-search-multiple-owners")
         self.source.call("DEBUG", "SLOTMIGRATION", "PREVENT-PAUSE", 0)
         self.assertEqual(tool.end().status, 0)
         self.expect_moved(by_keys=False)
@@ -138,7 +138,7 @@ class AtomicMoves(eirtest.TestCase):
         self.assertEqual(done.status, 1)
         self.assertIn("was cancelled", done.out)
         self.assertEqual(self.source.call("GET", KEY), b"v")
-        eir("check", place(self.source))
+        eir("check", self.source.address)
 
     def test_the_death_of_the_target_leaves_no_open_slot(self):
         tool = self.start_held()
@@ -148,7 +148,7 @@ class AtomicMoves(eirtest.TestCase):
         self.assertIn("0 slots had already been moved", done.out)
         self.target.start()
         self.assertEqual(wait_until(lambda: self.source.call("GET", KEY)), b"v")
-        wait_until(lambda: run(eirtest.eir_cli(), "check", place(self.source)).status == 0)
+        wait_until(lambda: run(eirtest.eir_cli(), "check", self.source.address).status == 0)
 
 
 if __name__ == "__main__":

@@ -58,7 +58,7 @@ class Mistakes(eirtest.TestCase):
                       run("-h", "127.0.0.1:%d" % port, "PING")[2])
 
     def test_other_spellings_of_level_and_zone(self):
-        node = "127.0.0.1:%d" % self.start_server(cluster_enabled="yes").port
+        node = self.start_server(cluster_enabled="yes").address
         self.assertEqual(run("--cluster", "events", node, "--level", "WARNING")[0], 0)
         for zone, status in ("+0100", 0), ("-0930", 0), ("+0160", 1), ("+010", 1):
             self.assertEqual(
@@ -67,7 +67,7 @@ class Mistakes(eirtest.TestCase):
     def test_slots_of_a_node_that_refuses_the_login_are_not_called_uncovered(self):
         first, second = self.start_cluster(shards=2, replicas=0).nodes
         second.call("CONFIG", "SET", "requirepass", "new")
-        node = "127.0.0.1:%d" % first.port
+        node = first.address
         for words in (["check", node], ["check", node, "-a", "old"],
                       ["fix", node, "--cluster-fix-with-unreachable-primaries", "--cluster-yes"]):
             status, out, _ = run("--cluster", *words)
@@ -77,7 +77,7 @@ class Mistakes(eirtest.TestCase):
         self.assertEqual(len(first.call("CLUSTER", "SLOTS")), 2)
 
     def test_lists_with_commas(self):
-        node = "127.0.0.1:%d" % self.new_server().port
+        node = self.new_server().address
         for words, advice in ((["create", node + "," + node], "Spaces stand between"),
                               (["check", node + "," + node], "one node is enough"),
                               (["rebalance", node, "--cluster-weight", "a=1,b=2"], "Spaces stand")):

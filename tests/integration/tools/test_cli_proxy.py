@@ -3,7 +3,7 @@ import subprocess
 
 import eirtest
 import proxies
-from cluster_cli import eir, node_id, place
+from cluster_cli import eir
 from eirtest import wait_until
 from proxies import PINNED, SPLIT
 
@@ -44,8 +44,8 @@ class Tools(eirtest.TestCase):
                                  for key in client.call("KEYS", "counter:*")), 400)
 
     def reshard(self, count, *words, **options):
-        return eir("reshard", place(self.low), "--cluster-from", node_id(self.low), "--cluster-to",
-                   node_id(self.high), "--cluster-slots", count, "--cluster-yes", *words, **options)
+        return eir("reshard", self.low.address, "--cluster-from", self.low.id, "--cluster-to",
+                   self.high.id, "--cluster-slots", count, "--cluster-yes", *words, **options)
 
     def test_reshard_rebalance_and_fix(self):
         client = proxies.connect(self.low, PINNED)
@@ -53,9 +53,9 @@ class Tools(eirtest.TestCase):
         self.reshard(4090)
         self.reshard(10, "--cluster-pipeline", 5)  # which elsewhere asks for a move key by key
         wait_until(lambda: self.cluster.primary_of(proxies.pinned_slot(PINNED)) is self.high)
-        eir("rebalance", place(self.low))
+        eir("rebalance", self.low.address)
         self.assertEqual(len(eirtest.owned_slots(self.low.client())), 8192)
-        self.assertIn("All 16384 slots covered", eir("fix", place(self.low)))
+        self.assertIn("All 16384 slots covered", eir("fix", self.low.address))
         self.assertEqual(client.call("MGET", "a", "b"), [b"1", b"2"])
 
     def test_fix_finishes_a_move_that_began_before_the_nodes_had_the_port(self):
@@ -65,12 +65,12 @@ class Tools(eirtest.TestCase):
         for node in source, target:
             node.call("CONFIG", "SET", "proxy-port", 0)
         source.call("MSET", keys[0], 1, keys[1], 2)
-        target.call("CLUSTER", "SETSLOT", 8000, "IMPORTING", node_id(source))
-        source.call("CLUSTER", "SETSLOT", 8000, "MIGRATING", node_id(target))
+        target.call("CLUSTER", "SETSLOT", 8000, "IMPORTING", source.id)
+        source.call("CLUSTER", "SETSLOT", 8000, "MIGRATING", target.id)
         source.call("MIGRATE", "127.0.0.1", target.port, keys[0], 0, 60000)
         for node in source, target:
             node.call("CONFIG", "SET", "proxy-port", proxies.proxy_port(node))
-        eir("fix", place(source), "--cluster-yes")
+        eir("fix", source.address, "--cluster-yes")
         self.assertEqual(proxies.connect(source).call("MGET", *keys), [b"1", b"2"])
 
     def test_a_move_that_is_refused_is_not_tried_key_by_key(self):

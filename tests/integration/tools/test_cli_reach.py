@@ -9,7 +9,7 @@ import unittest
 import eirtest
 import machines
 import voters
-from cluster_cli import eir, node_id, place
+from cluster_cli import eir
 from eirtest import wait_until
 from encrypted import EncryptedCase
 from forwarder import Forwarder
@@ -21,6 +21,7 @@ class PublishedPort(Forwarder):
     def __init__(self, machine, target):
         self.machine = machine
         super().__init__(target, port=eirtest.free_port())
+        self.address = "127.0.0.1:%d" % self.port
 
     def connect(self):
         return self.machine.network.call(
@@ -30,7 +31,7 @@ class PublishedPort(Forwarder):
 class Side:
     """Where a tool runs, and the address that its user has for each node."""
 
-    def __init__(self, machine, address_of):
+    def __init__(self, machine, address_of=lambda node: node.address):
         self.machine, self.address_of = machine, address_of
 
     def run(self, *words, status=0):
@@ -63,7 +64,7 @@ class Containers(eirtest.TestCase):
 
     def container(self):
         machine = machines.Machine(self, "")
-        return machine, Side(machine, place), Side(None, lambda node: place(node.published))
+        return machine, Side(machine), Side(None, lambda node: node.published.address)
 
     def create(self, side, nodes):
         side.tool("create", nodes[0], *map(side.address_of, nodes[1:]), "--cluster-yes")
@@ -104,9 +105,9 @@ class Containers(eirtest.TestCase):
 
         source = (self.start_in(side.machine, cluster_enabled="no") if side.machine
                   else self.start_server())
-        beside = Side(side.machine, place)
+        beside = Side(side.machine)
         beside.cli(source, "MSET", "a", 1, "b", 2, "c", 3)
-        side.tool("import", first, "--cluster-from", place(source))
+        side.tool("import", first, "--cluster-from", source.address)
         self.assertEqual(key_count(), count + 4)
 
         nodes[2].kill()
@@ -168,7 +169,7 @@ class HostName(Containers):
     def test_a_source_on_another_host_is_not_sent_to_its_own_loopback(self):
         host, (machine,) = machines.connect_machines(self, 1)
         nodes = [self.start_in(machine) for _ in range(3)]
-        inside = Side(machine, place)
+        inside = Side(machine)
         self.create(inside, nodes)
         source = self.start_in(host, cluster_enabled="no")
         source.ask("SET", "a", 1)
@@ -182,38 +183,38 @@ class Encrypted(EncryptedCase):
     def test_the_inner_tls_port_is_used(self):
         cluster = self.start_encrypted_cluster(
             replicas=0, cluster_announce_client_tls_port=eirtest.free_port())
-        out = eir("call", place(cluster.nodes[0]), "PING", options=self.authority.words())
+        out = eir("call", cluster.nodes[0].address, "PING", options=self.authority.words())
         for node in cluster.nodes:
-            self.assertIn(place(node) + ": PONG", out)
+            self.assertIn(node.address + ": PONG", out)
 
 
 class MissedNodes(eirtest.TestCase):
     def test_a_failed_node_without_slots_is_not_missed(self):
         cluster = self.start_cluster(node_timeout_ms=1000, cluster_consensus="no")
         gone, first = cluster.primaries()[:2]
-        successor, name = cluster.replicas_of(gone)[0], node_id(gone)
+        successor, name = cluster.replicas_of(gone)[0], gone.id
         gone.kill()
         wait_until(lambda: voters.is_primary(successor))
         wait_until(lambda: any(line.startswith(name) and ",fail " in line and line.endswith("ted")
                                for line in first.call("CLUSTER", "NODES").decode().splitlines()))
-        words = ["call", place(first), "FLUSHALL", "--cluster-only-primaries"]
+        words = ["call", first.address, "FLUSHALL", "--cluster-only-primaries"]
         self.assertEqual(eir(*words).count(": OK"), 3)
         eir(*words, options=["-e"], status=1)
-        eir("info", place(first))
+        eir("info", first.address)
 
     def test_a_running_replica_that_refuses_the_tool_is_missed(self):
         cluster = self.start_cluster()
         first = cluster.primaries()[0]
         replica = cluster.replicas_of(first)[0]
-        name, other = node_id(replica), cluster.replicas_of(cluster.primaries()[1])[0]
+        name, other = replica.id, cluster.replicas_of(cluster.primaries()[1])[0]
         for node in cluster.nodes:
             node.call("ACL", "SETUSER", "tool", "on", "+@all", "~*",
                       ">other" if node is replica else ">secret")
         login = ["--user", "tool", "--pass", "secret"]
         for verb, *words in (["call", "PING"], ["info"], ["check"], ["events"],
-                             ["del-node", node_id(other)]):
-            self.assertIn(name, eir(verb, place(first), *words, options=login, status=1))
-        eir("call", place(first), "PING", "--cluster-only-primaries", options=login)
+                             ["del-node", other.id]):
+            self.assertIn(name, eir(verb, first.address, *words, options=login, status=1))
+        eir("call", first.address, "PING", "--cluster-only-primaries", options=login)
 
     def test_another_node_at_an_announced_address_gets_no_command(self):
         other = self.start_server(cluster_enabled="yes")
@@ -221,7 +222,7 @@ class MissedNodes(eirtest.TestCase):
         first, moved = cluster.nodes[:2]
         moved.call("CONFIG", "SET", "cluster-announce-client-port", other.port)
         wait_until(lambda: b":%d@" % other.port in first.call("CLUSTER", "NODES"))
-        self.assertIn(place(moved), eir("call", place(first), "ECHO", "hello"))
+        self.assertIn(moved.address, eir("call", first.address, "ECHO", "hello"))
         subprocess.run([eirtest.eir_benchmark(), "--cluster", "-p", str(first.port), "-t", "set",
                         "-n", "100", "-q"], stdout=subprocess.DEVNULL, timeout=60, check=True)
         self.assertNotRegex(other.call("INFO", "commandstats"), b"cmdstat_(echo|set):")

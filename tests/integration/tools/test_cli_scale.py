@@ -2,7 +2,7 @@
 import json
 
 import eirtest
-from cluster_cli import Tool, eir, node_id, place, run
+from cluster_cli import Tool, eir, run
 from eirtest import owned_slots, wait_until
 from planner import PlannerCase, plan
 
@@ -28,7 +28,7 @@ class Case(PlannerCase):
 class Scale(Case):
     def test_a_cluster_grows_shrinks_and_says_what_it_lacks(self):
         self.start(2, 2, spares=2)
-        first = place(self.first)
+        first = self.first.address
         self.assertIn("[OK] The cluster has 3 shards with 1 replica each, and 0 spares.",
                       eir("scale", first, "--cluster-shards", 3))
         self.assertEqual(len(self.cluster.primaries()), 3)
@@ -48,13 +48,13 @@ class Scale(Case):
         self.expect_healed(self.cluster)
 
         self.cluster.replicas_of(self.cluster.primary_of(0))[0].kill()
-        first = place(self.cluster.running()[0])
+        first = self.cluster.running()[0].address
         wait_until(lambda: "The shape is degraded" in run(eirtest.eir_cli(), "check", first).out)
 
     def test_it_outlives_its_node_and_waits_for_more_nodes(self):
         self.start(2, 2, spares=0)
         entry = self.cluster.primary_of(16383)
-        tool = Tool(eirtest.eir_cli(), "scale", place(entry), 3, "--cluster-timeout", 600000)
+        tool = Tool(eirtest.eir_cli(), "scale", entry.address, 3, "--cluster-timeout", 600000)
         tool.read(until="needs 2 more nodes")
         entry.kill()
         wait_until(lambda: self.cluster.primary_of(16383))
@@ -63,7 +63,7 @@ class Scale(Case):
         self.assertIn("[OK] The cluster has 3 shards", self.expect_success(tool))
 
     def test_wrong_arguments_and_classic_mode_are_refused(self):
-        lone = place(self.start_server(cluster_enabled="yes"))
+        lone = self.start_server(cluster_enabled="yes").address
         for words in ([], [0], ["many"], [3, "x"], [3, "--cluster-shards", 3],
                       [3, 1, "--cluster-replicas", 1], ["--cluster-replicas", 1]):
             self.assertIn("Give the number of shards", eir("scale", lone, *words, status=1))
@@ -73,24 +73,24 @@ class Scale(Case):
         self.assertIn("consensus mode", eir("drain", lone, status=1))
         self.assertIn("No such node", eir("drain", lone, "0" * 40, status=1))
         self.assertIn("not configured as a cluster node",
-                      eir("drain", place(self.start_server()), status=1))
+                      eir("drain", self.start_server().address, status=1))
 
 
 class Drain(Case):
     def test_a_primary_is_drained_when_a_spare_comes(self):
         self.start(2, 2, spares=0)
         primary = self.cluster.primary_of(16383)
-        out = eir("drain", place(primary), "--cluster-timeout", 300, status=1)
+        out = eir("drain", primary.address, "--cluster-timeout", 300, status=1)
         self.assertRegex(out, r"\[ERR\] The node cannot go yet .*needs 1 more node")
-        tool = Tool(eirtest.eir_cli(), "drain", place(primary), "--cluster-timeout", 600000)
+        tool = Tool(eirtest.eir_cli(), "drain", primary.address, "--cluster-timeout", 600000)
         tool.read(until="needs 1 more node")
         self.join(self.cluster, 1)
-        self.assertIn("%s (%s) is drained, and can go" % (node_id(primary), place(primary)),
+        self.assertIn("%s (%s) is drained, and can go" % (primary.id, primary.address),
                       self.expect_success(tool))
         self.assertEqual((owned_slots(primary.client()), primary.call("ROLE")[0]),
                          (set(), b"master"))
-        found = self.document("drain", place(self.first), node_id(primary))
-        self.assertEqual((found["ok"], found["node"]), (True, node_id(primary)))
+        found = self.document("drain", self.first.address, primary.id)
+        self.assertEqual((found["ok"], found["node"]), (True, primary.id))
         primary.kill()
         self.expect_healed(self.cluster)
         self.assertEqual(plan(self.cluster.running()[0])["degraded-shards"], 0)

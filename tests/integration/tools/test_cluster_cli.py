@@ -9,7 +9,7 @@ import tempfile
 import eirtest
 import voters
 from cli import Mock, stay_silent
-from cluster_cli import Tool, eir, node_id, place, run
+from cluster_cli import Tool, eir, run
 from eirtest import owned_slots, wait_until
 
 
@@ -30,12 +30,13 @@ class TestCase(eirtest.TestCase):
     def start_nodes(self, count, **options):
         self.nodes = [self.start_server(**{"cluster_enabled": "yes", "cluster_node_timeout": 4000,
                                            **options}) for _ in range(count)]
-        self.first = place(self.nodes[0])
+        self.first = self.nodes[0].address
         return self.nodes
 
     def create(self, count=3, replicas=0, **options):
         nodes = self.start_nodes(count, **options)
-        eir("create", *map(place, nodes), "--cluster-replicas", replicas, "--cluster-yes")
+        eir("create", *(node.address for node in nodes), "--cluster-replicas", replicas,
+            "--cluster-yes")
         eirtest.wait_settled(nodes)
         return nodes
 
@@ -62,7 +63,7 @@ class Subcommands(TestCase):
         for node in nodes:
             self.assertEqual(node.call("CONFIG", "GET", "cluster-node-timeout")[1], b"4321")
             with open(os.path.join(node.folder, "nodes.conf"), encoding="utf-8") as saved:
-                self.assertIn(node_id(node), saved.read())
+                self.assertIn(node.id, saved.read())
 
         info = self.document("info", self.first)
         self.assertEqual((info["keys"], len(info["nodes"])), (100, 6))
@@ -71,12 +72,12 @@ class Subcommands(TestCase):
         slots = sorted(slots for node in check["nodes"] for slots in node.get("slots", []))
         self.assertEqual(slots, [[0, 5460], [5461, 10922], [10923, 16383]])
         answers = self.document("call", self.first, "GET", "key:1")
-        self.assertEqual(set(answers), {place(node) for node in nodes})
+        self.assertEqual(set(answers), {node.address for node in nodes})
         self.assertEqual(sum("MOVED" in str(answer) for answer in answers.values()), 5)
 
     def test_slots_move_with_and_without_keys(self):
         one, two, _ = self.create()
-        names = [node_id(node) for node in self.nodes]
+        names = [node.id for node in self.nodes]
         plan = self.document("rebalance", self.first, "--cluster-simulate", "--cluster-weight",
                              names[0] + "=0")
         self.assertEqual(sum(move["slot_count"] for move in plan["moves"]), 5461)
@@ -97,22 +98,22 @@ class Subcommands(TestCase):
         nodes = self.create()
         primary, replica = self.start_server(cluster_enabled="yes", cluster_node_timeout=4000), \
             self.start_server(cluster_enabled="yes", cluster_node_timeout=4000)
-        eir("add-node", place(primary), self.first)
+        eir("add-node", primary.address, self.first)
         eirtest.wait_settled(nodes + [primary])
-        eir("add-node", place(replica), self.first, "--cluster-replica")
+        eir("add-node", replica.address, self.first, "--cluster-replica")
         eirtest.wait_settled(nodes + [primary, replica])
         self.assertIn(replica.call("ROLE")[2], [node.port for node in nodes])
-        self.assertIn("is not empty", eir("del-node", self.first, node_id(nodes[1]), status=1))
+        self.assertIn("is not empty", eir("del-node", self.first, nodes[1].id, status=1))
         for gone in (replica, primary):
-            eir("del-node", self.first, node_id(gone))
+            eir("del-node", self.first, gone.id)
             self.assertEqual(known_nodes(gone), 1)
         eirtest.wait_settled(nodes)
         self.assertEqual([known_nodes(node) for node in nodes], [3, 3, 3])
 
     def test_slots_are_closed_and_covered(self):
         one, two, three = self.create()
-        one.call("CLUSTER", "SETSLOT", 1, "MIGRATING", node_id(two))
-        two.call("CLUSTER", "SETSLOT", 1, "IMPORTING", node_id(one))
+        one.call("CLUSTER", "SETSLOT", 1, "MIGRATING", two.id)
+        two.call("CLUSTER", "SETSLOT", 1, "IMPORTING", one.id)
         for node in self.nodes:
             node.call("CLUSTER", "DELSLOTS", 7, 9)
         found = self.document("check", self.first, status=1)
@@ -132,7 +133,7 @@ class Subcommands(TestCase):
             eir("backup", self.first, folder)
             with open(os.path.join(folder, "nodes.json"), encoding="utf-8") as file:
                 self.assertEqual({row["name"] for row in json.load(file)},
-                                 {node_id(node) for node in nodes})
+                                 {node.id for node in nodes})
             found = {}
             for name in os.listdir(folder):
                 if name.endswith(".rdb"):
@@ -147,13 +148,13 @@ class Subcommands(TestCase):
     def test_an_import_says_what_is_missing(self):
         self.create()
         lone = self.start_server(rename_command=("MIGRATE", ""))
-        words = ["import", self.first, "--cluster-from", place(lone)]
+        words = ["import", self.first, "--cluster-from", lone.address]
         self.assertIn("Importing 0 keys", eir(*words))
         lone.call("SET", "a", "b")
         self.assertIn("cannot move keys yet", eir(*words, status=1))
         self.assertEqual(lone.call("GET", "a"), b"b")
         self.assertIn("should not be a cluster node",
-                      eir(*words[:-1], place(self.nodes[1]), status=1))
+                      eir(*words[:-1], self.nodes[1].address, status=1))
 
     def test_the_help_names_every_subcommand(self):
         out = eir("help", status=1)
@@ -171,7 +172,7 @@ class SubcommandsInConsensusMode(Subcommands):
     def test_a_witness_is_added_and_given_no_slots(self):
         nodes = self.create()
         witness = self.start_server(cluster_enabled="yes", cluster_voter_only="yes")
-        eir("add-node", place(witness), self.first)
+        eir("add-node", witness.address, self.first)
         eirtest.wait_settled([*nodes, witness])
         self.assertIn("No rebalancing needed",
                       eir("rebalance", self.first, "--cluster-use-empty-primaries"))
@@ -209,11 +210,11 @@ class Truth(TestCase):
         owner, other, _ = self.create(cluster_databases=2)
         for database, slot in enumerate((7, 8)):
             key = eirtest.key_in_slot(slot)
-            other.call("CLUSTER", "SETSLOT", slot, "IMPORTING", node_id(owner))
+            other.call("CLUSTER", "SETSLOT", slot, "IMPORTING", owner.id)
             other.client().pipeline([("SELECT", database), ("ASKING",), ("SET", key, "v")])
             other.call("CLUSTER", "SETSLOT", slot, "STABLE")
         search = "--cluster-search-multiple-owners"
-        self.assertIn("Slot 8 has keys at " + place(other), eir("check", self.first, status=1))
+        self.assertIn("Slot 8 has keys at " + other.address, eir("check", self.first, status=1))
         self.assertIn("Slot 7 has 2 owners", eir("check", self.first, search, status=1))
         self.assertEqual(self.document("check", self.first, status=1)["contested_slots"], [[7, 8]])
         self.assertIn(search, eir("fix", self.first, status=1))
@@ -239,18 +240,18 @@ class Truth(TestCase):
             filler.setblocking(False)
             filler.connect_ex(("127.0.0.1", gone.port))
         wait_until(lambda: self.nodes[0].client().cluster_info()["cluster_nodes_fail"] != "0")
-        self.assertIn(place(gone), eir("check", self.first, status=1))
+        self.assertIn(gone.address, eir("check", self.first, status=1))
         folder = self.enterContext(tempfile.TemporaryDirectory())
         for words in (["call", self.first, "PING"], ["set-timeout", self.first, 1000],
                       ["backup", self.first, folder]):
-            self.assertIn(place(gone), eir(*words, options=["-e", "-t", "1"], status=1))
+            self.assertIn(gone.address, eir(*words, options=["-e", "-t", "1"], status=1))
 
     def test_a_node_that_falls_silent_later_is_given_up(self):
         nodes = b"%s 127.0.0.1:1@2 myself,master - 0 0 1 connected 0-16383\n" % (b"a" * 40)
         look = b"$%d\r\n%s\r\n" % (len(nodes), nodes)
         for replies in ([look[:20], stay_silent], [look, stay_silent]):
             with Mock(*replies) as mock:
-                done = run(eirtest.eir_cli(), "info", place(mock), "--json", options=["-t", "0.2"])
+                done = run(eirtest.eir_cli(), "info", mock.address, "--json", options=["-t", "0.2"])
             self.assertEqual((done.status, "does not answer" in done.err), (1, True))
         self.assertEqual(json.loads(done.out), {"nodes": []})
 
@@ -266,14 +267,14 @@ class Creating(TestCase):
 
     def test_nodes_that_cannot_be_members(self):
         nodes = self.start_nodes(3)
-        places = [place(node) for node in nodes]
+        places = [node.address for node in nodes]
         lone = self.start_server()
         dead = "127.0.0.1:%d" % eirtest.free_port()
         self.assertIn("Connection refused", self.refuse(*places, dead, "--cluster-yes"))
         self.assertIn("are the same node",
                       self.refuse(*places, "localhost:%d" % nodes[0].port, "--cluster-yes"))
         self.assertIn("not configured as a cluster node",
-                      self.refuse(*places, place(lone), "--cluster-yes"))
+                      self.refuse(*places, lone.address, "--cluster-yes"))
         self.assertIn("Invalid address", self.refuse(*places, "127.0.0.1:port", "--cluster-yes"))
         self.assertIn("At least 4 nodes are required",
                       self.refuse(*places, "--cluster-replicas", 3, "--cluster-yes"))
@@ -284,15 +285,15 @@ class Creating(TestCase):
         full.call("CLUSTER", "ADDSLOTS", slot)
         wait_until(lambda: full.call("SET", "a", "b") == "OK")
         full.call("CLUSTER", "DELSLOTS", slot)
-        self.assertIn("Node %s is not empty" % place(full),
-                      self.refuse(*map(place, nodes), "--cluster-yes"))
-        eir("create", *map(place, nodes[:3]), "--cluster-yes")
+        self.assertIn("Node %s is not empty" % full.address,
+                      self.refuse(*(node.address for node in nodes), "--cluster-yes"))
+        eir("create", *(node.address for node in nodes[:3]), "--cluster-yes")
         eirtest.wait_settled(nodes[:3])
         other = self.start_server(cluster_enabled="yes")
         for node in (full, nodes[1]):
-            self.assertIn("is not empty", eir("add-node", place(node), self.first, status=1))
+            self.assertIn("is not empty", eir("add-node", node.address, self.first, status=1))
         self.assertIn("is not empty",
-                      eir("create", place(other), place(nodes[0]), "--cluster-yes", status=1))
+                      eir("create", other.address, nodes[0].address, "--cluster-yes", status=1))
         self.assertEqual(known_nodes(other), 1)
 
     def test_a_closed_bus_port_ends_the_wait_with_the_reason(self):
@@ -300,14 +301,14 @@ class Creating(TestCase):
             closed.bind(("127.0.0.1", 0))
             port = closed.getsockname()[1]
             nodes = self.start_nodes(2) + self.start_nodes(1, cluster_announce_bus_port=port)
-            done = run(eirtest.eir_cli(), "create", *map(place, nodes), "--cluster-yes",
-                       "--cluster-timeout", 1000)
+            done = run(eirtest.eir_cli(), "create", *(node.address for node in nodes),
+                       "--cluster-yes", "--cluster-timeout", 1000)
         self.assertEqual(done.status, 1, done)
         self.assertIn("No progress for 1000 ms", str(done))
-        self.assertIn("%s (bus port %d)" % (place(nodes[2]), port), str(done))
+        self.assertIn("%s (bus port %d)" % (nodes[2].address, port), str(done))
 
     def test_answering_no_or_nothing_changes_nothing(self):
-        places = [place(node) for node in self.start_nodes(3)]
+        places = [node.address for node in self.start_nodes(3)]
         for answers in (["no"], ["YES"], [""], []):
             self.assertIn("Can I set the above configuration", eir("create", *places,
                                                                    answers=answers))
@@ -317,7 +318,7 @@ class Creating(TestCase):
         eirtest.wait_settled(self.nodes)
         reshard = ["reshard", self.first, "--cluster-slots", 3, "--cluster-from", "all"]
         self.assertIn("receiving node", eir(*reshard, status=1))
-        self.assertIn("(yes/no)?", eir(*reshard, "--cluster-to", node_id(self.nodes[0]), status=1))
+        self.assertIn("(yes/no)?", eir(*reshard, "--cluster-to", self.nodes[0].id, status=1))
         self.assertEqual(len(owned_slots(self.nodes[0].client())), 5461)
 
     def test_names_and_ipv6(self):
@@ -333,7 +334,7 @@ class Creating(TestCase):
     def test_passwords(self):
         nodes = self.start_nodes(4, requirepass="secret", primaryauth="secret")
         secret = {"environment": {"REDISCLI_AUTH": "secret"}}
-        words = [*map(place, nodes), "--cluster-replicas", 0, "--cluster-yes"]
+        words = [*(node.address for node in nodes), "--cluster-replicas", 0, "--cluster-yes"]
         self.assertIn("NOAUTH", eir("create", *words, status=1))
         self.assertIn("WRONGPASS", eir("create", *words, status=1, options=["-a", "wrong"]))
         eir("create", *words, **secret)
@@ -347,7 +348,7 @@ class DeadNodes(TestCase):
     def test_a_dead_node_is_said_and_left_out(self):
         nodes = self.create()
         nodes[2].vanish()
-        gone = "Could not connect to Valkey at " + place(nodes[2])
+        gone = "Could not connect to Valkey at " + nodes[2].address
         self.assertIn(gone, eir("check", self.first, status=1))
         self.assertIn(gone, eir("call", self.first, "PING", status=1))
         found = self.document("check", self.first, status=1)
@@ -361,10 +362,10 @@ class DeadNodes(TestCase):
         nodes = self.create()
         options = {"cluster_enabled": "yes", "cluster_node_timeout": 4000}
         primary, replica = self.start_server(**options), self.start_server(**options)
-        eir("add-node", place(primary), self.first)
+        eir("add-node", primary.address, self.first)
         eirtest.wait_settled(nodes + [primary])
-        gone = node_id(primary)
-        eir("add-node", place(replica), self.first, "--cluster-replica", "--cluster-primary-id",
+        gone = primary.id
+        eir("add-node", replica.address, self.first, "--cluster-replica", "--cluster-primary-id",
             gone)
         eirtest.wait_settled(nodes + [primary, replica])
         primary.vanish()
@@ -372,21 +373,21 @@ class DeadNodes(TestCase):
         eirtest.wait_settled(nodes + [replica])
         self.assertEqual([known_nodes(node) for node in nodes], [4, 4, 4])
         self.assertIn(replica.call("ROLE")[2], [node.port for node in nodes])
-        full = node_id(nodes[2])
+        full = nodes[2].id
         nodes[2].vanish()
         self.assertIn("is not empty", eir("del-node", self.first, full, status=1))
 
     def test_a_node_is_removed_although_a_member_does_not_know_it(self):
         nodes = self.create()
         spare = self.start_server(cluster_enabled="yes", cluster_node_timeout=4000)
-        eir("add-node", place(spare), self.first)
+        eir("add-node", spare.address, self.first)
         eirtest.wait_settled(nodes + [spare])
-        gone = node_id(spare)
+        gone = spare.id
         spare.vanish()
         newcomer = self.start_server(cluster_enabled="yes", cluster_node_timeout=4000)
         wait_until(lambda: all(b"fail" in node.call("CLUSTER", "NODES") for node in nodes))
         nodes[0].call("CLUSTER", "MEET", "127.0.0.1", newcomer.port)
-        wait_until(lambda: node_id(newcomer).encode() in nodes[0].call("CLUSTER", "NODES"))
+        wait_until(lambda: newcomer.id.encode() in nodes[0].call("CLUSTER", "NODES"))
         self.assertIn("[OK] Node %s removed" % gone, eir("del-node", self.first, gone))
         for node in nodes:
             self.assertNotIn(gone.encode(), node.call("CLUSTER", "NODES"))
@@ -398,7 +399,7 @@ class DeadNodes(TestCase):
             out = eir("check", self.first, status=1, options=["-t", "0.5"])
         finally:
             nodes[1].signal(signal.SIGCONT)
-        self.assertIn("Node %s does not answer" % place(nodes[1]), out)
+        self.assertIn("Node %s does not answer" % nodes[1].address, out)
         self.assertIn("keys in 2 primaries", out)
         eir("check", self.first)
 
@@ -408,13 +409,13 @@ class DeadNodes(TestCase):
         for node in nodes[:3]:
             node.vanish()
         self.assertIn("No primary can be reached",
-                      eir("fix", place(nodes[3]), "--cluster-fix-with-unreachable-primaries",
+                      eir("fix", nodes[3].address, "--cluster-fix-with-unreachable-primaries",
                           answers=["yes"], status=1))
 
     def test_a_node_that_hangs_up_in_the_middle(self):
         """While it waits for the question, a member dies: the answer comes too late."""
         nodes = self.start_nodes(3)
-        tool = Tool(eirtest.eir_cli(), "create", *map(place, nodes), answers=["yes"])
+        tool = Tool(eirtest.eir_cli(), "create", *(node.address for node in nodes), answers=["yes"])
         answers, tool.answers = tool.answers, []
         tool.read(until="(type 'yes' to accept): ")
         nodes[1].vanish()
@@ -426,7 +427,7 @@ class DeadNodes(TestCase):
         self.assertEqual([owned_slots(node.client()) for node in (nodes[0], nodes[2])],
                          [set(), set()])
         nodes[1].start()
-        eir("create", *map(place, nodes), "--cluster-yes")
+        eir("create", *(node.address for node in nodes), "--cluster-yes")
 
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@ import tempfile
 
 import backups
 import eirtest
-from cluster_cli import eir, node_id, place
+from cluster_cli import eir
 from eirtest import wait_until
 from resp_client import ReplyError
 from restores import (LIBRARY, bitmap, content, fill, is_closed, piped, restore_in_steps,
@@ -40,7 +40,7 @@ class Shapes(TestCase):
         source = self.start_cluster(shards=5, replicas=0, cluster_databases=4)
         fill(source.primaries(), databases=(0, 3))
         expected, folder = content(source.primaries()), self.scratch()
-        eir("backup", place(source.nodes[0]), folder)
+        eir("backup", source.nodes[0].address, folder)
         source.cleanup()
         report = json.loads(eir("verify", folder, options=["--json"]))
         self.assertEqual((report["keys"], report["libraries"], report["databases"],
@@ -48,7 +48,7 @@ class Shapes(TestCase):
 
         two = self.start_cluster(shards=2, replicas=1, cluster_databases=4, appendonly="yes",
                                  appendfsync="no", save="")
-        done = eir("restore", place(two.nodes[0]), folder, options=["--json"])
+        done = eir("restore", two.nodes[0].address, folder, options=["--json"])
         self.assertEqual(json.loads(done)["keys"], len(expected))
         self.assert_holds(two, expected)
         for node in two.nodes:
@@ -60,21 +60,21 @@ class Shapes(TestCase):
         two.cleanup()
 
         seven = self.start_cluster(shards=7, replicas=0, form="commands", cluster_databases=4)
-        eir("restore", place(seven.nodes[3]), folder)
+        eir("restore", seven.nodes[3].address, folder)
         self.assert_holds(seven, expected)
         seven.cleanup()
 
-        self.assertIn("has database 3", eir("restore", place(self.start_server(databases=2)),
+        self.assertIn("has database 3", eir("restore", self.start_server(databases=2).address,
                                             folder, status=1))
         alone = self.start_server()
-        eir("restore", place(alone), folder)
+        eir("restore", alone.address, folder)
         self.assertEqual(content([alone]), expected)
 
     def test_a_backup_goes_through_a_pipe_and_back(self):
         cluster = self.start_cluster(shards=3, replicas=0)
         fill(cluster.primaries())
         expected, path = content(cluster.primaries()), self.scratch() + "/backup.tar"
-        stream = subprocess.run([eirtest.eir_cli(), "--cluster", "backup", place(cluster.nodes[0]),
+        stream = subprocess.run([eirtest.eir_cli(), "--cluster", "backup", cluster.nodes[0].address,
                                  "-"], capture_output=True, check=True).stdout
         for node in cluster.nodes:
             node.call("FLUSHALL")
@@ -87,16 +87,16 @@ class Shapes(TestCase):
             piped(path, "verify", "-", status=1)
             eir("verify", path, status=1)
             self.assertIn("No key of it is left",
-                          piped(path, "restore", place(cluster.nodes[0]), "-", status=1))
+                          piped(path, "restore", cluster.nodes[0].address, "-", status=1))
             self.assertEqual([node.call("DBSIZE") for node in cluster.nodes], [0, 0, 0])
         with open(path, "wb") as file:
             file.write(stream)
         self.assertIn("Keys: %d," % len(expected), piped(path, "verify", "-"))
-        piped(path, "restore", place(cluster.nodes[0]), "-")
+        piped(path, "restore", cluster.nodes[0].address, "-")
         self.assert_holds(cluster, expected)
         server = self.start_server()
         server.call("SET", "earlier", 1)
-        eir("restore", place(server), path, "--cluster-flush", place(server))
+        eir("restore", server.address, path, "--cluster-flush", server.address)
         self.assertEqual(content([server]), expected)
 
     def test_the_keys_of_an_open_slot_come_back_from_both_of_its_nodes(self):
@@ -108,16 +108,16 @@ class Shapes(TestCase):
             tag = eirtest.key_in_slot(slot)
             for name in "stays", "moved", "copied":
                 source.call("RPUSH", tag + name, "old")
-            target.call("CLUSTER", "SETSLOT", slot, "IMPORTING", node_id(source))
-            source.call("CLUSTER", "SETSLOT", slot, "MIGRATING", node_id(target))
+            target.call("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id)
+            source.call("CLUSTER", "SETSLOT", slot, "MIGRATING", target.id)
             source.call("MIGRATE", "127.0.0.1", target.port, tag + "moved", 0, 5000)
             source.call("MIGRATE", "127.0.0.1", target.port, tag + "copied", 0, 5000, "COPY")
             source.call("LSET", tag + "copied", 0, "new")
-        eir("backup", place(cluster.nodes[0]), folder)
+        eir("backup", cluster.nodes[0].address, folder)
         replica = self.start_server(replicaof="127.0.0.1 %d" % other.port)
         wait_until(lambda: replica.client().info("replication")["master_link_status"] == "up")
         for _ in "with its manifest", "as valkey-cli writes it":
-            eir("restore", place(other), folder, "--cluster-flush", place(other))
+            eir("restore", other.address, folder, "--cluster-flush", other.address)
             for node in other, replica:
                 self.assertEqual([node.call("LINDEX", eirtest.key_in_slot(slot) + name, 0)
                                   for slot, _, _ in moves for name in ("stays", "moved", "copied")],
@@ -125,8 +125,8 @@ class Shapes(TestCase):
             for path in glob.glob(folder + "/backup.manifest"):
                 os.remove(path)
         self.assertIn("one shard of a backup",
-                      eir("restore", place(other), glob.glob(folder + "/*.rdb")[0],
-                          "--cluster-flush", place(other), status=1))
+                      eir("restore", other.address, glob.glob(folder + "/*.rdb")[0],
+                          "--cluster-flush", other.address, status=1))
 
     def test_a_plain_snapshot_goes_into_a_cluster_that_shares_functions(self):
         source = self.start_server(rdbcompression="lz4")
@@ -134,19 +134,19 @@ class Shapes(TestCase):
         source.call("SAVE")
         cluster = self.start_cluster(shards=3, replicas=0, cluster_share="functions",
                                      cluster_secret="sesame", cluster_secret_required="yes")
-        eir("restore", place(cluster.nodes[0]), source.folder)
+        eir("restore", cluster.nodes[0].address, source.folder)
         self.assert_holds(cluster, content([source]))
 
-        refusal = eir("restore", place(cluster.nodes[0]), source.folder, status=1)
+        refusal = eir("restore", cluster.nodes[0].address, source.folder, status=1)
         self.assertIn("The cluster has keys", refusal)
         name = refusal.split()[-1]
         source.call("FLUSHALL")
         source.call("SET", "only", "this")
         path = snapshot_of(source, self.scratch())
-        eir("restore", place(cluster.nodes[0]), path, "--cluster-flush", "other", status=1)
-        self.assertIn("takes no pipe", piped(path, "restore", place(cluster.nodes[0]), "-",
+        eir("restore", cluster.nodes[0].address, path, "--cluster-flush", "other", status=1)
+        self.assertIn("takes no pipe", piped(path, "restore", cluster.nodes[0].address, "-",
                                              "--cluster-flush", name, status=1))
-        eir("restore", place(cluster.nodes[0]), path, "--cluster-flush", name)
+        eir("restore", cluster.nodes[0].address, path, "--cluster-flush", name)
         self.assert_holds(cluster, content([source]))
 
 
@@ -155,7 +155,7 @@ class Refusals(TestCase):
         source = self.start_cluster(shards=3, replicas=0)
         fill(source.primaries())
         good, target = self.scratch(), self.start_server()
-        eir("backup", place(source.nodes[0]), good)
+        eir("backup", source.nodes[0].address, good)
         expected = content(source.primaries())
         source.cleanup()
         target.call("SET", "old", "kept")
@@ -184,9 +184,9 @@ class Refusals(TestCase):
                 part = max(glob.glob(folder + "/*.rdb"))
                 harm(part)
                 self.assertIn(part[-44:-4], eir("verify", folder, status=1))
-                eir("restore", place(target), folder, "--cluster-flush", place(target), status=1)
+                eir("restore", target.address, folder, "--cluster-flush", target.address, status=1)
                 self.assertEqual(target.call("GET", "old"), b"kept")
-        eir("restore", place(target), good, "--cluster-flush", place(target))
+        eir("restore", target.address, good, "--cluster-flush", target.address)
         self.assertEqual(content([target]), expected)
 
         with open(good + "/nodes.json") as file:
@@ -209,8 +209,8 @@ class Refusals(TestCase):
         with open(folder + "/nodes.json", "w") as file:
             json.dump(nodes, file)
         self.assertIn("2 keys are in the snapshot of a node that did not own",
-                      eir("restore", place(target), folder, status=1))
-        eir("restore", place(target), folder, "--cluster-yes")
+                      eir("restore", target.address, folder, status=1))
+        eir("restore", target.address, folder, "--cluster-yes")
         self.assertEqual(target.call("MGET", low, high), [b"a", b"b"])
 
     def test_one_key_is_counted_in_the_singular(self):
@@ -226,14 +226,14 @@ class Refusals(TestCase):
         path = snapshot_of(source, self.scratch())
         target.call("FUNCTION", "LOAD", LIBRARY.replace("answers", "other"))
         self.assertIn("Function answer already exists",
-                      eir("restore", place(target), path, status=1))
+                      eir("restore", target.address, path, status=1))
         self.assertFalse(is_closed(target))
         self.assertIn("does not get the function library answers",
-                      eir("restore", place(target), path, "--cluster-yes"))
+                      eir("restore", target.address, path, "--cluster-yes"))
         for rule in "-flushall", "-function|flush", "-function|load":
             target.call("ACL", "SETUSER", "tool", "on", ">word", "~*", "+@all", rule)
-            self.assertIn("NOPERM", eir("restore", place(target), path, "--cluster-flush",
-                                        place(target), "--user", "tool", "--pass", "word",
+            self.assertIn("NOPERM", eir("restore", target.address, path, "--cluster-flush",
+                                        target.address, "--user", "tool", "--pass", "word",
                                         status=1))
             self.assertEqual(content([target]), content([source]))
 
@@ -251,9 +251,10 @@ class Refusals(TestCase):
         path = snapshot_of(source, self.scratch())
         target = self.start_server(maxmemory="12mb", maxmemory_policy="volatile-lru")
         for words in [], ["--cluster-yes"]:
-            self.assertIn("would need about", eir("restore", place(target), path, *words, status=1))
+            self.assertIn("would need about",
+                          eir("restore", target.address, path, *words, status=1))
             self.assertFalse(is_closed(target))
-        self.assertIn("No key of it is left", piped(path, "restore", place(target), "-", status=1))
+        self.assertIn("No key of it is left", piped(path, "restore", target.address, "-", status=1))
         self.assertEqual(target.call("DBSIZE"), 0)
         self.assertEqual(target.client().info("stats")["evicted_keys"], "0")
 
@@ -292,7 +293,7 @@ class Interruptions(TestCase):
                 self.assertTrue(is_closed(node))
                 if save == "SAVE":
                     self.assertIn("taken during a restore", eir("verify", node.folder, status=1))
-                eir("restore", place(node), self.path)
+                eir("restore", node.address, self.path)
                 self.assertEqual(content([node]), content([self.source]))
 
     def test_a_node_with_save_points_saves_when_it_is_closed_and_when_it_is_opened(self):
@@ -305,7 +306,7 @@ class Interruptions(TestCase):
         node.call("LOADBACKUP", "CLOSE", 7, bitmap(range(16384)))
         restart_when_saved()
         self.assertTrue(is_closed(node))
-        eir("restore", place(node), self.path)
+        eir("restore", node.address, self.path)
         restart_when_saved()
         self.assertEqual(content([node]), content([self.source]))
 
@@ -315,7 +316,7 @@ class Interruptions(TestCase):
         replica, other = cluster.replicas_of(primary)[0], cluster.primary_of(16383)
         with open(self.path, "rb") as file:
             data = file.read()
-        tool = subprocess.Popen([eirtest.eir_cli(), "--cluster", "restore", place(other), "-"],
+        tool = subprocess.Popen([eirtest.eir_cli(), "--cluster", "restore", other.address, "-"],
                                 stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                 stderr=subprocess.STDOUT)
         self.addCleanup(tool.kill)
@@ -342,12 +343,12 @@ class Interruptions(TestCase):
         self.assertEqual(tool.returncode, 1, said)
         self.assertIn("No key of it is left", said)
         self.assertEqual(content(cluster.primaries()), {})
-        piped(self.path, "restore", place(other), "-")
+        piped(self.path, "restore", other.address, "-")
         self.assert_holds(cluster, content([self.source]))
 
     def test_a_run_that_has_begun_to_open_is_finished_and_not_undone(self):
         alone = self.start_server()
-        eir("restore", place(alone), self.path)
+        eir("restore", alone.address, self.path)
         digest = alone.client().info("persistence")["eir_restore_mark"].split(":")[2]
         cluster = self.start_cluster(shards=3, replicas=0)
         for node in cluster.nodes:
@@ -361,8 +362,8 @@ class Interruptions(TestCase):
             node.call("SET", eirtest.key_in_slot(0), "written since")
         another = snapshot_of(self.source, self.scratch())
         for words in (["--cluster-abort"], [another]):
-            self.assertIn("has opened some shards", eir("restore", place(first), *words, status=1))
-        eir("restore", place(first), self.path)
+            self.assertIn("has opened some shards", eir("restore", first.address, *words, status=1))
+        eir("restore", first.address, self.path)
         self.assert_holds(cluster, content([self.source]))
 
     def test_a_later_run_takes_the_restore_from_an_earlier_one(self):
@@ -383,7 +384,7 @@ class Interruptions(TestCase):
         self.assertEqual(node.client().pipeline([["SET", "a", 1], ["DEL", "a"],
                                                  ["WAITAOF", 0, 1, 0]])[2], [0, 1])
         replica.call("CONFIG", "SET", "appendonly", "no")
-        eir("restore", place(node), self.path, "--cluster-timeout", 20000)
+        eir("restore", node.address, self.path, "--cluster-timeout", 20000)
         self.assertEqual(content([replica]), content([self.source]))
 
     def test_a_replica_that_has_failed_is_reported(self):
@@ -391,21 +392,21 @@ class Interruptions(TestCase):
         primary = cluster.primaries()[0]
         cluster.replicas_of(primary)[0].kill()
         wait_until(lambda: b"slave,fail " in primary.call("CLUSTER", "NODES"), 30)
-        self.assertIn("1 replica could not be reached", eir("restore", place(primary), self.path))
+        self.assertIn("1 replica could not be reached", eir("restore", primary.address, self.path))
 
     def test_no_shard_is_opened_before_its_replica_has_the_keys(self):
         node = self.start_server(repl_diskless_sync_delay=0)
         replica = self.start_server(replicaof=("127.0.0.1", node.port))
         eirtest.wait_replicated(node)
         replica.signal(signal.SIGSTOP)
-        said = eir("restore", place(node), self.path, "--cluster-timeout", 300, status=1)
+        said = eir("restore", node.address, self.path, "--cluster-timeout", 300, status=1)
         replica.signal(signal.SIGCONT)
         self.assertIn("has a replica that has not caught up", said)
         self.assertTrue(is_closed(node))
         late = self.start_server(replicaof=("127.0.0.1", node.port))
         eirtest.wait_replicated(node, 2)
         self.assertEqual(late.client().ask("DBSIZE"), LOADING)
-        eir("restore", place(node), self.path)
+        eir("restore", node.address, self.path)
         for copy in (replica, late):
             self.assertEqual(content([copy]), content([self.source]))
 
