@@ -2,8 +2,8 @@
 """Functions are exchanged between Eir and Valkey, and Valkey passes the shared script tests."""
 import os
 import shutil
-import subprocess
 
+import cli
 import eirtest
 import script_stories
 from script_stories import library, library_names
@@ -46,9 +46,8 @@ class Functions(eirtest.TestCase):
     def test_in_a_snapshot_of_functions_only(self):
         for source, target in self.both_ways():
             source.call("SET", "k", "v")
-            subprocess.run([eirtest.eir_cli(), "-p", str(source.port), "--functions-rdb",
-                            os.path.join(target.folder, "dump.rdb")],
-                           check=True, capture_output=True, timeout=60)
+            cli.eir("-p", source.port, "--functions-rdb", os.path.join(target.folder, "dump.rdb"),
+                    status=0, seconds=60)
             self.has_arrived(source, target.restart())
             self.assertEqual(target.call("DBSIZE"), 0)
 
@@ -68,10 +67,7 @@ class Functions(eirtest.TestCase):
             source = self.start_cluster(shards=1, replicas=0, form="commands").nodes[0]
             source.call("FUNCTION", "LOAD", LONG)
             target = self.start_server(cluster_enabled="yes")
-            done = subprocess.run([tool, "--cluster", "add-node", target.address,
-                                   source.address],
-                                  check=False, capture_output=True, timeout=120)
-            self.assertEqual(done.returncode, 0, done)
+            cli.run(tool, "--cluster", "add-node", target.address, source.address, status=0)
             self.has_arrived(source, target)
 
     def test_commands_are_described_alike(self):

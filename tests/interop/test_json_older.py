@@ -1,8 +1,8 @@
 """Valkey without its JSON module and earlier releases never lose a document in silence."""
 import os
 import shutil
-import subprocess
 
+import cli
 import eirtest
 import json_writes
 import slot_moves
@@ -137,13 +137,12 @@ class Older:
     def test_a_backup_is_not_restored_to_its_primary(self):
         cluster = self.form([None, self.program()], shards=1, replicas=1)
         ours, older = cluster.nodes
-        words = [eirtest.eir_cli(), "--cluster", "restore", ours.address,
-                 os.path.join(SAMPLES, "snapshot", "dump.rdb"), "--cluster-yes",
-                 "--cluster-flush", ours.address]
+        words = ["--cluster", "restore", ours.address, os.path.join(SAMPLES, "snapshot", "dump.rdb"),
+                 "--cluster-yes", "--cluster-flush", ours.address]
         wait_until(lambda: ours.call("SET", "precious", 1))
-        done = subprocess.run(words, capture_output=True, text=True, timeout=60, check=False)
-        self.assertIn("cannot hold JSON", done.stdout + done.stderr)
-        self.assertNotEqual(done.returncode, 0)
+        done = cli.eir(*words, text=True, seconds=60)
+        self.assertIn("cannot hold JSON", done.out + done.err)
+        self.assertNotEqual(done.status, 0)
         self.assertEqual(ours.client().info("modules")["json_num_documents"], "0")
         self.assertEqual(ours.call("GET", "precious"), b"1")
         wait_until(lambda: is_linked(older), 20)

@@ -1,19 +1,17 @@
 #!/usr/bin/env python3
 """Every subcommand of --cluster that moves keys, with both command-line tools, on our nodes."""
 import glob
-import subprocess
 
+import cli
 import eirtest
 from eirtest import key_in_slot, wait_until
 from slot_moves import BY_KEYS, reshard
 
 
 class Subcommands(eirtest.TestCase):
-    def life_of_a_shard(self, cli):
+    def life_of_a_shard(self, program):
         def subcommand(*words):
-            done = subprocess.run([cli, "--cluster", *words, "--cluster-yes"], text=True,
-                                  capture_output=True, check=False)
-            self.assertEqual(done.returncode, 0, done.stdout[-2000:] + done.stderr)
+            cli.run(program, "--cluster", *words, "--cluster-yes", status=0)
 
         def expect_all_keys():
             cluster.wait_ok()
@@ -37,7 +35,7 @@ class Subcommands(eirtest.TestCase):
         wait_until(lambda: name.encode() in cluster.nodes[1].call("CLUSTER", "NODES"))
         cluster.nodes.append(new)
         expect_all_keys()
-        reshard(cli, one, new, 3, *BY_KEYS)
+        reshard(program, one, new, 3, *BY_KEYS)
         expect_all_keys()
 
         new.call("CLUSTER", "SETSLOT", 3, "IMPORTING", one.id)

@@ -2,6 +2,7 @@
 import subprocess
 import tempfile
 
+import cli
 import eirtest
 import redis_data
 
@@ -15,11 +16,9 @@ def first_database(server):
 @eirtest.needs_redis
 class FromRedis(eirtest.TestCase):
     def subcommand(self, *words, status=0):
-        done = subprocess.run([eirtest.eir_cli(), "--cluster", *words], stdin=subprocess.DEVNULL,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              errors="replace", timeout=200, check=False)
-        self.assertEqual(done.returncode, status, done.stdout)
-        return done.stdout
+        done = cli.eir("--cluster", *words, stderr=subprocess.STDOUT, text=True, errors="replace",
+                       status=status, seconds=200)
+        return done.out
 
     def one_node(self, program=None):
         return self.start_cluster(shards=1, replicas=0, programs=[program],

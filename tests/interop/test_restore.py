@@ -1,8 +1,8 @@
 """Restoring backups of Valkey and of earlier releases, and with their nodes in the cluster."""
 import shutil
-import subprocess
 import tempfile
 
+import cli
 import eirtest
 from cluster_cli import eir
 from restores import content, fill, snapshot_of
@@ -20,8 +20,8 @@ class Restore(eirtest.TestCase):
                                     programs=[eirtest.peer("valkey-server")] * 3,
                                     repl_diskless_sync_delay=0)
         fill(source.primaries())
-        subprocess.run([eirtest.peer("valkey-cli"), "--cluster", "backup", source.nodes[0].address,
-                        self.folder], check=True, capture_output=True)
+        cli.run(eirtest.peer("valkey-cli"), "--cluster", "backup", source.nodes[0].address,
+                self.folder, status=0)
         target = self.start_server()
         eir("restore", target.address, self.folder)
         self.assertEqual(content([target]), content(source.primaries()))

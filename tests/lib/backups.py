@@ -2,10 +2,10 @@
 import io
 import json
 import os
-import subprocess
 import tarfile
 from typing import Any
 
+import cli
 import eirtest
 
 MANIFEST = "backup.manifest"
@@ -15,17 +15,15 @@ def command(node: eirtest.Server, target: str, *words: object) -> list[str]:
     return [eirtest.eir_cli(), "--cluster", "backup", node.address, target, *map(str, words)]
 
 
-def attempt(node: eirtest.Server, target: str, *words: object,
-            **options: Any) -> "subprocess.CompletedProcess[bytes]":
-    return subprocess.run(command(node, target, *words), capture_output=True, check=False,
-                          timeout=120 * eirtest.PATIENCE, **options)
+def attempt(node: eirtest.Server, target: str, *words: object, **options: Any) -> cli.Done:
+    return cli.run(*command(node, target, *words), seconds=120 * eirtest.PATIENCE, **options)
 
 
 def take(node: eirtest.Server, target: str, *words: object) -> dict[str, Any]:
     """A backup that must succeed: its JSON report."""
     done = attempt(node, target, "--json", *words)
-    assert done.returncode == 0, done.stdout + done.stderr
-    report: dict[str, Any] = json.loads(done.stdout)
+    assert done.status == 0, done.out + done.err
+    report: dict[str, Any] = json.loads(done.out)
     return report
 
 

@@ -23,11 +23,22 @@ import eirtest
 Done = collections.namedtuple("Done", "out err status")
 
 
-def run(program, *args, data=b"", env=None, seconds=30.0 * eirtest.PATIENCE):
-    """Runs a client with these arguments until it exits."""
-    done = subprocess.run([program, *map(str, args)], input=data, capture_output=True, check=False,
-                          timeout=seconds, env={**os.environ, **(env or {})})
+def run(program, *args, data=None, text=False, status=None, env=None,
+        seconds=30.0 * eirtest.PATIENCE, **options):
+    """Runs a client until it exits, with `data` as its input. Input and output are bytes unless
+    `text` is set. If `status` is given, any other exit status fails the test. `env` adds to the
+    environment, and `options` go to subprocess.run."""
+    done = subprocess.run([program, *map(str, args)], input=data or ("" if text else b""),
+                          text=text, check=False, timeout=seconds,
+                          env={**os.environ, **(env or {})},
+                          **{"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, **options})
+    assert status in (None, done.returncode), done
     return Done(done.stdout, done.stderr, done.returncode)
+
+
+def eir(*args, **options):
+    """Runs eir-cli, with the options of `run`."""
+    return run(eirtest.eir_cli(), *args, **options)
 
 
 class TestCase(eirtest.TestCase):
@@ -37,7 +48,7 @@ class TestCase(eirtest.TestCase):
         return [self.start_server(program=program, **options) for program in programs if program]
 
     def ours(self, server, *args, **options):
-        return run(eirtest.eir_cli(), "-p", server.port, *args, **options)
+        return eir("-p", server.port, *args, **options)
 
     def same(self, server, *args, mask=lambda text: text, before=lambda: None, **options):
         """The result of eir-cli. `mask` hides what may differ; `before` runs before each client."""

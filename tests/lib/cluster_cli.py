@@ -9,17 +9,11 @@ import re
 import select
 import subprocess
 import time
-from typing import NamedTuple
 
 import eirtest
+from cli import Done
 
 QUESTION = re.compile(r"(\? |: )$")
-
-
-class Run(NamedTuple):
-    out: str
-    err: str
-    status: int
 
 
 class Tool:
@@ -67,7 +61,7 @@ class Tool:
         for file in self.text:
             file.close()
         status = self.process.wait()
-        return Run(self.text[self.process.stdout], self.text[self.process.stderr], status)
+        return Done(self.text[self.process.stdout], self.text[self.process.stderr], status)
 
 
 def run(program, *words, **options):

@@ -3,6 +3,7 @@ import os
 import shutil
 import subprocess
 
+import cli
 import eirtest
 from resp_client import key_slot
 
@@ -94,10 +95,9 @@ def snapshot_of(server, folder):
 def piped(path, *words, status=0):
     """eir-cli --cluster with this file on its standard input: its output, errors included."""
     with open(path, "rb") as file:
-        done = subprocess.run([eirtest.eir_cli(), "--cluster", *map(str, words)], input=file.read(),
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
-    assert done.returncode == status, done.stdout
-    return done.stdout.decode()
+        done = cli.eir("--cluster", *words, data=file.read(), stderr=subprocess.STDOUT,
+                       status=status)
+    return done.out.decode()
 
 
 def bitmap(slots):

@@ -2,10 +2,10 @@
 from __future__ import annotations
 
 import random
-import subprocess
 import threading
 from typing import Any
 
+import cli
 import eirtest
 from eirtest import ReplyError, Server, wait_until
 
@@ -39,11 +39,9 @@ def move(source: Server, target: Server, *bounds: int) -> None:
     assert job["state"] == "success", (job, jobs(target)[:1])
 
 
-def reshard(cli: str, source: Server, target: Server, count: int, *words: str) -> None:
-    subprocess.run([cli, "--cluster", "reshard", source.address, "--cluster-yes",
-                    "--cluster-from", source.id, "--cluster-to",
-                    target.id, "--cluster-slots", str(count), *words],
-                   check=True, stdout=subprocess.DEVNULL)
+def reshard(program: str, source: Server, target: Server, count: int, *words: str) -> None:
+    cli.run(program, "--cluster", "reshard", source.address, "--cluster-yes", "--cluster-from",
+            source.id, "--cluster-to", target.id, "--cluster-slots", count, *words, status=0)
 
 
 def fill_types(node: Server, slot: int, db: int = 0) -> None:

@@ -22,7 +22,7 @@ def main() -> None:
             node.call("FUNCTION", "LOAD", "REPLACE", LIBRARY)
         backups.take(cluster.nodes[0], os.path.join(folder, "directory"), "--cluster-with-users")
         with open(os.path.join(folder, "stream.tar"), "wb") as file:
-            file.write(backups.attempt(cluster.nodes[0], "-").stdout)
+            file.write(backups.attempt(cluster.nodes[0], "-").out)
     finally:
         cluster.cleanup()
 

@@ -11,6 +11,7 @@ import subprocess
 import tempfile
 
 import backups
+import cli
 import eirtest
 import encrypted
 import slot_moves
@@ -61,9 +62,9 @@ class Contents(BackupCase):
         report = take(self.first, self.path)
         self.assertEqual((report["ok"], report["cut"], report["keys"]), (True, True, 60))
         piped = attempt(self.first, "-")
-        self.assertEqual(piped.returncode, 0, piped.stderr)
-        self.assertIn(b"[OK] Backup created", piped.stderr)
-        for files in read_directory(self.path), backups.read_stream(piped.stdout):
+        self.assertEqual(piped.status, 0, piped.err)
+        self.assertIn(b"[OK] Backup created", piped.err)
+        for files in read_directory(self.path), backups.read_stream(piped.out):
             self.expect_whole(files, eirtest.peer("valkey-server"))
             manifest = files[MANIFEST]
             self.assertEqual(lines(manifest, "library"), [["tools"]])
@@ -103,8 +104,8 @@ class Contents(BackupCase):
             node.call("ACL", "SETUSER", "reader", "on", ">secret-word", "+cluster|nodes", "+sync",
                       "+replconf")
         done = attempt(self.first, self.path, "--user", "reader", "--pass", "secret-word")
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        self.assertRegex(done.stderr.decode(), "No consistent cut .*may not hold writes")
+        self.assertEqual(done.status, 0, done.out + done.err)
+        self.assertRegex(done.err.decode(), "No consistent cut .*may not hold writes")
         self.expect_whole(read_directory(self.path))
 
         source, target = self.cluster.primary_of(0), self.cluster.primary_of(16383)
@@ -150,7 +151,7 @@ class Contents(BackupCase):
         self.assertEqual((report["cut"], report["attempts"], report["keys"]), (False, 1, 60))
         self.assertIn("Valkey or an older release", report["no_cut_reason"])
         self.expect_whole(read_directory(self.path))
-        self.expect_whole(backups.read_stream(attempt(self.first, "-").stdout))
+        self.expect_whole(backups.read_stream(attempt(self.first, "-").out))
         self.assertGreater(last_backup(self.first), 0)
 
     @eirtest.needs_peer
@@ -175,19 +176,19 @@ class Failures(BackupCase):
             resource.setrlimit(resource.RLIMIT_FSIZE, (1000, 1000))
 
         done = attempt(self.first, self.path, preexec_fn=limit_files)
-        self.assertEqual(done.returncode, 1)
-        self.assertRegex(done.stdout.decode(), "(?s)Error writing .* is not complete")
+        self.assertEqual(done.status, 1)
+        self.assertRegex(done.out.decode(), "(?s)Error writing .* is not complete")
         self.assertEqual(read_directory(self.path), before)
         with open("/dev/full", "wb") as full:
             done = subprocess.run(backups.command(self.first, "-"), stdout=full,
                                   stderr=subprocess.PIPE, check=False, timeout=120)
         self.assertEqual((done.returncode, b"Error writing" in done.stderr), (1, True))
         done = attempt(self.first, "-", preexec_fn=lambda: os.close(1))
-        self.assertEqual((done.returncode, b"Error writing" in done.stderr), (1, True))
+        self.assertEqual((done.status, b"Error writing" in done.err), (1, True))
 
         for number in signal.SIGINT, signal.SIGKILL:
             with self.stuck_backup(primary) as tool:
-                self.assertIn(b"Another backup is writing", attempt(self.first, self.path).stdout)
+                self.assertIn(b"Another backup is writing", attempt(self.first, self.path).out)
                 tool.send_signal(number)
                 self.assertNotEqual(tool.wait(60), 0)
             wait_until(lambda: primary.client().info()["eir_pictures_open"] == "0")
@@ -205,7 +206,7 @@ class Failures(BackupCase):
         name = take(self.first, staged)["shards"][0]["file"]
         os.rename(os.path.join(staged, name), os.path.join(self.path, name))
         self.first.call("ACL", "SETUSER", "default", "-acl")
-        self.assertEqual(attempt(self.first, self.path, "--cluster-with-users").returncode, 1)
+        self.assertEqual(attempt(self.first, self.path, "--cluster-with-users").status, 1)
         self.expect_whole(read_directory(self.path))
 
     def test_a_cluster_that_is_being_restored_is_not_saved(self):
@@ -215,7 +216,7 @@ class Failures(BackupCase):
         self.first.call("FLUSHALL")
         self.first.call("LOADBACKUP", "CLOSE", 1, b"\xff" * 2048)
         done = attempt(self.first, self.path)
-        self.assertEqual((done.returncode, b"is being restored" in done.stdout), (1, True))
+        self.assertEqual((done.status, b"is being restored" in done.out), (1, True))
         self.assertEqual(read_directory(self.path), before)
 
     def test_a_primary_that_dies_while_it_is_read(self):
@@ -232,8 +233,8 @@ class Failures(BackupCase):
 
         self.cluster.primary_of(0).kill()
         done = attempt(self.cluster.running()[0], self.path)
-        self.assertEqual(done.returncode, 1)
-        self.assertIn(b"1 primary with slots cannot be reached", done.stdout)
+        self.assertEqual(done.status, 1)
+        self.assertIn(b"1 primary with slots cannot be reached", done.out)
         self.assertEqual(read_directory(self.path), before)
 
 
@@ -252,7 +253,7 @@ class Keeping(BackupCase):
         self.assertEqual(sorted(os.listdir(self.path)), sorted(others + names[2:]))
         self.expect_whole(read_directory(os.path.join(self.path, names[3])))
         self.expect_whole(read_directory(os.path.join(self.path, "mine")))
-        self.assertEqual(attempt(self.first, "-", "--cluster-keep", 1).returncode, 1)
+        self.assertEqual(attempt(self.first, "-", "--cluster-keep", 1).status, 1)
 
     def test_nothing_is_removed_after_half_the_keys_are_lost(self):
         self.begin(shards=1)
@@ -261,7 +262,7 @@ class Keeping(BackupCase):
             self.first.call("DEL", "key:%d" % number)
         for count in 2, 3:
             done = attempt(self.first, self.path, "--cluster-keep", 1)
-            self.assertEqual((done.returncode, b"fallen by half" in done.stdout), (1, True))
+            self.assertEqual((done.status, b"fallen by half" in done.out), (1, True))
             self.assertEqual(len(os.listdir(self.path)), count)
 
     def test_the_command_of_the_timer_works(self):
@@ -280,21 +281,19 @@ class Keeping(BackupCase):
         self.begin(shards=1)
         down, empty = self.new_server(), self.start_server(cluster_enabled="yes")
 
-        def command(*nodes):
-            return [eirtest.eir_cli(), "--cluster", "backup",
-                    ",".join(node.address for node in nodes),
-                    self.path, "--cluster-retries"]
+        def back_up(nodes, retries, **options):
+            return cli.eir("--cluster", "backup", ",".join(node.address for node in nodes),
+                           self.path, "--cluster-retries", retries, **options)
 
-        subprocess.run(command(down, empty, self.first) + ["0"], check=True, capture_output=True,
-                       timeout=120)
+        back_up([down, empty, self.first], 0, status=0)
         self.expect_whole(read_directory(self.path))
-        done = subprocess.run(command(down) + ["1"], check=False, capture_output=True, timeout=120)
-        self.assertEqual((done.returncode, done.stderr.count(b"Could not connect")), (1, 2))
+        done = back_up([down], 1)
+        self.assertEqual((done.status, done.err.count(b"Could not connect")), (1, 2))
 
         self.path += "-later"
         self.first.call("CONFIG", "SET", "requirepass", "word")
-        with subprocess.Popen(command(self.first) + ["6"], stdout=subprocess.DEVNULL,
-                              stderr=subprocess.PIPE) as process:
+        with subprocess.Popen(backups.command(self.first, self.path, "--cluster-retries", 6),
+                              stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as process:
             self.assertIn(b"Trying again", process.stderr.readline())
             with self.first.client(password="word") as client:
                 client.call("CONFIG", "SET", "requirepass", "")

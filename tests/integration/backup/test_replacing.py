@@ -36,8 +36,8 @@ class Replacing(eirtest.TestCase):
     def expect_refusal(self, node, why, *words):
         before = read_directory(self.path)
         done = attempt(node, self.path, *words)
-        self.assertEqual(done.returncode, 1, done.stdout)
-        self.assertIn(why, done.stdout.decode())
+        self.assertEqual(done.status, 1, done.out)
+        self.assertIn(why, done.out.decode())
         self.assertEqual(read_directory(self.path), before)
 
     def test_the_backup_of_another_cluster_stays_whatever_became_of_its_manifest(self):
@@ -96,8 +96,8 @@ class Replacing(eirtest.TestCase):
         part.unlink()
         before = read_directory(first)
         done = attempt(self.node, self.path, "--cluster-keep", 1)
-        self.assertEqual((done.returncode, read_directory(first)), (0, before))
-        self.assertIn(part.name + ".gz", done.stdout.decode())
+        self.assertEqual((done.status, read_directory(first)), (0, before))
+        self.assertIn(part.name + ".gz", done.out.decode())
 
     def test_files_of_others_in_the_staging_directory_stay(self):
         for staging, words in (".partial", []), (".partial-dated", ["--cluster-keep", 1]):
@@ -130,9 +130,9 @@ class WithoutAnId(eirtest.TestCase):
         older = os.path.join(self.path, "20000101T000000.000Z")
         self.take_with_other_nodes(2, older)
         self.assertEqual(take(self.node, self.path, "--cluster-keep", 1)["removed"], 0)
-        self.assertIn(b"a backup of another cluster", attempt(self.node, older).stdout)
+        self.assertIn(b"a backup of another cluster", attempt(self.node, older).out)
         os.remove(os.path.join(older, MANIFEST))
-        self.assertIn(b"of no backup of this cluster", attempt(self.node, older).stdout)
+        self.assertIn(b"of no backup of this cluster", attempt(self.node, older).out)
 
     def test_a_cluster_whose_nodes_are_replaced_one_by_one_prunes_its_own(self):
         for day in 1, 2, 3:

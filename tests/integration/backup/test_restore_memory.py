@@ -322,7 +322,7 @@ class Full(MemoryCase):
                 client.call("SETRANGE", "key:%d" % index, 100000, "x")
         path = os.path.join(self.folder, "backup.tar")
         with open(path, "wb") as file:
-            file.write(backups.attempt(roomy, "-").stdout)
+            file.write(backups.attempt(roomy, "-").out)
         words = "--cluster-flush", roomy.client().cluster_info()["eir_cluster_id"]
         tight.call("CONFIG", "SET", "maxmemory", used(tight))
         self.assertEqual(restore(roomy, path, *words)["keys"], 100)

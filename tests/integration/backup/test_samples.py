@@ -1,8 +1,8 @@
 """Backups that a release wrote (tests/data/released/backup) stay readable."""
 import os
-import subprocess
 
 import backups
+import cli
 import eirtest
 
 SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released", "backup")
@@ -24,8 +24,7 @@ class Samples(eirtest.TestCase):
     def test_they_are_restored(self):
         for source in self.directory, "-":
             server = self.start_server()
-            subprocess.run([eirtest.eir_cli(), "--cluster", "restore", server.address, source],
-                           input=self.stream, check=True, capture_output=True, timeout=120)
+            cli.eir("--cluster", "restore", server.address, source, data=self.stream, status=0)
             self.assertEqual(server.call("MGET", *VALUES), list(VALUES.values()))
             self.assertEqual(server.call("FCALL", "one", 0), 1)
 
@@ -34,8 +33,7 @@ class Samples(eirtest.TestCase):
         self.assertTrue(backups.lines(backups.read_directory(directory)[backups.MANIFEST],
                                       "importing"))
         server = self.start_server()
-        subprocess.run([eirtest.eir_cli(), "--cluster", "restore", server.address, directory],
-                       check=True, capture_output=True, timeout=120)
+        cli.eir("--cluster", "restore", server.address, directory, status=0)
         self.assertEqual(server.call("MGET", "{b}stays", "{b}moved", "{b}copied"),
                          [b"old", b"old", b"new"])
 

@@ -2,8 +2,8 @@
 import json
 import os
 import shutil
-import subprocess
 
+import cli
 import eirtest
 from eirtest import SLOT_COUNT, wait_until
 from pages import ask, give_pages, status
@@ -29,7 +29,7 @@ def worst(node):
 
 
 def tool(*words):
-    return subprocess.run([eirtest.eir_cli(), *words], capture_output=True, text=True, timeout=60)
+    return cli.eir(*words, text=True, seconds=60)
 
 
 def check(node, *options):
@@ -63,7 +63,7 @@ class Health(VotersCase):
         awaited, count = replica.id, int(info(primary)["eir_slots_owned"])
         replica.kill()
         self.wait_all(cluster.running(), "node-down", "ok")
-        self.assertEqual((health(other)["state"], check(other).returncode), ("at-risk", 0))
+        self.assertEqual((health(other)["state"], check(other).status), ("at-risk", 0))
         primary.kill()
         primary.start()
         self.wait_all(cluster.running(), "awaits-node", "fail")
@@ -79,11 +79,11 @@ class Health(VotersCase):
             self.assertEqual(status(node)["health"]["summary"], summary)
         self.assertIn("\neir_slots_refused %d\n" % count, ask(other.pages, "/metrics")[1])
         checked = check(other)
-        self.assertEqual(checked.returncode, 1)
+        self.assertEqual(checked.status, 1)
         remedy = problem["remedy"].replace("HOST:PORT", other.address)
-        self.assertIn("%s. %s" % (problem["reason"], remedy), checked.stdout)
+        self.assertIn("%s. %s" % (problem["reason"], remedy), checked.out)
         self.assertEqual(status(other)["health"]["remedy"], remedy)
-        self.assertIn("[ERR]", checked.stdout.splitlines()[-1])
+        self.assertIn("[ERR]", checked.out.splitlines()[-1])
         # All that is only a report.
         self.assertEqual(other.call("SET", KEYS[8000], "v"), "OK")
         wait_until(lambda: ask(other.pages, "/ready")[0] == 200)
@@ -97,8 +97,8 @@ class Health(VotersCase):
                 node.kill()
         self.wait_all([primary], "no-quorum", "fail")
         checked = check(primary, "--json")
-        found = json.loads(checked.stdout)
-        self.assertEqual((checked.returncode, found["ok"], found["health"]), (1, False, "down"))
+        found = json.loads(checked.out)
+        self.assertEqual((checked.status, found["ok"], found["health"]), (1, False, "down"))
         self.assertIn(RECOVER, found["problems"][0]["remedy"])
         seeds = [primary.address]
         new = self.start_server(**{**cluster.options, "cluster_seeds": seeds})
@@ -122,7 +122,7 @@ class Health(VotersCase):
         for node in cluster.nodes:
             self.assertRegex(status(node)["health"]["summary"], r"slots 0-\d+ has lost data")
             self.assertEqual(info(node)["eir_data_losses"], "1")
-        self.assertEqual(check(other).returncode, 0)
+        self.assertEqual(check(other).status, 0)
         self.assertEqual(other.call("CLUSTER", "ACKNOWLEDGE-LOSS"), "OK")
         self.wait_all(cluster.nodes, None, "ok")
 
@@ -203,8 +203,7 @@ class Health(VotersCase):
                              ("at-risk", "not-replicating"))
             self.assertEqual(as_map(node.call("CLUSTER", "CONSENSUS"))["losses-survived"], 0)
         self.assertIn("\neir_successors 0\n", ask(primary.pages, "/metrics")[1])
-        self.assertIn("[WARNING] Replica %s does not replicate" % first.address,
-                      check(primary).stdout)
+        self.assertIn("[WARNING] Replica %s does not replicate" % first.address, check(primary).out)
         wait_until(lambda: primary.log().count("counts as no copy") == 2, 30)
         self.assertEqual(primary.call("SET", KEYS[0], "v"), "OK")
 
@@ -241,7 +240,7 @@ class Health(VotersCase):
         gone, = cluster.replicas_of(primary)
         its_id = gone.id
         gone.kill()
-        self.assertEqual(tool("--cluster", "del-node", primary.address, its_id).returncode, 0)
+        self.assertEqual(tool("--cluster", "del-node", primary.address, its_id).status, 0)
         self.wait_all(cluster.running(), "no-replica", "ok")
         self.assertEqual(worst(primary)["node"], primary.id)
 
@@ -252,7 +251,7 @@ class Health(VotersCase):
         self.assertEqual(len(health(gone)["problems"]), 1)
         wait_until(lambda: advice in gone.log(), 30)
         for words in ["check"], ["recover"], ["add-node", primary.address]:
-            said = tool("--cluster", words[0], gone.address, *words[1:]).stdout
+            said = tool("--cluster", words[0], gone.address, *words[1:]).out
             self.assertIn(advice, said)
         gone.kill()
         shutil.rmtree(gone.folder)
@@ -279,12 +278,12 @@ class Health(VotersCase):
         cluster = self.start_cluster(replicas=0, form="commands", programs=[program],
                                      node_timeout_ms=1000, enable_debug_command="yes")
         first, deaf, _ = cluster.nodes
-        self.assertEqual(check(first).returncode, 0)
+        self.assertEqual(check(first).status, 0)
         deaf.call("DEBUG", "DROP-CLUSTER-PACKET-FILTER", -2)
         wait_until(lambda: info(deaf)["cluster_state"] == "fail", 20)
         checked = check(first)
-        self.assertEqual(checked.returncode, 1)
-        self.assertIn("does not serve its slots", checked.stdout)
+        self.assertEqual(checked.status, 1)
+        self.assertIn("does not serve its slots", checked.out)
 
     @eirtest.long
     @eirtest.needs_peer

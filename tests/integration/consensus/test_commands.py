@@ -5,6 +5,7 @@ import shutil
 import stat
 import subprocess
 
+import cli
 import eirtest
 import outages
 from eirtest import wait_until
@@ -31,11 +32,9 @@ class Verbs:
     path = None
 
     def tool(self, *words, answer=""):
-        done = subprocess.run([self.path, "--cluster", *map(str, words)], input=answer, text=True,
-                              capture_output=True, timeout=120, check=False,
-                              env=dict(os.environ, TERM="dumb"))
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        return done.stdout
+        done = cli.run(self.path, "--cluster", *words, data=answer, text=True, status=0,
+                       env={"TERM": "dumb"})
+        return done.out
 
     def start_node(self):
         return self.start_server(cluster_enabled="yes", cluster_consensus="yes",

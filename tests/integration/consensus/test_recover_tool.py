@@ -1,8 +1,8 @@
 """eir-cli --cluster recover, on clusters that do not heal by themselves."""
 import json
 import pathlib
-import subprocess
 
+import cli
 import eirtest
 import voters
 from eirtest import wait_until
@@ -13,8 +13,7 @@ OPTIONS = {"appendonly": "yes", "node_timeout_ms": 2000}
 
 
 def recover(node, *words, typed=""):
-    return subprocess.run([eirtest.eir_cli(), "--cluster", "recover", node.address, *words],
-                          input=typed, capture_output=True, text=True, timeout=150, check=False)
+    return cli.eir("--cluster", "recover", node.address, *words, data=typed, text=True, seconds=150)
 
 
 def as_stopped(nodes):
@@ -23,8 +22,8 @@ def as_stopped(nodes):
 
 class RecoverCase(NamesCase):
     def expect(self, done, status, text):
-        self.assertIn(text, done.stdout)
-        self.assertEqual(done.returncode, status, done.stdout)
+        self.assertIn(text, done.out)
+        self.assertEqual(done.status, status, done.out)
 
 
 class WithQuorum(RecoverCase):
@@ -39,7 +38,7 @@ class WithQuorum(RecoverCase):
         wait_bound(replica)  # which the tool cuts short
 
         def plan():
-            document = json.loads(recover(entry, "--cluster-simulate", "--json").stdout)
+            document = json.loads(recover(entry, "--cluster-simulate", "--json").out)
             return document["outcome"] == "simulated" and len(document["shards"]) == 1 and document
         (shard,) = wait_until(plan)["shards"]
         self.assertEqual((shard["copy"]["id"], shard["gives_up"]), (replica.id, [primary_id]))

@@ -13,6 +13,7 @@ import time
 import unittest
 
 import announced
+import cli
 import containers
 import eirtest
 from containers import NODE_PORTS, READY
@@ -98,8 +99,7 @@ class Image(unittest.TestCase):
         self.assertEqual([node["client_port"] for node in nodes], list(published.values()))
         # Inside, only the inner ports can be reached, and outside only the published ones.
         self.container.execute("eir-cli", "--cluster", "check", "127.0.0.1:7000")
-        subprocess.run([eirtest.eir_cli(), "--cluster", "check", "127.0.0.1:%d" % published[7000]],
-                       check=True, stdout=subprocess.DEVNULL)
+        cli.eir("--cluster", "check", "127.0.0.1:%d" % published[7000], status=0)
         with ClusterClient([published[7000]]) as client:
             self.assertEqual([client.call("GET", key) for key in "abc"], [b"1"] * 3)
 

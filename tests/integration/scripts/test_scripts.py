@@ -4,6 +4,7 @@ import json
 import os
 import subprocess
 
+import cli
 import eirtest
 import script_stories
 from script_stories import library
@@ -96,8 +97,8 @@ class Scripts(script_stories.Stories):
         path = os.path.join(server.folder, "script.lua")
         with open(path, "w", encoding="ascii") as file:
             file.write("return table.concat(KEYS) .. '/' .. table.concat(ARGV)")
-        words = [eirtest.eir_cli(), "-p", str(server.port), "--eval", path, "a", "b", ",", "c"]
-        self.assertEqual(subprocess.check_output(words, timeout=60), b"ab/c\n")
+        words = ["-p", server.port, "--eval", path, "a", "b", ",", "c"]
+        self.assertEqual(cli.eir(*words, status=0, seconds=60).out, b"ab/c\n")
 
     def test_the_benchmark_measures_scripts(self):
         words = [eirtest.eir_benchmark(), "--scenario", "scripts", "--server", eirtest.eir_server(),

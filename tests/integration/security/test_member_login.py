@@ -1,6 +1,6 @@
 """Replication and slot moves between members that share requirepass or cluster-secret."""
-import subprocess
 
+import cli
 import eirtest
 import slot_moves
 from eirtest import wait_until
@@ -70,12 +70,9 @@ class Members(eirtest.TestCase):
         self.secure()
         source, target = admin(self.source), admin(self.target)
         source.call("SET", key_in_slot(0), "moved")
-        subprocess.run([eirtest.eir_cli(), "-a", PASSWORD, "--cluster", "reshard",
-                        self.source.address, "--cluster-slots", "1", "--cluster-yes",
-                        "--cluster-from", source.call("CLUSTER", "MYID"),
-                        "--cluster-to", target.call("CLUSTER", "MYID"),
-                        "--cluster-pipeline", "10"],
-                       check=True, capture_output=True)
+        cli.eir("-a", PASSWORD, "--cluster", "reshard", self.source.address, "--cluster-slots", 1,
+                "--cluster-yes", "--cluster-from", source.text("CLUSTER", "MYID"),
+                "--cluster-to", target.text("CLUSTER", "MYID"), "--cluster-pipeline", 10, status=0)
         self.assertEqual(target.call("GET", key_in_slot(0)), b"moved")
 
     def test_the_password_changes_and_goes_at_run_time(self):

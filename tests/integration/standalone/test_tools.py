@@ -14,7 +14,7 @@ ONE_SHARD = "cluster-client-mode standalone allows one shard"
 
 
 def run_cli(node, *words, **options):
-    return cli.run(eirtest.eir_cli(), "-p", node.port, *words, **options).out.decode()
+    return cli.eir("-p", node.port, *words, **options).out.decode()
 
 
 def fill(node):

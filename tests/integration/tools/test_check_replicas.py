@@ -1,14 +1,13 @@
 """What `--cluster check` says about replicas that do not have their primary's data."""
 import json
-import subprocess
 
+import cli
 import eirtest
 from eirtest import wait_until
 
 
 def tool(node, *words):
-    command = [eirtest.eir_cli(), *words[:-1], "--cluster", words[-1], node.address]
-    return subprocess.run(command, capture_output=True, text=True, timeout=60)
+    return cli.eir(*words[:-1], "--cluster", words[-1], node.address, text=True, seconds=60)
 
 
 class CheckReplicas(eirtest.TestCase):
@@ -17,25 +16,25 @@ class CheckReplicas(eirtest.TestCase):
                                      **options)
         self.primary, self.replica = cluster.nodes
         self.address = self.replica.address
-        wait_until(lambda: tool(self.primary, "check").returncode == 0)
+        wait_until(lambda: tool(self.primary, "check").status == 0)
 
     def expect_refusal(self):
         self.replica.call("CONFIG", "SET", "primaryauth", "wrong")
         self.primary.call("CLIENT", "KILL", "TYPE", "replica")
         wait_until(lambda: self.replica.call("ROLE")[3] != b"connected")
         result = tool(self.primary, "--json", "check")
-        found = json.loads(result.stdout)
-        self.assertEqual((result.returncode, found["ok"], found["refused_replicas"]),
+        found = json.loads(result.out)
+        self.assertEqual((result.status, found["ok"], found["refused_replicas"]),
                          (1, False, [self.address]))
-        self.assertRegex(result.stderr, self.address + " cannot sync.*primaryauth")
-        self.assertEqual(tool(self.primary, "info").returncode, 0)
-        self.assertEqual(tool(self.primary, "rebalance").returncode, 0)
+        self.assertRegex(result.err, self.address + " cannot sync.*primaryauth")
+        self.assertEqual(tool(self.primary, "info").status, 0)
+        self.assertEqual(tool(self.primary, "rebalance").status, 0)
         self.replica.call("CONFIG", "SET", "primaryauth", "")
-        wait_until(lambda: tool(self.primary, "check").returncode == 0)
+        wait_until(lambda: tool(self.primary, "check").status == 0)
 
     def test_a_refused_replica_fails_the_check_and_nothing_else(self):
         self.form()
-        self.assertNotIn("WARNING", tool(self.primary, "check").stdout)
+        self.assertNotIn("WARNING", tool(self.primary, "check").out)
         self.expect_refusal()
 
     @eirtest.needs_peer
@@ -51,8 +50,8 @@ class CheckReplicas(eirtest.TestCase):
         self.replica.start()
         wait_until(lambda: self.primary.client().info()["sync_full"] == "2")
         result = tool(self.primary, "check")
-        self.assertEqual(result.returncode, 0, result.stdout)
-        self.assertRegex(result.stdout, r"\[WARNING\] Replica %s .* sync" % self.address)
+        self.assertEqual(result.status, 0, result.out)
+        self.assertRegex(result.out, r"\[WARNING\] Replica %s .* sync" % self.address)
 
 
 if __name__ == "__main__":

@@ -148,10 +148,9 @@ class Walks(cli.TestCase):
         server.call("SET", "key", "v")
         with open("/dev/full", "wb") as full:
             for words in (["--scan"], ["--bigkeys"], ["GET", "key"]):
-                done = subprocess.run([eirtest.eir_cli(), "-p", str(server.port), *words],
-                                      stdout=full, stderr=subprocess.PIPE, timeout=60, check=False)
-                self.assertEqual(done.returncode, 1)
-                self.assertIn(b"Error writing to standard output", done.stderr)
+                done = self.ours(server, *words, stdout=full, seconds=60)
+                self.assertEqual(done.status, 1)
+                self.assertIn(b"Error writing to standard output", done.err)
 
 
 class Failures(cli.TestCase):

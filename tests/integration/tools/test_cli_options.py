@@ -1,7 +1,6 @@
 """Each option of eir-cli does what it does in valkey-cli, alone and with others."""
 import os
 import re
-import subprocess
 import tempfile
 import unittest
 
@@ -109,9 +108,8 @@ class Options(cli.TestCase):
                      "VALKEYCLI_USER": "app", "VALKEYCLI_AUTH": "x"}
 
         def run(*words, **more):
-            done = subprocess.run([eirtest.eir_cli(), *words, "ACL", "WHOAMI"], capture_output=True,
-                                  env={**os.environ, **variables, **more})
-            return done.stdout + done.stderr
+            done = cli.eir(*words, "ACL", "WHOAMI", env={**variables, **more})
+            return done.out + done.err
         self.assertEqual(run(), b"app\n")
         self.assertEqual(run("--user", "default"), b"default\n")
         self.assertIn(b"VALKEYCLI_PORT", run(VALKEYCLI_PORT="tcp://host"))
@@ -204,12 +202,11 @@ class Replies(cli.TestCase):
             with tempfile.NamedTemporaryFile("w", suffix=".lua") as script:
                 script.write("local sum = 1 + 1\nreturn sum")
                 script.flush()
-                words = [eirtest.eir_cli(), "-p", str(server.port), "--ldb", "--eval", script.name]
-                done = subprocess.run(words, input=b"step\nprint sum\ncontinue\n", timeout=60,
-                                      capture_output=True, check=False)
-                self.assertIn(b"-> 1   local sum = 1 + 1", done.stdout)
-                self.assertIn(b"<value> 2", done.stdout)
-                self.assertIn(b"(integer) 2\n\n(Lua debugging session ended", done.stdout)
+                done = cli.eir("-p", server.port, "--ldb", "--eval", script.name, seconds=60,
+                               data=b"step\nprint sum\ncontinue\n")
+                self.assertIn(b"-> 1   local sum = 1 + 1", done.out)
+                self.assertIn(b"<value> 2", done.out)
+                self.assertIn(b"(integer) 2\n\n(Lua debugging session ended", done.out)
 
 
 if __name__ == "__main__":

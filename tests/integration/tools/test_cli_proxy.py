@@ -1,6 +1,5 @@
 """eir-cli and eir-benchmark on nodes with proxy-port, which move slots only atomically."""
-import subprocess
-
+import cli
 import eirtest
 import proxies
 from cluster_cli import eir
@@ -19,21 +18,19 @@ class Tools(eirtest.TestCase):
         cls.low, cls.high = cls.cluster.primary_of(0), cls.cluster.primary_of(16383)
 
     def through_proxy(self, program, *words, text=""):
-        done = subprocess.run([program, "-p", str(proxies.proxy_port(self.high)), *map(str, words)],
-                              input=text, capture_output=True, text=True, check=False,
-                              timeout=60 * eirtest.PATIENCE)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        return done.stdout
+        done = cli.run(program, "-p", proxies.proxy_port(self.high), *words, data=text, text=True,
+                       status=0, seconds=60 * eirtest.PATIENCE)
+        return done.out
 
     def test_tasks_cover_all_shards(self):
         for database in SPLIT, PINNED + 1:
-            def cli(*words, text=""):
+            def ask(*words, text=""):
                 return self.through_proxy(eirtest.eir_cli(), "-n", database, *words, text=text)
             commands = "".join("SET %s %s\r\n" % (key, key) for key in KEYS)
-            self.assertIn("errors: 0, replies: 300", cli("--pipe", text=commands))
-            self.assertEqual(set(cli("--scan").split()), set(KEYS))
+            self.assertIn("errors: 0, replies: 300", ask("--pipe", text=commands))
+            self.assertEqual(set(ask("--scan").split()), set(KEYS))
             for task in "--bigkeys", "--memkeys":
-                self.assertIn("Sampled 300 keys", cli(task))
+                self.assertIn("Sampled 300 keys", ask(task))
 
     def test_benchmark(self):
         said = self.through_proxy(eirtest.eir_benchmark(), "-t", "incr", "-n", 400, "-c", 4,

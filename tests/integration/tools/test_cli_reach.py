@@ -6,6 +6,7 @@ import subprocess
 import tempfile
 import unittest
 
+import cli
 import eirtest
 import machines
 import voters
@@ -35,17 +36,15 @@ class Side:
         self.machine, self.address_of = machine, address_of
 
     def run(self, *words, status=0):
-        words = self.machine.words(*words) if self.machine else [str(word) for word in words]
-        done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                              timeout=60 * eirtest.PATIENCE, check=False)
-        assert done.returncode == status, done
-        return done.stdout + done.stderr
+        words = self.machine.words(*words) if self.machine else words
+        done = cli.run(*words, text=True, status=status, seconds=60 * eirtest.PATIENCE)
+        return done.out + done.err
 
     def tool(self, name, node, *words, status=0):
         return self.run(eirtest.eir_cli(), "--cluster", name, self.address_of(node), *words,
                         status=status)
 
-    def cli(self, node, *words):
+    def ask(self, node, *words):
         host, port = self.address_of(node).split(":")
         return self.run(eirtest.eir_cli(), "-c", "-h", host, "-p", port, *words).strip()
 
@@ -106,7 +105,7 @@ class Containers(eirtest.TestCase):
         source = (self.start_in(side.machine, cluster_enabled="no") if side.machine
                   else self.start_server())
         beside = Side(side.machine)
-        beside.cli(source, "MSET", "a", 1, "b", 2, "c", 3)
+        beside.ask(source, "MSET", "a", 1, "b", 2, "c", 3)
         side.tool("import", first, "--cluster-from", source.address)
         self.assertEqual(key_count(), count + 4)
 

@@ -117,11 +117,10 @@ class Snapshots(cli.TestCase):
             signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
             resource.setrlimit(resource.RLIMIT_FSIZE, (50000, 50000))
 
-        words = [eirtest.eir_cli(), "-p", str(server.port), "--rdb", self.path]
-        done = subprocess.run(words, capture_output=True, preexec_fn=limit_files, timeout=120,
-                              restore_signals=False, check=False)
-        self.assertEqual(done.returncode, 1)
-        self.assertIn(b"Error writing '%s'" % self.path.encode(), done.stderr)
+        done = cli.eir("-p", server.port, "--rdb", self.path, preexec_fn=limit_files,
+                       restore_signals=False)
+        self.assertEqual(done.status, 1)
+        self.assertIn(b"Error writing '%s'" % self.path.encode(), done.err)
         self.check_only_old()
 
     def test_an_interrupt_leaves_nothing_behind(self):

@@ -9,6 +9,7 @@ import tempfile
 import unittest
 from unittest import mock
 
+import cli
 import eirtest
 from environments import may_unshare
 from resp_client import ClusterClient, key_slot
@@ -36,10 +37,9 @@ class Local(unittest.TestCase):
     def local(self, *words, directory="cluster", fails=False, given=""):
         command = [os.path.abspath(eirtest.eir_cli()), "--cluster", "local", "--json", "--dir",
                    directory, *map(str, words)]
-        done = subprocess.run(command, cwd=self.place, input=given, capture_output=True, text=True,
-                              timeout=200, check=False)
-        self.assertEqual(done.returncode, int(fails), done.stdout + done.stderr)
-        said, self.warnings = json.loads(done.stdout), done.stderr
+        done = cli.run(*command, cwd=self.place, data=given, text=True, seconds=200,
+                       status=int(fails))
+        said, self.warnings = json.loads(done.out), done.err
         if words[0] != "status":
             self.assertEqual(said["ok"], not fails)
         return said["error"] if fails else said
@@ -159,8 +159,7 @@ class Verbs(Local):
         self.up()
         self.local("stop", 0)
         nodes = self.local("start", 0)["nodes"]
-        subprocess.run([eirtest.eir_cli(), "--cluster", "del-node", owner(nodes, "a")["address"],
-                        nodes[0]["id"]], check=True, capture_output=True)
+        cli.eir("--cluster", "del-node", owner(nodes, "a")["address"], nodes[0]["id"], status=0)
         self.local("wait")
         self.local("status", "--check")
         self.assertTrue(self.local("start", "all")["in_sync"])

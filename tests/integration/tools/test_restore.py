@@ -8,6 +8,7 @@ import subprocess
 import tempfile
 
 import backups
+import cli
 import eirtest
 from cluster_cli import eir
 from eirtest import wait_until
@@ -74,8 +75,7 @@ class Shapes(TestCase):
         cluster = self.start_cluster(shards=3, replicas=0)
         fill(cluster.primaries())
         expected, path = content(cluster.primaries()), self.scratch() + "/backup.tar"
-        stream = subprocess.run([eirtest.eir_cli(), "--cluster", "backup", cluster.nodes[0].address,
-                                 "-"], capture_output=True, check=True).stdout
+        stream = cli.eir("--cluster", "backup", cluster.nodes[0].address, "-", status=0).out
         for node in cluster.nodes:
             node.call("FLUSHALL")
             node.call("FUNCTION", "FLUSH")
@@ -217,7 +217,7 @@ class Refusals(TestCase):
         node, folder = self.start_server(cluster_enabled="yes"), self.scratch() + "/backup"
         node.call("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
         eirtest.wait_until(lambda: node.call("SET", "key", "value"))
-        self.assertIn(b"Consistent cut of 1 key;", backups.attempt(node, folder).stderr)
+        self.assertIn(b"Consistent cut of 1 key;", backups.attempt(node, folder).err)
         self.assertIn(": 1 key in 16384 slots\n", eir("verify", folder))
 
     def test_missing_rights_and_clashing_functions_are_found_before_anything_is_closed(self):
