@@ -68,7 +68,7 @@ class Alone(aof_files.TestCase):
             self.assertEqual(server.start().call("DBSIZE"), 3)
             self.assertEqual(server.call("XPENDING", "s", "g")[0], 2)
 
-    def test_also_where_its_aof_replays_to_other_data_than_it_saved(self):
+    def test_valkeys_directory_opens_though_its_aof_replays_to_other_data_than_it_saved(self):
         server = self.start_server(program=program_of(VALKEY), appendonly="yes", save="3600 1")
         server.client().pipeline([("CONFIG", "SET", "hll-sparse-max-bytes", 10),
                                   ("PFADD", "p", *range(13))])

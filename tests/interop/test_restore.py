@@ -46,7 +46,7 @@ class Restore(eirtest.TestCase):
         self.check_replica(eirtest.peer("valkey-server"))
 
     @eirtest.needs_release(2)
-    def test_the_second_release_takes_them_too(self):
+    def test_the_second_release_takes_the_stream_and_the_aof_of_a_restore(self):
         self.check_replica(eirtest.released_server(2))
 
 

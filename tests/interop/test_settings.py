@@ -29,7 +29,7 @@ class Shipped(eirtest.TestCase):
             file.write(server.fill(text))
         return server
 
-    def test_as_the_service_starts_it(self):
+    def test_the_shipped_configuration_works_as_the_service_starts_it(self):
         server = self.new_with_shipped("--supervised", "systemd", "--daemonize", "no")
         server.start()
         with server.client() as client:
@@ -37,7 +37,7 @@ class Shipped(eirtest.TestCase):
             self.assertEqual(client.call("CONFIG", "REWRITE"), "OK")
         server.restart()
 
-    def test_as_a_daemon(self):
+    def test_the_shipped_configuration_starts_a_daemon(self):
         server = self.new_with_shipped()
         server.start(wait=False)
         self.assertEqual(server.process.wait(60), 0, server.log())

@@ -163,7 +163,7 @@ class Successors(Case):
         self.write(3, 6, 2)
         self.expect(two_writers=1, other_writes_lost=1)
 
-    def test_a_late_reply_of_the_old_primary_does_not(self):
+    def test_a_late_reply_of_the_old_primary_does_not_make_two_writers(self):
         self.write(3, 2, 2, took=20)
         self.expect(other_writes_lost=1)
 

@@ -100,7 +100,7 @@ class Failures(unittest.TestCase):
         self.assertRegex(progress.getvalue(), r"(?s)FAILED: fails: .*no luck.*\[2/3\] dies")
         self.assertIn("These measurements failed: `fails`, `dies`.", out.getvalue())
 
-    def test_one_that_hangs_is_ended_with_its_processes_and_files(self):
+    def test_a_measurement_that_hangs_is_ended_with_its_processes_and_files(self):
         def hangs(_):
             yield Figure(tempfile.mkdtemp(), EIR, [subprocess.Popen(["sleep", "600"]).pid])
             time.sleep(600)

@@ -77,7 +77,7 @@ class WaysOut(FailureCase):
         self.assertNotRegex(said, r"\[ERR\]|could not be reached")
         self.assertIn("Keys: %d " % KEYS, said)
 
-    def test_so_does_one_that_only_opens_the_remaining_shards(self):
+    def test_a_restore_that_only_opens_the_remaining_shards_outlasts_the_idle_timeout(self):
         alone, cluster = self.start_server(), self.start_cluster(shards=2, replicas=0)
         eir("restore", alone.address, self.path)
         digest = alone.client().info("persistence")["eir_restore_mark"].split(":")[2]

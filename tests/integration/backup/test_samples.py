@@ -21,7 +21,7 @@ class Samples(eirtest.TestCase):
             backups.check(files)
             self.assertEqual(backups.load(self, files), VALUES)
 
-    def test_they_are_restored(self):
+    def test_the_sample_backups_are_restored(self):
         for source in self.directory, "-":
             server = self.start_server()
             cli.eir("--cluster", "restore", server.address, source, data=self.stream, status=0)

@@ -164,7 +164,7 @@ class ReplayedWrites(eirtest.TestCase):
                 (ROWS, ("DEL", costly), ROWS[:1])):
             self.assertEqual(self.replay(document, *words), result, words[1][:20])
 
-    def test_those_with_an_unknown_result_fail(self):
+    def test_replayed_writes_with_an_unknown_result_fail(self):
         for write in (({"a": {"a": 0}}, "SET", "$..a", '{"a":1}'),
                       ({"b/c": 1}, "SET", "$.b~1c", 2),
                       ({"b/c": [1]}, "DEL", "$.*[0]"),

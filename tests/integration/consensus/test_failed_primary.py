@@ -75,7 +75,7 @@ class RestartedReplicas(voters.VotersCase):
         self.assertNotIn("given-up", health(primary)["kinds"])
 
     @eirtest.long
-    def test_then_one_serves_and_the_primary_sets_its_data_aside(self):
+    def test_after_a_minute_a_replica_serves_and_the_primary_sets_its_data_aside(self):
         cluster = self.form(1, 3, appendonly="yes", appendfsync="always")
         primary, *replicas = shard_of(cluster)
         fall_behind(primary, *replicas)

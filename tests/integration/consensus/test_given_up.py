@@ -56,7 +56,7 @@ class GivenUp(NamesCase):
         self.hang_a_replica()
 
     @eirtest.long
-    def test_so_it_does_in_classic_mode(self):
+    def test_a_replica_that_hung_saves_once_in_classic_mode(self):
         self.hang_a_replica(cluster_consensus="no")
 
     @eirtest.long
@@ -110,11 +110,11 @@ class GivenUp(NamesCase):
         self.expect_saved(absent, writer)
 
     @eirtest.long
-    def test_a_node_without_files_saves_too(self):
+    def test_a_hung_node_without_files_saves_the_only_copy(self):
         self.hang_the_only_copy(is_removed=False)
 
     @eirtest.long
-    def test_so_it_does_after_its_removal(self):
+    def test_a_hung_node_without_files_saves_the_only_copy_after_its_removal(self):
         self.hang_the_only_copy(is_removed=True)
 
     def test_a_replica_without_room_says_so_and_syncs(self):

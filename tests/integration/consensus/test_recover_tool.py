@@ -165,7 +165,7 @@ class WithoutQuorum(RecoverCase):
         self.assertEqual(new.call("SET", voters.KEY, "after"), "OK")
 
     @eirtest.long
-    def test_so_it_does_in_classic_mode(self):
+    def test_in_classic_mode_recovery_goes_on_only_when_the_missing_nodes_are_named(self):
         cluster = self.new_cluster(3, 2, cluster_consensus="no", **OPTIONS).start()
         voters.write_everywhere(cluster, "before")
         *gone, entry = cluster.primaries()

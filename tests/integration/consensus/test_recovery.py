@@ -102,7 +102,7 @@ class Bounds(NamesCase):
             self.assertFalse(voters.is_primary(lagging))
         self.assertEqual(voters.wait_writer([better]).call("GET", voters.KEYS[0]), b"newer")
 
-    def test_but_not_for_a_better_one_than_one_that_is_up_to_date(self):
+    def test_an_empty_primary_waits_for_no_other_replica_if_one_is_up_to_date(self):
         cluster = self.form(1, 3, node_timeout_ms=600000)
         primary, current, dead = shard_of(cluster)
         wait_offset_named(primary)
@@ -193,7 +193,7 @@ class OrdinaryWritesBesideASet(NamesCase):
         writer = voters.wait_writer([primary.start(), *replicas])
         self.assertEqual(writer.call("GET", voters.KEYS[0]), b"newer")
 
-    def test_their_loss_is_reported_and_the_primary_sets_them_aside(self):
+    def test_lost_ordinary_writes_are_reported_and_the_primary_sets_them_aside(self):
         primary, replicas = self.lose_primary_of_lagging_replicas(2000)
         successor = voters.wait_writer(replicas)
         self.assertEqual(successor.call("GET", voters.KEYS[0]), b"before")

@@ -36,7 +36,7 @@ class FirstSlot(eirtest.TestCase):
         source.call("MIGRATE", "127.0.0.1", target.port, KEY, 0, 20000)
         return source, target, replica
 
-    def test_a_frozen_one_is_replaced_and_reads_nothing_stale(self):
+    def test_a_frozen_target_is_replaced_and_reads_nothing_stale(self):
         source, target, replica = self.import_a_key()
         wait_until(lambda: outages.lease_of(target)["by_heartbeat"] == 3)
         self.assertEqual(outages.lease_of(target)["needed"], 2)
@@ -51,7 +51,7 @@ class FirstSlot(eirtest.TestCase):
         wait_until(lambda: not is_primary(target))
         wait_until(lambda: str(replica.port) in str(source.client().ask("GET", KEY)))
 
-    def test_one_that_returns_after_the_import_was_given_up_follows_its_successor(self):
+    def test_a_target_that_returns_after_the_import_was_given_up_follows_its_successor(self):
         source, target, replica = self.import_a_key()
         target.kill()
         wait_until(lambda: is_primary(replica))

@@ -73,7 +73,7 @@ class FullTarget(Moves):
 
 
 class LongStrings(Moves):
-    def test_neither_side_copies_one(self):
+    def test_neither_side_copies_a_long_string(self):
         self.form()
         size = 16 << 20
         self.source.call("SET", KEY, random.randbytes(size), "PXAT", 9000000000000)
@@ -299,7 +299,7 @@ class ReplicaOfTarget(Moves):
         self.replica.signal(signal.SIGSTOP)
         self.addCleanup(self.replica.kill)
 
-    def test_one_that_stalls_in_the_pause_fails_the_job(self):
+    def test_a_replica_that_stalls_in_the_pause_fails_the_job(self):
         self.prepare(cluster_node_timeout=60000)
         self.target.call("CONFIG", "SET", "cluster-manual-failover-timeout", 200)
         self.halt_midway()
@@ -309,7 +309,7 @@ class ReplicaOfTarget(Moves):
         self.expect_failure("refused", "Replica %s of the target" % self.name)
         self.assertEqual(self.source.call("GET", KEY), b"2")
 
-    def test_one_that_stalls_is_waited_for_until_it_has_failed(self):
+    def test_a_replica_that_stalls_is_waited_for_until_it_has_failed(self):
         self.prepare(cluster_node_timeout=1500)
         self.stall()
         move(self.source, self.target, 0, 9)

@@ -193,7 +193,7 @@ class Damage(aof_files.TestCase):
         for end in (SET[:9], bytes(5000), b"junk\r\n", records("MULTI", "DEL k"), holds_a_record):
             self.is_cut(SET, end)
 
-    def test_and_any_other_is_refused(self):
+    def test_without_sync_lines_damage_before_the_end_is_refused(self):
         for middle in (b"junk\r\n", bytes(100), b"*2\r\n$3\r\nDEL\r\n$900\r\nk\r\n"):
             self.put_log(SET + middle + SET)
             self.refused("1.incr.aof", "offset %d" % len(SET), "eir-check --fix " + MANIFEST)
@@ -226,7 +226,7 @@ class Damage(aof_files.TestCase):
         self.put(BASE, gzip.compress(self.get(BASE)))
         self.refused_by_both("gzip")
 
-    def test_so_is_what_no_torn_write_leaves(self):
+    def test_damage_that_no_torn_write_leaves_is_refused(self):
         ours = self.write_log("SET k log")
         for data in (b"junk", bytes(5000), SET + b"junk" * 2000, ours + SET + b"junk" + SET,
                      ours.replace(b"\r\n", b" \r\n")):
@@ -245,7 +245,7 @@ class Damage(aof_files.TestCase):
         self.is_cut(data[:start], data[start:end].replace(b"3456", bytes(4)))
         self.is_cut(data[:start], data[start:end].replace(b"SET", bytes(3)))
 
-    def test_before_it_nothing_is(self):
+    def test_damage_before_the_last_sync_line_is_refused(self):
         data = self.write_log("SET a first", "SET b last")
         for old, new in ((b"first", b"fixst"), (b"last", b"lost"), (b"$5", b"$555"), (b"*3", b"")):
             self.put(INCREMENT, data.replace(old, new))
@@ -260,7 +260,7 @@ class Snapshots(aof_files.TestCase):
         os.remove(self.path("dump.rdb"))
         self.loads_to(k="old", new="1")
 
-    def test_also_at_run_time_in_the_second_of_a_save(self):
+    def test_an_aof_switched_on_in_the_second_of_a_save_is_preferred_to_the_snapshot(self):
         self.server.options["appendonly"] = "no"
         self.server.start().client().pipeline([("SET", "k", "old"), ("SAVE",), ("DEL", "k"),
                                                ("CONFIG", "SET", "appendonly", "yes")])
@@ -269,7 +269,7 @@ class Snapshots(aof_files.TestCase):
         self.server.options["appendonly"] = "yes"
         self.loads_to()
 
-    def test_one_that_continues_the_stream_is_loaded_and_the_aof_is_kept_aside(self):
+    def test_a_snapshot_that_continues_the_stream_is_loaded_and_the_aof_is_kept_aside(self):
         self.put("dump.rdb", snapshot(99, offset=1000, k="snapshot"))  # the clock was set back
         os.utime(self.path("dump.rdb"), (1, 1))
         self.put_log(records("#ID:%s 0 0" % REPLICATION_ID, "#TS:100", "SET k log"))
@@ -278,14 +278,14 @@ class Snapshots(aof_files.TestCase):
         self.server.options.update(appenddirname=os.path.basename(aside), dbfilename="none")
         self.loads_to(k="log")
 
-    def test_so_is_the_one_of_a_server_that_has_switched_its_aof_off(self):
+    def test_the_snapshot_of_a_server_that_has_switched_its_aof_off_is_loaded(self):
         self.server.start().client().pipeline([("SET", "k", "log"),
                                                ("CONFIG", "SET", "appendonly", "no"),
                                                ("SET", "k", "snapshot"), ("SAVE",)])
         self.server.kill()
         self.loads_to(k="snapshot")
 
-    def test_one_that_is_only_newer_is_no_start_until_the_operator_chooses(self):
+    def test_a_snapshot_that_is_only_newer_stops_the_start_until_the_operator_chooses(self):
         for keys, source in ({}, "AOF"), ({"other": "1"}, "snapshot"):
             self.write_log("SET k log")
             self.put("dump.rdb", snapshot(4000000000, **keys))
@@ -308,11 +308,11 @@ class Snapshots(aof_files.TestCase):
         os.utime(self.path(INCREMENT), (written, written))
         self.put("dump.rdb", snapshot(100, **keys))
 
-    def test_a_newer_one_that_has_all_keys_of_such_records_is_loaded(self):
+    def test_a_newer_snapshot_that_has_all_keys_of_valkeys_aof_is_loaded(self):
         self.put_valkeys(SET, 99, k="log", unlogged="1")
         self.loads_to(k="log", unlogged="1")
 
-    def test_not_if_it_may_be_older_whatever_the_date_of_its_file(self):
+    def test_a_snapshot_that_may_be_older_is_not_loaded_whatever_the_date_of_its_file(self):
         for written in 99.999, 100, 100.9:
             self.put_valkeys(SET + records("SET gone 1", "DEL gone"), written, k="log", gone="1")
             self.loads_to(k="log")
@@ -326,12 +326,12 @@ class Snapshots(aof_files.TestCase):
             self.assertEqual(self.get(kept), snapshot(100, k="replays otherwise"))
             os.remove(kept)
 
-    def test_an_older_one_is_not(self):
+    def test_a_snapshot_older_than_the_aof_is_not_loaded(self):
         self.put_log(records("#TS:100") + SET)
         self.put("dump.rdb", snapshot(99, k="snapshot"))
         self.loads_to(k="log")
 
-    def test_unless_the_aof_was_never_written(self):
+    def test_an_older_snapshot_is_loaded_if_the_aof_was_never_written(self):
         self.loads_to()
         self.put("dump.rdb", snapshot(99, k="backup"))
         self.loads_to(k="backup")

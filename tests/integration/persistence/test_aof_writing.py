@@ -168,7 +168,7 @@ class Files(eirtest.TestCase):
             server.kill()
             self.assertEqual(int(server.start().call("GET", "n")), count)
 
-    def test_so_is_one_that_was_replaced_by_a_copy(self):
+    def test_an_aof_that_was_replaced_by_a_copy_is_made_again(self):
         server = self.start_server(appendonly="yes")
         folder = os.path.join(server.folder, "appendonlydir")
         for stops_at_once in False, True:

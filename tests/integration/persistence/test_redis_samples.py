@@ -207,7 +207,7 @@ class Unsupported(Samples):
         self.logs(server, "Skipped 2 keys of the unsupported type array",
                   'vectorset, as skip-unsupported-keys allows: "vectors"')
 
-    def test_an_aof_likewise(self):
+    def test_an_aof_is_refused_or_loaded_without_its_unsupported_keys(self):
         server = self.on_aof("8.8", "aof-unsupported")
         self.assertIn(REFUSAL, self.refuse_to_start(server))
         server.options["skip-unsupported-keys"] = "yes"

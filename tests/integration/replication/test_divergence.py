@@ -192,7 +192,7 @@ class Restarts(eirtest.TestCase):
         counts = primary.client().info()
         self.assertEqual((counts["sync_full"], counts["rdb_last_load_keys_expired"]), ("0", "1"))
 
-    def test_so_does_what_debug_reload_drops(self):
+    def test_what_debug_reload_drops_is_dropped_at_the_replica(self):
         primary, replica = self.pair()
         self.expire_unnoticed(primary, replica)
         primary.call("DEBUG", "RELOAD")

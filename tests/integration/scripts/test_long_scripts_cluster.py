@@ -151,7 +151,7 @@ class Roles(Case):
         self.assertEqual(caller.read(), "OK")
         self.assertEqual(written(replica), BOTH)
 
-    def test_a_forced_failover_does_not(self):
+    def test_a_forced_failover_does_not_wait_for_the_script(self):
         primary, replica = self.start_shard()
         with between_writes(primary):
             replica.call("CLUSTER", "FAILOVER", "FORCE")

@@ -42,7 +42,7 @@ class AclFile(Place):
         self.assertEqual(path.stat().st_mode & 0o777, 0o600)
 
     @eirtest.needs_peer
-    def test_valkey_opens_it_too(self):
+    def test_valkey_opens_the_released_sample(self):
         self.opens_the_sample(program=eirtest.peer("valkey-server"))
 
     def test_default_keeps_requirepass_where_the_file_does_not_name_it(self):

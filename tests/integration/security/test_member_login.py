@@ -133,7 +133,7 @@ class Members(eirtest.TestCase):
         self.expect_primaryauth_is_needed(eirtest.peer("valkey-server"))
 
     @eirtest.needs_release(1)
-    def test_so_does_one_of_the_first_release(self):
+    def test_a_primary_of_the_first_release_needs_primaryauth(self):
         self.expect_primaryauth_is_needed(eirtest.released_server())
 
 

@@ -172,7 +172,7 @@ class NoneLeft(eirtest.TestCase):
         self.assertEqual(waiting.call("PING"), "PONG")
         wait_logged(server, "New connections no longer wait")
 
-    def test_http_port_waits_too(self):
+    def test_connections_to_http_port_wait_for_a_descriptor(self):
         server = self.start_server(http_port=free_port())
         with without_descriptors(server):
             self.enterContext(socket.create_connection(("127.0.0.1", server.options["http-port"])))
@@ -240,7 +240,7 @@ class Renegotiation(EncryptedCase):
     def test_the_refusal_is_sent_without_a_reply(self):
         self.expect_refusal(io_threads=1)
 
-    def test_also_from_an_io_thread(self):
+    def test_an_io_thread_sends_the_refusal_without_a_reply(self):
         self.expect_refusal(io_threads=2, io_threads_always_active="yes")
 
 

@@ -53,7 +53,7 @@ class Load(Stops):
                         primary.client().send("SHUTDOWN", *words)
                 self.stop_under_load(primary, replica, stop)
 
-    def test_neither_while_it_saves_in_the_background_with_another_replica_on_its_way(self):
+    def test_no_write_is_lost_during_a_background_save_with_another_replica_on_its_way(self):
         primary, replica = self.start_pair(save=["3600 100000000"])
         with primary.client() as client:
             client.call("SET", "bulk", os.urandom(20 << 20))

@@ -86,7 +86,7 @@ class Functions(PlannerCase):
         logs = self.grow_with_a_library(cluster_share="functions", cluster_secret="sesame")
         self.assertNotIn("the function library", logs)
 
-    def test_other_libraries_do(self):
+    def test_libraries_that_are_not_shared_come_by_the_move(self):
         self.assertIn("brought the function library", self.grow_with_a_library())
 
 

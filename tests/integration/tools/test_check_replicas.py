@@ -38,7 +38,7 @@ class CheckReplicas(eirtest.TestCase):
         self.expect_refusal()
 
     @eirtest.needs_peer
-    def test_so_does_a_refused_valkey_replica(self):
+    def test_a_refused_valkey_replica_fails_the_check_and_nothing_else(self):
         self.form(programs=[eirtest.eir_server(), eirtest.peer("valkey-server")])
         self.expect_refusal()
 
