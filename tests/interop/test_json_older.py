@@ -137,7 +137,8 @@ class Older:
     def test_a_backup_is_not_restored_to_its_primary(self):
         cluster = self.form([None, self.program()], shards=1, replicas=1)
         ours, older = cluster.nodes
-        words = ["--cluster", "restore", ours.address, os.path.join(SAMPLES, "snapshot", "dump.rdb"),
+        words = ["--cluster", "restore", ours.address,
+                 os.path.join(SAMPLES, "snapshot", "dump.rdb"),
                  "--cluster-yes", "--cluster-flush", ours.address]
         wait_until(lambda: ours.call("SET", "precious", 1))
         done = cli.eir(*words, text=True, seconds=60)
