@@ -223,8 +223,8 @@ static void start_world(void)
     buffer_append_text(&world.clients[0]->inbox, "SET a 1\r\nSET b 1\r\n");
     pass(40, 10);
     for (int side = 0; side < 2; side++) /* or the scripts would test little */
-        ensure(keyspace_count(world.nodes[side]->keyspace, 0) == 1);
-    ensure(world.nodes[1]->config->standalone.proxy_announce.port != 0);
+        ensure(keyspace_count(world.shells[side].node->keyspace, 0) == 1);
+    ensure(world.shells[1].node->config->standalone.proxy_announce.port != 0);
     close_clients();
 }
 
@@ -322,7 +322,8 @@ static void run_step(enum step step, uint8_t which, uint8_t value)
 
 static bool is_anything_left(void)
 {
-    struct proxy_view first = proxy_look(world.nodes[0]), second = proxy_look(world.nodes[1]);
+    struct proxy_view first = proxy_look(world.shells[0].node),
+                      second = proxy_look(world.shells[1].node);
     return first.client_count + first.hop_count + first.served_count + second.client_count +
                second.hop_count + second.served_count >
            0;
@@ -332,7 +333,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     check_message(bytes_of(data, size));
     check_replies(bytes_of(data, size));
-    if (world.nodes[0] == NULL) start_world();
+    if (world.shells[0].node == NULL) start_world();
     size_t at = 0;
     bool has_damaged = false;
     for (int i = 0; i < STEPS_MAX && at + 3 <= size; i++) {

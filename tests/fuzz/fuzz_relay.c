@@ -56,7 +56,7 @@ static void check_node(const struct node *node)
     while ((session = engine_session_next(node->engine, session)) != NULL) {
         const struct link *link = session->host;
         if (!link->wants_primary) continue;
-        ensure(node == world.nodes[0] && !session->is_authenticated);
+        ensure(node == world.shells[0].node && !session->is_authenticated);
         ensure(!(session->flags & (SESSION_MEMBER | SESSION_REPLICATES)));
         ensure(strcmp(session->address, CLIENT_IP ":40000") == 0);
         served += session->is_relayed;
@@ -109,7 +109,7 @@ static size_t run_step(enum step step, uint8_t value, struct bytes rest)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     check_parsers(bytes_of(data, size));
-    if (world.nodes[0] == NULL) start_world();
+    if (world.shells[0].node == NULL) start_world();
     size_t at = 0;
     for (int i = 0; i < STEPS_MAX && at + 2 <= size; i++) {
         struct bytes rest = bytes_of(data + at + 2, size - at - 2);
@@ -117,9 +117,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     close_clients();
     for (int side = 0; side < 2; side++) {
-        struct relay_view view = relay_look(world.nodes[side]);
+        struct relay_view view = relay_look(world.shells[side].node);
         ensure(view.relayed_count == 0 && view.waiting_count == 0);
-        ensure(world.nodes[side]->links.relay_count == 0 && world.nodes[side]->clients.count == 0);
+        ensure(world.shells[side].node->links.relay_count == 0 &&
+               world.shells[side].node->clients.count == 0);
     }
     return 0;
 }

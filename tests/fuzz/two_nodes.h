@@ -1,12 +1,9 @@
-/* A shell for two whole nodes that are wired together in memory, and a few clients. */
+/* Two whole nodes that are wired together in memory, and a few clients. */
 #ifndef EIR_TESTS_FUZZ_TWO_NODES_H
 #define EIR_TESTS_FUZZ_TWO_NODES_H
 
-#include "admin/admin.h"
 #include "base/log.h"
-#include "base/slabs.h"
-#include "lib/jobs.h"
-#include "lib/memory_disk.h"
+#include "lib/log_shell.h"
 #include "node/bus/heartbeat_links.h"
 #include "node/core/state.h"
 #include <stdio.h>
@@ -31,12 +28,9 @@ struct end {
 };
 
 static struct {
-    struct node *nodes[2];
-    struct memory_disk *disks[2];
-    struct list jobs[2];
+    struct shell shells[2];
     struct end ends[ENDS_MAX];
     struct end *clients[CLIENTS];
-    struct node_clock clock;
 } world;
 
 static const struct endpoint_names between_nodes = { .remote_ip = "127.0.0.1",
@@ -60,7 +54,8 @@ static struct end *end_create(int side, connection_number number)
 static struct end *end_accept(int side, enum connection_kind kind,
                               const struct endpoint_names *names)
 {
-    return end_create(side, node_accept(world.nodes[side], kind, names, world.clock));
+    const struct shell *shell = &world.shells[side];
+    return end_create(side, node_accept(shell->node, kind, names, shell_clock(shell)));
 }
 
 static void end_unlink(struct end *end)
@@ -84,10 +79,10 @@ static void end_destroy(struct end *end)
 
 static void end_send(struct end *end)
 {
-    const struct output *output = node_output(world.nodes[end->side], end->number);
+    const struct output *output = node_output(world.shells[end->side].node, end->number);
     if (output == NULL) return;
     if (end->peer != NULL) output_copy(output, &end->peer->inbox);
-    node_sent(world.nodes[end->side], end->number, output->size);
+    node_sent(world.shells[end->side].node, end->number, output->size);
 }
 
 static void connect_nodes(int side, const struct node_effect *effect)
@@ -112,15 +107,14 @@ static void end_seat(struct end *end, struct node_effect *effect)
 static void end_serve_seat(struct end *end)
 {
     if (end->peer == NULL ||
-        !heartbeat_link_serve(end->grant, &end->inbox, world.clock.now_ms, &end->peer->inbox))
+        !heartbeat_link_serve(end->grant, &end->inbox, world.shells[end->side].now_ms,
+                              &end->peer->inbox))
         end_destroy(end);
 }
 
-static void perform(int side, struct node_effect *effect)
+static void perform_on_network(int side, struct node_effect *effect)
 {
     enum node_effect_type type = effect->type;
-    if (type == NODE_FREE) effect->garbage_free(effect->garbage);
-    if (type == NODE_TOUCH) slabs_touch(effect->region);
     if (type == NODE_CONNECT) connect_nodes(side, effect);
     ensure(type != NODE_EXIT);
     struct end *end = effect->connection != 0 ? end_find(side, effect->connection) : NULL;
@@ -133,6 +127,13 @@ static void perform(int side, struct node_effect *effect)
     if (type != NODE_CLOSE_FLUSHED) return;
     end_unlink(end);
     end->is_closing = true;
+}
+
+static bool intercept(struct shell *shell, struct node_effect *effect)
+{
+    if (effect->type == NODE_FREE || effect->type == NODE_TOUCH) return false;
+    perform_on_network((int)(shell - world.shells), effect);
+    return true;
 }
 
 /* As in the server's loop, an end of input comes a turn after the last bytes. */
@@ -163,7 +164,7 @@ static void turn(int side)
 {
     struct node_input inputs[ENDS_MAX + 1];
     struct buffer lent[ENDS_MAX + 1] = { 0 };
-    size_t count = jobs_run_next(&world.jobs[side], inputs);
+    size_t count = jobs_run_next(&world.shells[side].jobs, inputs);
     for (struct end *end = world.ends; end < world.ends + ENDS_MAX; end++) {
         if (end->number == 0 || end->side != side) continue;
         if (end->grant != NULL)
@@ -171,52 +172,31 @@ static void turn(int side)
         else
             count += take_input(end, &inputs[count], &lent[count]);
     }
-    struct node_effects effects;
-    node_effects_init(&effects);
-    node_turn(world.nodes[side], world.clock, inputs, count, &effects);
-    jobs_gather(&world.jobs[side], &effects);
-    for (size_t i = 0; i < effects.count; i++) perform(side, &effects.items[i]);
-    node_effects_fini(&effects);
+    shell_turn_of(&world.shells[side], inputs, count);
     for (size_t i = 0; i < count; i++) buffer_fini(&lent[i]);
-    check_node(world.nodes[side]);
+    check_node(world.shells[side].node);
 }
 
 static void pass(int turns, time_ms each_ms)
 {
     for (int i = 0; i < turns; i++) {
-        world.clock.now_ms += each_ms;
-        world.clock.wall_ms += each_ms;
+        for (int side = 0; side < 2; side++) world.shells[side].now_ms += each_ms;
         turn(1);
         turn(0);
     }
 }
 
-static uint64_t no_ticks(void)
-{
-    return 0;
-}
-
 static void start_node(int side, const char *own_lines)
 {
-    char lines[512], why[256];
+    char lines[512];
     (void)snprintf(lines, sizeof(lines),
                    "cluster-enabled yes\ncluster-silence-timeout 0\ncluster-node-timeout 600000\n"
                    "save \"\"\nport %d\n%s",
                    FIRST_PORT + side, own_lines);
-    world.disks[side] = memory_disk_create();
-    struct node_options options = { .config = config_create(),
-                                    .disk = memory_disk_disk(world.disks[side]),
-                                    .rows = admin_rows,
-                                    .seed = 1 + (uint64_t)side,
-                                    .ticks = no_ticks,
-                                    .executable = "eir-server",
-                                    .config_path = "" };
-    struct config_error error;
-    config_error_init(&error);
-    ensure(config_parse(options.config, NULL, bytes_text(lines), &error));
-    config_error_fini(&error);
-    list_init(&world.jobs[side]);
-    ensure(node_create(&options, world.clock, &world.nodes[side], why) == ERR_NONE);
+    struct node_options options = shell_options(lines);
+    options.seed = 1 + (uint64_t)side;
+    shell_init(&world.shells[side], memory_disk_create(), options);
+    world.shells[side].intercept = intercept;
 }
 
 static void open_client(int index, int side, enum connection_kind kind)
@@ -246,16 +226,14 @@ static inline struct end *find_hop(unsigned skipped)
 static void stop_nodes(void)
 {
     for (int side = 0; side < 2; side++) {
-        jobs_drop(&world.jobs[side]);
-        node_destroy(world.nodes[side]);
-        memory_disk_destroy(world.disks[side]);
+        shell_kill(&world.shells[side]);
+        memory_disk_destroy(world.shells[side].disk);
     }
 }
 
 static inline void start_nodes(const char *own_lines)
 {
     log_set_level(LOG_LEVEL_NOTHING);
-    world.clock = (struct node_clock){ .now_ms = 100000, .wall_ms = 1700000000000 };
     start_node(0, own_lines);
     start_node(1, own_lines);
     ensure(atexit(stop_nodes) == 0);

@@ -1,6 +1,5 @@
-/* A test shell for one node with an AOF, in virtual time. The test advances the clock, and the jobs
- * of all worker queues run unless the memory disk is stalled. Such a disk cannot hold up a turn, so
- * inline writes are off unless the test asks for them. */
+/* The shell around a whole node in unit tests and fuzzers, in virtual time. The test advances the
+ * clock, and the jobs of all worker queues run unless the memory disk is stalled. */
 #ifndef EIR_TESTS_LIB_LOG_SHELL_H
 #define EIR_TESTS_LIB_LOG_SHELL_H
 
@@ -9,8 +8,8 @@
 #include "base/slabs.h"
 #include "lib/jobs.h"
 #include "lib/memory_disk.h"
-#include "lib/suite.h"
 #include "node/core/state.h"
+#include <stdio.h>
 
 #define SHELL_CLIENTS 4
 
@@ -26,6 +25,8 @@ struct shell {
     bool are_syncs_stalled; /* while this is set */
     bool is_in_turn;
     bool has_exited;
+    /* Optional. Sees each effect first, and returns true if the shell is not to perform it. */
+    bool (*intercept)(struct shell *shell, struct node_effect *effect);
 };
 
 static inline uint64_t shell_no_ticks(void)
@@ -50,14 +51,21 @@ static inline void shell_deliver(struct shell *shell, connection_number connecti
     }
 }
 
-static inline void shell_turn_of(struct shell *shell, const struct node_input *inputs, size_t count)
+/* Runs a turn, and leaves its effects in `shell->effects` without performing them. */
+static inline void shell_decide(struct shell *shell, const struct node_input *inputs, size_t count)
 {
     shell->is_in_turn = true;
     node_turn(shell->node, shell_clock(shell), inputs, count, &shell->effects);
     shell->is_in_turn = false;
+}
+
+static inline void shell_turn_of(struct shell *shell, const struct node_input *inputs, size_t count)
+{
+    shell_decide(shell, inputs, count);
     jobs_gather(&shell->jobs, &shell->effects);
     for (size_t i = 0; i < shell->effects.count; i++) {
-        const struct node_effect *effect = &shell->effects.items[i];
+        struct node_effect *effect = &shell->effects.items[i];
+        if (shell->intercept != NULL && shell->intercept(shell, effect)) continue;
         if (effect->type == NODE_SEND || effect->type == NODE_CLOSE_FLUSHED)
             shell_deliver(shell, effect->connection);
         if (effect->type == NODE_FREE) effect->garbage_free(effect->garbage);
@@ -125,33 +133,59 @@ static inline const char *shell_ask(struct shell *shell, int who, const char *li
     return shell_heard(shell, who);
 }
 
-/* Starts the node, and runs it until it has loaded its data or has exited. */
-static inline void shell_start_with(struct shell *shell, struct memory_disk *disk,
-                                    const char *lines, bool saves_events)
+static inline void shell_configure(struct config *config, const char *lines)
+{
+    struct config_error error;
+    config_error_init(&error);
+    ensure(config_parse(config, NULL, bytes_text(lines), &error));
+    config_error_fini(&error);
+}
+
+/* Returns options for shell_init, whose node becomes the owner of their configuration. */
+static inline struct node_options shell_options(const char *lines)
+{
+    struct config *config = config_create();
+    shell_configure(config, lines);
+    return (struct node_options){ .config = config,
+                                  .rows = admin_rows,
+                                  .seed = 1,
+                                  .ticks = shell_no_ticks,
+                                  .executable = "eir-server",
+                                  .config_path = "" };
+}
+
+/* Creates the node, without clients and before its first turn. */
+static inline void shell_init(struct shell *shell, struct memory_disk *disk,
+                              struct node_options options)
 {
     *shell = (struct shell){ .disk = disk, .now_ms = 100000 };
     list_init(&shell->jobs);
     list_init(&shell->stalled);
-    struct node_options options = { .config = config_create(),
-                                    .disk = memory_disk_disk(disk),
-                                    .rows = admin_rows,
-                                    .seed = 1,
-                                    .saves_events = saves_events,
-                                    .ticks = shell_no_ticks,
-                                    .executable = "eir-server",
-                                    .config_path = "" };
-    struct config_error error;
-    config_error_init(&error);
-    struct bytes common = BYTES("appendonly yes\naof-inline-writes no\nsave \"\"");
-    ensure(config_parse(options.config, NULL, common, &error));
-    ensure(config_parse(options.config, NULL, bytes_text(lines), &error));
-    config_error_fini(&error);
+    options.disk = memory_disk_disk(disk);
     char why[256];
-    if (node_create(&options, shell_clock(shell), &shell->node, why)) ck_abort_msg("%s", why);
+    enum err err = node_create(&options, shell_clock(shell), &shell->node, why);
+    if (err) (void)fprintf(stderr, "%s\n", why);
+    ensure(!err);
+}
+
+/* The replies to a client stay unread unless its connection is put into `shell->clients`. */
+static inline connection_number shell_connect(struct shell *shell)
+{
     struct endpoint_names names = { .remote_ip = "127.0.0.1", .local_ip = "127.0.0.1" };
-    for (int who = 0; who < SHELL_CLIENTS; who++)
-        shell->clients[who] =
-            node_accept(shell->node, CONNECTION_CLIENT, &names, shell_clock(shell));
+    return node_accept(shell->node, CONNECTION_CLIENT, &names, shell_clock(shell));
+}
+
+/* Starts a node with an AOF and clients, and runs it until it has loaded its data or has exited. A
+ * stalled memory disk cannot hold up a turn, so inline writes are off unless `lines` ask for them.
+ */
+static inline void shell_start_with(struct shell *shell, struct memory_disk *disk,
+                                    const char *lines, bool saves_events)
+{
+    struct node_options options = shell_options("appendonly yes\naof-inline-writes no\nsave \"\"");
+    shell_configure(options.config, lines);
+    options.saves_events = saves_events;
+    shell_init(shell, disk, options);
+    for (int who = 0; who < SHELL_CLIENTS; who++) shell->clients[who] = shell_connect(shell);
     while (!shell->node->has_begun && !shell->has_exited) shell_pass(shell, 1);
 }
 

@@ -42,7 +42,6 @@ static void start(const struct exchange *exchange)
 {
     memset(&world, 0, sizeof(world));
     log_set_level(LOG_LEVEL_NOTHING);
-    world.clock = (struct node_clock){ .now_ms = 100000, .wall_ms = 1700000000000 };
     start_node(0, exchange->options);
     start_node(1, exchange->options);
     pass(10, 10);
@@ -71,23 +70,15 @@ static unsigned count_open(void)
 static unsigned freeze(void)
 {
     unsigned open_count = count_open();
-    world.clock.now_ms += FROZEN_MS;
-    world.clock.wall_ms += FROZEN_MS;
-    for (int side = 0; side < 2; side++) {
-        struct node_effects effects;
-        node_effects_init(&effects);
-        node_turn(world.nodes[side], world.clock, NULL, 0, &effects);
-        jobs_gather(&world.jobs[side], &effects);
-        for (size_t i = 0; i < effects.count; i++) perform(side, &effects.items[i]);
-        node_effects_fini(&effects);
-    }
+    for (int side = 0; side < 2; side++) world.shells[side].now_ms += FROZEN_MS;
+    for (int side = 0; side < 2; side++) shell_turn(&world.shells[side], NULL);
     return open_count - MIN(open_count, count_open());
 }
 
 /* A handover blocks writers, so it is given up by real time. */
 static bool is_handing_over(void)
 {
-    LIST_EACH(&world.nodes[0]->migrations->jobs.exports, struct slot_job, job, running_link)
+    LIST_EACH(&world.shells[0].node->migrations->jobs.exports, struct slot_job, job, running_link)
     {
         if (job->state >= EXPORT_PAUSED) return true;
     }
@@ -103,13 +94,13 @@ TEST_LOOP(an_exchange_between_nodes_outlasts_a_pause_at_any_step, 0, (int)COUNT_
         struct buffer *inbox = &world.clients[1]->inbox;
         buffer_append_text(inbox, exchange->request);
         if (exchange->kind == CONNECTION_CLIENT)
-            buffer_append_text(inbox, world.nodes[!exchange->side]->node_id);
+            buffer_append_text(inbox, world.shells[!exchange->side].node->node_id);
         buffer_append_text(inbox, "\r\n");
         pass(frozen_at, STEP_MS);
         while (is_handing_over()) pass(1, STEP_MS);
         unsigned closed_count = freeze();
         pass(STEPS, STEP_MS);
-        ck_assert_msg(keyspace_count(world.nodes[exchange->holder]->keyspace, 0) == 1,
+        ck_assert_msg(keyspace_count(world.shells[exchange->holder].node->keyspace, 0) == 1,
                       "%s fails after a pause at step %d", exchange->name, frozen_at);
         ck_assert_msg(closed_count == 0, "%s: a pause at step %d closes a connection",
                       exchange->name, frozen_at);

@@ -1,15 +1,11 @@
 /* Client buffers and other uncounted memory, on a whole node in virtual time: they evict no key and
  * refuse no write, and over their own bound stalled clients are closed. */
-#include "admin/admin.h"
-
 #include "base/buffer.h"
 #include "base/ensure.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/sink.h"
-#include "base/slabs.h"
-#include "lib/jobs.h"
-#include "lib/memory_disk.h"
+#include "lib/log_shell.h"
 #include "lib/unit.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,19 +15,7 @@
 #define LIST_BYTES (1000 * ITEM_BYTES) /* about what LRANGE of the list answers */
 
 static struct memory_disk *disk;
-static struct node *node;
-static struct node_effects effects;
-static time_ms now_ms;
-
-static uint64_t no_ticks(void)
-{
-    return 0;
-}
-
-static struct node_clock now(void)
-{
-    return (struct node_clock){ .now_ms = now_ms, .wall_ms = 1700000000000 + now_ms };
-}
+static struct shell shell;
 
 /* The thread that frees memory is slow here: it runs only when the test says so. */
 static struct node_effect freeing[64];
@@ -43,61 +27,44 @@ static void free_all(void)
     freeing_count = 0;
 }
 
-static void free_later(const struct node_effect *effect)
+static bool free_later(struct shell *from, struct node_effect *effect)
 {
+    (void)from;
+    if (effect->type != NODE_FREE) return false;
     if (freeing_count == COUNT_OF(freeing)) free_all();
     freeing[freeing_count++] = *effect;
+    return true;
 }
 
-static void perform(void)
+static void turn(const struct node_input *input)
 {
-    for (size_t i = 0; i < effects.count; i++) {
-        struct node_effect *effect = &effects.items[i];
-        if (effect->type == NODE_FREE) free_later(effect);
-        if (effect->type == NODE_TOUCH) slabs_touch(effect->region);
-    }
-    node_effects_clear(&effects);
-}
-
-static void turn(const struct node_input *inputs, size_t count)
-{
-    struct list jobs;
-    list_init(&jobs);
-    node_turn(node, now(), inputs, count, &effects);
-    jobs_gather(&jobs, &effects);
-    perform();
-    for (struct node_input ran; jobs_run_next(&jobs, &ran);) turn(&ran, 1);
+    shell_turn(&shell, input);
+    while (shell_step(&shell)) continue;
 }
 
 static void wait_ms(time_ms duration_ms)
 {
-    for (time_ms end_ms = now_ms + duration_ms; now_ms < end_ms;) {
-        now_ms += 100;
-        turn(NULL, 0);
+    for (time_ms end_ms = shell.now_ms + duration_ms; shell.now_ms < end_ms;) {
+        shell.now_ms += 100;
+        turn(NULL);
     }
-}
-
-static connection_number connect_client(void)
-{
-    struct endpoint_names names = { .remote_ip = "127.0.0.1", .local_ip = "127.0.0.1" };
-    return node_accept(node, CONNECTION_CLIENT, &names, now());
 }
 
 static bool is_there(connection_number client)
 {
-    return node_output(node, client) != NULL;
+    return node_output(shell.node, client) != NULL;
 }
 
 static void take(connection_number client, size_t count)
 {
-    node_sent(node, client, MIN(count, node_output(node, client)->size));
+    node_sent(shell.node, client, MIN(count, node_output(shell.node, client)->size));
 }
 
 /* Sends an inline request, and leaves its reply unread. */
 static void send_text(connection_number client, struct bytes text)
 {
     struct node_input input = { .type = NODE_RECEIVED, .connection = client, .bytes = text };
-    turn(&input, 1);
+    turn(&input);
 }
 
 static void send(connection_number client, const char *line)
@@ -111,7 +78,7 @@ static const char *ask(connection_number client, const char *line)
     static struct buffer answer;
     send(client, line);
     buffer_clear(&answer);
-    output_copy(node_output(node, client), &answer);
+    output_copy(node_output(shell.node, client), &answer);
     buffer_append_byte(&answer, '\0');
     take(client, SIZE_MAX);
     return answer.data;
@@ -130,27 +97,15 @@ static long long figure(connection_number client, const char *section, const cha
 
 static void start_within(const char *options, size_t memory_total, bool is_contained)
 {
-    struct buffer text = { 0 };
-    buffer_printf(&text, "save \"\"\nbind 127.0.0.1\nprotected-mode no\nrepl-backlog-size 64kb\n%s",
-                  options);
-    struct config *config = config_create();
-    struct config_error error;
-    config_error_init(&error);
-    ck_assert(config_parse(config, NULL, buffer_bytes(&text), &error));
-    config_error_fini(&error);
-    buffer_fini(&text);
-    struct node_options node_options = { .config = config,
-                                         .disk = memory_disk_disk(disk),
-                                         .rows = admin_rows,
-                                         .seed = 7,
-                                         .ticks = no_ticks,
-                                         .executable = "eir-server",
-                                         .config_path = "",
-                                         .memory_total = memory_total,
-                                         .is_contained = is_contained };
-    char why[256];
-    ck_assert_int_eq(node_create(&node_options, now(), &node, why), ERR_NONE);
-    turn(NULL, 0);
+    struct node_options node_options =
+        shell_options("save \"\"\nbind 127.0.0.1\nprotected-mode no\nrepl-backlog-size 64kb");
+    shell_configure(node_options.config, options);
+    node_options.seed = 7;
+    node_options.memory_total = memory_total;
+    node_options.is_contained = is_contained;
+    shell_init(&shell, disk, node_options);
+    shell.intercept = free_later;
+    turn(NULL);
 }
 
 static void start(const char *options)
@@ -160,17 +115,14 @@ static void start(const char *options)
 
 static void set_up(void)
 {
-    now_ms = 1000;
-    node = NULL;
+    shell.node = NULL;
     disk = memory_disk_create();
-    node_effects_init(&effects);
 }
 
 static void tear_down(void)
 {
     free_all();
-    node_destroy(node);
-    node_effects_fini(&effects);
+    shell_kill(&shell);
     memory_disk_destroy(disk);
     for (int kind = 0; kind < MEMORY_WAIT_COUNT; kind++) ck_assert_uint_eq(memory_waiting(kind), 0);
 }
@@ -189,7 +141,7 @@ static void fill_list(connection_number client)
 
 static connection_number hoard(int lists)
 {
-    connection_number client = connect_client();
+    connection_number client = shell_connect(&shell);
     for (int i = 0; i < lists; i++) send(client, "LRANGE l 0 -1\r\n");
     return client;
 }
@@ -197,7 +149,7 @@ static connection_number hoard(int lists)
 TEST_LOOP(unread_replies_evict_no_key_and_refuse_no_write, 0, 2)
 {
     start(_i == 0 ? "maxmemory 20mb\nmaxmemory-policy allkeys-lru\n" : "maxmemory 20mb\n");
-    connection_number client = connect_client();
+    connection_number client = shell_connect(&shell);
     fill_list(client);
     for (int i = 0; i < 5; i++) hoard(8);
     ck_assert_str_eq(ask(client, "SET k v\r\n"), "+OK\r\n");
@@ -214,8 +166,8 @@ TEST_LOOP(unread_replies_evict_no_key_and_refuse_no_write, 0, 2)
 TEST(half_a_request_and_a_transaction_evict_nothing_either)
 {
     start("maxmemory 20mb\nmaxmemory-policy allkeys-lru\n");
-    connection_number client = connect_client();
-    connection_number sender = connect_client();
+    connection_number client = shell_connect(&shell);
+    connection_number sender = shell_connect(&shell);
     ask(client, "SET k v\r\n");
     static char part[1 * MIB];
     memset(part, 'x', sizeof(part));
@@ -224,7 +176,7 @@ TEST(half_a_request_and_a_transaction_evict_nothing_either)
     ck_assert_str_eq(ask(client, "SET k v\r\n"), "+OK\r\n");
     ck_assert_int_gt(figure(client, "memory", "mem_not_counted_for_evict"), 30 * MIB);
 
-    connection_number queuer = connect_client();
+    connection_number queuer = shell_connect(&shell);
     ask(queuer, "MULTI\r\n");
     for (int i = 0; i < 20; i++) {
         send(queuer, "*3\r\n$3\r\nSET\r\n$1\r\ny\r\n$1048576\r\n");
@@ -240,12 +192,12 @@ TEST(half_a_request_and_a_transaction_evict_nothing_either)
 TEST(over_the_bound_stalled_clients_are_closed_largest_first)
 {
     start("maxmemory 20mb\n"); /* 64 MiB may wait, as under any small maxmemory */
-    connection_number client = connect_client();
+    connection_number client = shell_connect(&shell);
     fill_list(client);
     connection_number large = hoard(30);
     connection_number small = hoard(10);
     connection_number reader = hoard(20);
-    connection_number protected = connect_client();
+    connection_number protected = shell_connect(&shell);
     ask(protected, "CLIENT NO-EVICT ON\r\n");
     for (int i = 0; i < 20; i++) send(protected, "LRANGE l 0 -1\r\n");
     for (int i = 0; i < 9; i++) {
@@ -269,7 +221,7 @@ TEST(over_the_bound_stalled_clients_are_closed_largest_first)
 TEST(without_maxmemory_no_client_is_closed)
 {
     start("");
-    fill_list(connect_client());
+    fill_list(shell_connect(&shell));
     connection_number large = hoard(80);
     wait_ms(20000);
     ck_assert(is_there(large));
@@ -278,7 +230,7 @@ TEST(without_maxmemory_no_client_is_closed)
 /* A replica that asked for a full sync and got it; from then on it hangs. */
 static connection_number follow(void)
 {
-    connection_number replica = connect_client();
+    connection_number replica = shell_connect(&shell);
     ask(replica, "REPLCONF capa eof capa psync2\r\n");
     send(replica, "PSYNC ? -1\r\n");
     for (int i = 0; i < 100; i++) {
@@ -293,7 +245,7 @@ TEST(a_hanging_replica_evicts_nothing_and_is_cut_at_its_limit_at_once)
 {
     start("maxmemory 20mb\nmaxmemory-policy allkeys-lru\nrepl-diskless-sync-delay 0\n"
           "client-output-buffer-limit replica 50mb 0 0\n");
-    connection_number client = connect_client();
+    connection_number client = shell_connect(&shell);
     connection_number replicas[] = { follow(), follow() };
     static char part[1 * MIB];
     memset(part, 'x', sizeof(part));
@@ -336,7 +288,7 @@ static void fill_lists(connection_number client, int count)
 TEST(what_is_being_freed_evicts_nothing_and_refuses_no_write)
 {
     start("maxmemory 100mb\nmaxmemory-policy allkeys-random\n");
-    connection_number client = connect_client();
+    connection_number client = shell_connect(&shell);
     fill_lists(client, 30);
     char line[64];
     snprintf(line, sizeof(line), "CONFIG SET maxmemory %zu\r\n",
@@ -370,7 +322,7 @@ static void keep_warning(void *context, enum log_level level, const char *messag
 /* The warning that is logged at startup with this much memory. */
 static const char *warned(const char *options, size_t memory_total, bool is_contained)
 {
-    if (node != NULL) node_destroy(node);
+    if (shell.node != NULL) shell_kill(&shell);
     warning[0] = '\0';
     log_set_sink(keep_warning, NULL);
     start_within(options, memory_total, is_contained);

@@ -76,7 +76,7 @@ static void await_reading(void)
     connection_number peer = shell.clients[PEER];
     struct node_input input = { .type = NODE_RECEIVED, .connection = peer };
     input.bytes = BYTES("GET key\r\n");
-    node_turn(shell.node, shell_clock(&shell), &input, 1, &shell.effects);
+    shell_decide(&shell, &input, 1);
     node_effects_clear(&shell.effects);
 }
 

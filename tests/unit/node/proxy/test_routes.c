@@ -1,46 +1,31 @@
 /* The routes of all commands of a whole node, and how the replies of a split request are merged. */
-#include "admin/admin.h"
 #include "base/log.h"
 #include "engine/internal.h"
-#include "lib/memory_disk.h"
+#include "lib/log_shell.h"
 #include "lib/unit.h"
 #include "node/core/state.h"
 #include "node/proxy/merge.h"
 #include "node/proxy/split.h"
 
-static struct node *node;
-static struct memory_disk *disk;
-
-static uint64_t no_ticks(void)
-{
-    return 0;
-}
+static struct shell shell;
 
 static void set_up(void)
 {
-    char why[256];
     log_set_level(LOG_LEVEL_NOTHING);
-    disk = memory_disk_create();
-    struct node_options options = { .config = config_create(),
-                                    .disk = memory_disk_disk(disk),
-                                    .rows = admin_rows,
-                                    .ticks = no_ticks,
-                                    .executable = "eir-server",
-                                    .config_path = "" };
-    ck_assert(node_create(&options, (struct node_clock){ 1000, 1000 }, &node, why) == ERR_NONE);
+    shell_init(&shell, memory_disk_create(), shell_options(""));
 }
 
 static void tear_down(void)
 {
-    node_destroy(node);
-    memory_disk_destroy(disk);
+    shell_kill(&shell);
+    memory_disk_destroy(shell.disk);
 }
 
 TEST_FIXTURE(set_up, tear_down);
 
 static const struct command_entry *entry_of(const char *name)
 {
-    return command_table_find_full(&node->engine->table, bytes_text(name));
+    return command_table_find_full(&shell.node->engine->table, bytes_text(name));
 }
 
 static void check_route(const struct command_entry *entry)
@@ -67,7 +52,7 @@ static void check_route(const struct command_entry *entry)
 
 TEST(every_command_has_a_fitting_route)
 {
-    const struct command_table *table = &node->engine->table;
+    const struct command_table *table = &shell.node->engine->table;
     ck_assert_uint_gt(table->count, 200);
     for (uint32_t i = 0; i < table->count; i++) {
         const struct command_entry *entry = table->entries[i];
@@ -98,7 +83,7 @@ static struct proxy_request *split(const char *const *lines, size_t count)
         struct bytes rest = bytes_text(lines[i]);
         uint32_t argc = 0;
         while (bytes_next_part(&rest, ' ', &words[i][argc])) argc++;
-        routes[i] = route_decide(command_table_find(&node->engine->table, words[i][0]));
+        routes[i] = route_decide(command_table_find(&shell.node->engine->table, words[i][0]));
         commands[i] = (struct split_command){ &routes[i], words[i], argc, key_slot(words[i][1]) };
     }
     struct request_draft draft = { 0 };
