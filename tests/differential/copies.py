@@ -5,7 +5,7 @@ import shutil
 import time
 from typing import Any, Callable
 
-import aof_files
+from formats import aof_files
 import contents
 import eirtest
 

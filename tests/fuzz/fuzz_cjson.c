@@ -1,6 +1,6 @@
 /* Fuzzes cjson: the input is rejected, or its value survives a round trip, also when memory runs
  * out. */
-#include "lib/interpreter.h"
+#include "lib/c/interpreter.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,7 +1,7 @@
 /* Fuzzes the pattern matcher against Lua's own: the same results and errors, within a step
  * limit. */
 #include "base/ensure.h"
-#include "lib/interpreter.h"
+#include "lib/c/interpreter.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,6 +1,6 @@
 /* Fuzzes the `struct` library: unpacking packed values and packing them again gives the same
  * bytes. */
-#include "lib/interpreter.h"
+#include "lib/c/interpreter.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -3,7 +3,7 @@
 #define EIR_TESTS_FUZZ_TWO_NODES_H
 
 #include "base/log.h"
-#include "lib/log_shell.h"
+#include "lib/c/shell.h"
 #include "node/bus/heartbeat_links.h"
 #include "node/core/state.h"
 #include <stdio.h>

@@ -3,10 +3,10 @@ import glob
 import os
 import time
 
-import aof_files
 import eirtest
 import mixed_stories
 from eirtest import wait_until
+from formats import aof_files
 from mixed import EIR, RELEASED, VALKEY, kind_of, program_of, wait_agreed
 
 FAR_MS = 4102444800000

@@ -4,9 +4,9 @@ import shutil
 
 import cli
 import eirtest
-import json_writes
 import slot_moves
 from eirtest import key_in_slot, wait_until
+from formats import json_writes
 
 SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released", "json")
 REFUSED = "NOREPLICAS A replica cannot hold JSON"

@@ -4,7 +4,7 @@ import tempfile
 
 import cli
 import eirtest
-import redis_data
+from formats import redis_data
 
 
 def first_database(server):

@@ -4,9 +4,8 @@ EIR_SEEDS="1 2 3" runs other seeds, and EIR_REDIS names another version of Redis
 import os
 import shutil
 
-import aof_files
 import eirtest
-import redis_data
+from formats import aof_files, redis_data
 
 # Seed 1 has Redis's default limits for compact encodings, and seed 2 very low ones.
 SEEDS = [int(seed) for seed in os.environ.get("EIR_SEEDS", eirtest.by_depth("1", "1 2")).split()]

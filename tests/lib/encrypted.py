@@ -2,9 +2,9 @@
 import os
 import tempfile
 
-import counting
 import eirtest
 from certificates import Authority
+from clients import counting
 from eirtest import wait_until
 from resp_client import Client, key_in_slot, key_slot
 

@@ -25,11 +25,11 @@ test_lib_dep = declare_dependency(link_with: test_lib,
 
 # An interpreter with limits, for what scripts find in it.
 interpreter_lib = static_library('eir_interpreter',
-  files('interpreter.c'),
+  files('c/interpreter.c'),
   include_directories: [src_inc, tests_inc], dependencies: [script_dep, base_dep])
 interpreter_dep = declare_dependency(link_with: interpreter_lib,
   include_directories: [src_inc, tests_inc], dependencies: [script_dep, base_dep],
   compile_args: lua_c_args)
 
 # slow_disk.py builds its own, without sanitizers; this one is for warnings and the linter.
-static_library('eir_slow_disk', files('slow_disk.c'))
+static_library('eir_slow_disk', files('hosts/slow_disk.c'))

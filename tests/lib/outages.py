@@ -12,8 +12,8 @@ import time
 from typing import Any, Callable, ContextManager, Iterator, Optional
 
 import eirtest
-import namespaces
 from eirtest import wait_until
+from hosts import namespaces
 
 KEY = eirtest.key_in_slot(0)
 _own_network: Optional[namespaces.Namespace] = None

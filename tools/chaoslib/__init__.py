@@ -19,7 +19,7 @@ import os
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.realpath(__file__))))
-sys.path.insert(0, os.path.join(ROOT, "tests", "lib"))  # for resp_client and namespaces
+sys.path.insert(0, os.path.join(ROOT, "tests", "lib"))  # for resp_client and hosts.namespaces
 
 
 class Failure(Exception):

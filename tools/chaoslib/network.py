@@ -10,8 +10,8 @@ import sys
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-import namespaces
-from namespaces import Unavailable
+from hosts import namespaces
+from hosts.namespaces import Unavailable
 
 from . import ROOT
 

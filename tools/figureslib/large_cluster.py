@@ -6,9 +6,9 @@ import time
 from collections.abc import Callable
 
 import eirtest
-import pages
 import voters
 from eirtest import Cluster, NotYet, Server, wait_until
+from web import pages
 
 from .failovers import FAULTS, a_primary, ready_shard, time_failover
 from .servers import EIR, VALKEY, Figure, Figures, info, join_by_valkey_cli, unstarted_cluster

@@ -1,7 +1,7 @@
 """SIGTERM to a primary under full load: how long it takes, and what its replicas then lack."""
 import time
 
-import counting
+from clients import counting
 
 from .servers import SIDES, Figure, Figures, replicated
 from .sizes import Sizes

@@ -17,9 +17,8 @@ import os
 import shutil
 from typing import Any, Iterator
 
-import aof_files
 import eirtest
-import redis_samples
+from formats import aof_files, redis_samples
 
 VERSION = eirtest.redis_version()
 NAME = "%d.%d" % VERSION

@@ -8,8 +8,8 @@ import os
 import shutil
 import sys
 
-import aof_files
 import eirtest
+from formats import aof_files
 from make import fill
 
 LIBRARY = "#!lua name=sample\nserver.register_function('seven', function() return 7 end)"

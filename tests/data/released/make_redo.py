@@ -5,7 +5,7 @@ import shutil
 import sys
 
 import eirtest
-from slow_disk import SlowDisk
+from hosts.slow_disk import SlowDisk
 
 
 def main(target: str) -> None:

@@ -13,7 +13,7 @@ import tempfile
 import backups
 import eirtest
 from cluster_cli import eir
-from rdb_files import expiry, select, snapshot, string
+from formats.rdb_files import expiry, select, snapshot, string
 from restores import content, fill, piped
 
 SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released", "backup")

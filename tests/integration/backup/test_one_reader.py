@@ -7,7 +7,7 @@ import tempfile
 
 import eirtest
 from cluster_cli import eir
-from rdb_files import expiry, members, select, snapshot, string, text
+from formats.rdb_files import expiry, members, select, snapshot, string, text
 from restores import piped
 
 SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released", "backup")

@@ -9,7 +9,7 @@ import tempfile
 import backups
 import eirtest
 from backups import MANIFEST, attempt, read_directory, take
-from rdb_files import crc64
+from formats.rdb_files import crc64
 
 USERS = "--cluster-with-users"
 

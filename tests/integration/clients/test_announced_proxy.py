@@ -3,10 +3,10 @@ planned failover, slot moves and the crash of a primary."""
 import re
 import tempfile
 
-import announced
 import eirtest
 import proxies
 import voters
+from clients import announced
 from eirtest import key_in_slot, wait_until
 from forwarder import Forwarder
 from resp_client import key_slot

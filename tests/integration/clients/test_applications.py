@@ -7,9 +7,9 @@ import threading
 import unittest
 
 import eirtest
+from clients.node_libraries import SCRIPTS, modules
+from clients.python_library import redis
 from eirtest import wait_until
-from node_libraries import SCRIPTS, modules
-from python_library import redis
 
 APPLICATIONS = {"bullmq": "6.9.0", "bull": "4.16.5", "redlock": "4.2.0",
                 "rate-limiter-flexible": "11.6.2", "redis-semaphore": "5.8.0"}

@@ -1,6 +1,6 @@
 """ioredis and node-redis: a cluster, all its slots, the death of a primary and its return."""
 import eirtest
-from node_libraries import NodeClientTests
+from clients.node_libraries import NodeClientTests
 
 
 @eirtest.long_except("test_ioredis")

@@ -3,7 +3,7 @@ import unittest
 
 import eirtest
 from eirtest import wait_until
-from python_library import LibraryWriter, redis
+from clients.python_library import LibraryWriter, redis
 
 
 @unittest.skipUnless(redis, "skipped: python3-redis is not installed")

@@ -1,9 +1,8 @@
 """The example of docs/clients.md for Go. It has its own file since Go is a large download."""
 import unittest
 
-import client_examples
 import eirtest
-import sentinel_libraries
+from clients import client_examples, sentinel_libraries
 
 
 @unittest.skipUnless(sentinel_libraries.UNPACKED, "skipped: EIR_SENTINEL_CLIENTS is not set")

@@ -1,9 +1,8 @@
 """The examples of docs/clients.md for Python and Node.js, with the real libraries."""
 import sys
 
-import client_examples
 import eirtest
-import node_libraries
+from clients import client_examples, node_libraries
 
 
 class Examples(client_examples.TestCase):

@@ -8,11 +8,11 @@ import signal
 import time
 
 import eirtest
-import frameworks
 import one_shard
 import voters
+from clients import frameworks
+from clients.frameworks import Driver, RoundRobin, wait_for
 from eirtest import wait_until
-from frameworks import Driver, RoundRobin, wait_for
 
 LIBRARIES = ("celery", "redis-py", "sidekiq", "bullmq", "ioredis", "node-redis")
 # Its worker waits for BRPOP without any timeout, so only the end of its connection wakes it.

@@ -8,11 +8,11 @@ import time
 import unittest
 
 import eirtest
-import frameworks
 import outages
 import proxies
+from clients import frameworks
+from clients.frameworks import Driver, RoundRobin
 from eirtest import OutOfTime
-from frameworks import Driver, RoundRobin
 
 # All are in the second of three shards.
 QUEUES = {"sidekiq": 6, "plain-celery": 14, "rq": 9, "bullmq": 5}

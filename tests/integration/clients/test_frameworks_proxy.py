@@ -4,13 +4,13 @@ import os
 import subprocess
 
 import eirtest
-import frameworks
 import planner
 import proxies
 import voters
+from clients import frameworks
+from clients.frameworks import Driver, RoundRobin
+from clients.node_libraries import SCRIPTS, modules
 from eirtest import wait_until
-from frameworks import Driver, RoundRobin
-from node_libraries import SCRIPTS, modules
 
 # A shard gives away its highest slots, and these databases are among them.
 QUEUES = {"sidekiq": 6, "plain-celery": 14, "rq": 7, "bullmq": 15}

@@ -7,8 +7,8 @@ import unittest
 
 import eirtest
 import slot_moves
-from node_libraries import SCRIPTS, modules
-from python_library import redis
+from clients.node_libraries import SCRIPTS, modules
+from clients.python_library import redis
 from resp_client import key_slot
 
 PACKAGES = ("@valkey/valkey-glide@2.5.2", "redis@5.12.5")

@@ -5,11 +5,11 @@ import os
 import threading
 
 import eirtest
+from clients.node_libraries import NodeProcess, modules
+from clients.python_library import redis
 from cluster_cli import eir
 from eirtest import wait_until
-from node_libraries import NodeProcess, modules
 from planner import PlannerCase
-from python_library import redis
 
 KEY_COUNT = 200
 

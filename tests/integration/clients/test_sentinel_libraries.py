@@ -3,11 +3,11 @@ import tempfile
 import unittest
 
 import eirtest
-import sentinel_libraries
 import sentinels
 import voters
+from clients import sentinel_libraries
+from clients.sentinel_libraries import Library
 from eirtest import wait_until
-from sentinel_libraries import Library
 from sentinels import port_of
 
 

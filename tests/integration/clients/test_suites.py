@@ -9,7 +9,7 @@ import tempfile
 import unittest
 
 import eirtest
-import node_libraries
+from clients import node_libraries
 
 PAGE = pathlib.Path(eirtest.ROOT, "docs", "test-your-application.md").read_text("utf-8")
 

@@ -4,7 +4,7 @@ import subprocess
 
 import eirtest
 import proxies
-from node_libraries import SCRIPTS, modules
+from clients.node_libraries import SCRIPTS, modules
 
 TYPES = ("list", "hash", "set", "zset", "stream", "hyperloglog", "geo", "sort", "transaction")
 

@@ -6,7 +6,7 @@ import socket
 
 import eirtest
 from eirtest import wait_until
-from pages import PagesCase, ask
+from web.pages import PagesCase, ask
 
 
 class Reasons(PagesCase):

@@ -6,8 +6,8 @@ import shutil
 import cli
 import eirtest
 from eirtest import SLOT_COUNT, wait_until
-from pages import ask, give_pages, status
 from voters import VotersCase, info, is_primary, kill_all, stopped
+from web.pages import ask, give_pages, status
 
 RECOVER = "eir-cli --cluster recover HOST:PORT"
 KEYS = eirtest.keys_of_slots([0, 8000, 16000])

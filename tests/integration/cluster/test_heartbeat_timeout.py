@@ -6,8 +6,8 @@ import unittest
 
 import eirtest
 import outages
+from clients.node_libraries import modules
 from eirtest import wait_until
-from node_libraries import modules
 
 MODULES = modules()  # while there is a network
 needs_cables = unittest.skipUnless(outages.enter_own_network(), "no namespaces or nftables here")

@@ -6,7 +6,7 @@ import unittest
 
 import eirtest
 from eirtest import wait_until
-from environments import Place, may_unshare
+from hosts.environments import Place, may_unshare
 
 needs_root = unittest.skipUnless(may_unshare(), "skipped: no namespaces can be made here")
 

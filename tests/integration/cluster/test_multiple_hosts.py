@@ -6,7 +6,7 @@ import unittest
 
 import eirtest
 from eirtest import wait_until
-from machines import Node, connect_machines, may_make_networks
+from hosts.machines import Node, connect_machines, may_make_networks
 
 
 @unittest.skipUnless(may_make_networks(), "skipped: no networks can be made here")

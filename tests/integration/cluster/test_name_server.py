@@ -11,7 +11,7 @@ import unittest
 
 import eirtest
 from eirtest import wait_until
-from environments import Place, may_unshare
+from hosts.environments import Place, may_unshare
 
 NODATA, SERVFAIL, NXDOMAIN, REFUSED = 0, 2, 3, 5
 MOUNT = ('mount --bind "$FOLDER/resolv.conf" /etc/resolv.conf && '

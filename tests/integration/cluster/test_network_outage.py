@@ -8,8 +8,8 @@ import struct
 import unittest
 
 import eirtest
-import namespaces
 from eirtest import wait_until
+from hosts import namespaces
 
 SIOCGIFFLAGS, SIOCSIFFLAGS, IFF_UP = 0x8913, 0x8914, 1
 ALONE = "no majority of the voters is reachable"

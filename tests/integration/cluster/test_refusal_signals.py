@@ -6,7 +6,7 @@ import time
 
 import eirtest
 from eirtest import wait_until
-from pages import PagesCase, ask, firing_alerts
+from web.pages import PagesCase, ask, firing_alerts
 
 KEY = eirtest.key_in_slot(0)
 REFUSES = "This primary has no lease and refuses"

@@ -8,10 +8,9 @@ import shutil
 import subprocess
 
 import eirtest
-import json_model
-import rdb_files
 from eirtest import wait_until
-from json_model import text
+from formats import json_model, rdb_files
+from formats.json_model import text
 from mock_primary import MockPrimary
 from resp_client import Client, ReplyError, encode
 

@@ -4,10 +4,10 @@ import json
 import os
 
 import eirtest
-import json_writes
 from eirtest import wait_until
-from json_model import text
-from json_writes import differences, documents
+from formats import json_writes
+from formats.json_model import text
+from formats.json_writes import differences, documents
 from mock_primary import MockPrimary
 from resp_client import encode
 

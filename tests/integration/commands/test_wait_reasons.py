@@ -4,9 +4,9 @@ import socket
 import unittest
 
 import eirtest
+from clients.python_library import redis
 from eirtest import wait_until
-from pages import PagesCase, ask
-from python_library import redis
+from web.pages import PagesCase, ask
 
 WAIT_FIELDS = r" tot-cmds=\d+ eir-wait=(\w+) eir-wait-ms=(\d+)\n$"
 

@@ -8,9 +8,9 @@ import socket
 import eirtest
 import voters
 from eirtest import wait_until
-from pages import PagesCase, ask
+from hosts.small_disks import small_disk
 from planner import Data, PlannerCase, order, wait_plan
-from small_disks import small_disk
+from web.pages import PagesCase, ask
 
 
 def fill_disk(node, suffixes=("later", "tmp")):

@@ -4,9 +4,9 @@ import os
 import shutil
 
 import eirtest
-import pages
 import voters
 from eirtest import wait_until
+from web import pages
 
 
 def wipe(node):

@@ -2,9 +2,9 @@
 import re
 
 import eirtest
-import pages
 import voters
 from eirtest import wait_until
+from web import pages
 
 
 class NoQuorum(voters.VotersCase):

@@ -7,12 +7,12 @@ import tempfile
 import cluster_cli
 import eirtest
 import one_shard
-import pages
 import slot_moves
 import voters
 from eirtest import wait_until
+from hosts.slow_disk import SlowDisk
 from resp_client import Client, ReplyError, encode
-from slow_disk import SlowDisk
+from web import pages
 
 # With this heartbeat timeout a replica that delays a barrier stays connected for a whole test.
 PATIENT = {"cluster_silence_timeout": 60000, "node_timeout_ms": 120000}

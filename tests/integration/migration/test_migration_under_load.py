@@ -4,11 +4,11 @@ import json
 import os
 
 import eirtest
+from clients.node_libraries import NodeProcess, modules
+from clients.python_library import LibraryWriter, redis
 from eirtest import wait_until
 from migration_kills import moves_with_kills
 from slot_moves import BY_KEYS, move, reshard
-from node_libraries import NodeProcess, modules
-from python_library import LibraryWriter, redis
 
 
 class UnderLoad(eirtest.TestCase):

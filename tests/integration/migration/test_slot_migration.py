@@ -8,8 +8,8 @@ import socket
 
 import eirtest
 from eirtest import encode, key_in_slot, owned_slots, wait_until
+from hosts.small_disks import small_disk
 from slot_moves import BY_KEYS, ENDS, begin, fill_types, jobs, move, reshard, wait_state
-from small_disks import small_disk
 
 KEY = key_in_slot(1)
 

@@ -11,12 +11,12 @@ import subprocess
 import tempfile
 import unittest
 
-import containers
 import eirtest
-from containers import NODE_PORTS as PORTS
 from eirtest import wait_until
-from environments import may_unshare
-from namespaces import Namespace
+from hosts import containers
+from hosts.containers import NODE_PORTS as PORTS
+from hosts.environments import may_unshare
+from hosts.namespaces import Namespace
 from resp_client import ClusterClient
 
 USER = "daemon"  # in the image it is valkey

@@ -16,7 +16,7 @@ A comment on the line before a block changes how it runs:
     <!-- on host-a host-b -->    it runs in the background on these hosts: network namespaces on one
                                  bridge, each with a copy of the files that the page has made
     <!-- as root on host-a -->   it runs on each such host in turn, which has the Debian package
-                                 and a stand-in for systemd (tests/lib/packaged_host.sh)
+                                 and a stand-in for systemd (tests/lib/hosts/packaged_host.sh)
 """
 import collections
 import glob
@@ -29,7 +29,7 @@ import time
 import unittest
 
 import eirtest
-from environments import may_unshare
+from hosts.environments import may_unshare
 
 HOSTS = ["host-" + letter for letter in "abcdefgh"]
 PROGRAMS = {"eir-server": eirtest.eir_server, "tools/eir-cli": eirtest.eir_cli,
@@ -177,8 +177,8 @@ class Shell:
         write(os.path.join(self.state, "foreground"), script)
         for host in hosts:
             self.expect("add_host %s %s" % (host, self.address_of(host)))
-            self.expect('bash "%s/tests/lib/packaged_host.sh" enter %s "$(cat "$STATE/foreground")"'
-                        % (eirtest.ROOT, host))
+            self.expect('bash "%s/tests/lib/hosts/packaged_host.sh" enter %s'
+                        ' "$(cat "$STATE/foreground")"' % (eirtest.ROOT, host))
 
     def host_logs(self):
         paths = [path for pattern in ("*.log", "*.root/opt/run/*.log")

@@ -10,7 +10,7 @@ import urllib.request
 
 import eirtest
 from eirtest import wait_until
-from helm_chart import CHART, EVERYTHING, helm, new_pod, pods_of, render, selected
+from hosts.helm_chart import CHART, EVERYTHING, helm, new_pod, pods_of, render, selected
 
 PROXY = {"proxy": {"enabled": True, "splitDatabases": 0}, "pinnedDatabases": "1-15"}
 

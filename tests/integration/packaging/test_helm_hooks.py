@@ -7,7 +7,7 @@ import subprocess
 
 import eirtest
 from eirtest import wait_until
-from helm_chart import JobsCase, moved, new_pod, render, write_files
+from hosts.helm_chart import JobsCase, moved, new_pod, render, write_files
 
 BACKUPS = {"backup": {"claim": "backups", "schedule": "@daily"}, "restore": {"from": "eir"}}
 

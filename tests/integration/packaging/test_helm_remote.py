@@ -13,8 +13,8 @@ import unittest
 
 import eirtest
 from eirtest import wait_until
-from helm_chart import (EVERYTHING, JobsCase, helm, moved, pods_of, render, render_in_cluster,
-                        write_files, yaml)
+from hosts.helm_chart import (EVERYTHING, JobsCase, helm, moved, pods_of, render, render_in_cluster,
+                              write_files, yaml)
 
 MANUAL = pathlib.Path(eirtest.ROOT, "docs/kubernetes.md").read_text()
 EXAMPLE = yaml.safe_load(re.search(r"(?ms)^```yaml\n(backup:.*?)^```", MANUAL)[1])["backup"]

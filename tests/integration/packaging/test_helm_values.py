@@ -8,8 +8,8 @@ import tempfile
 import unittest
 
 import eirtest
-from helm_chart import (CHART, EVERYTHING, REQUIRED, environment_of, helm, objects_of, pods_of,
-                        render, selected, write_files, yaml)
+from hosts.helm_chart import (CHART, EVERYTHING, REQUIRED, environment_of, helm, objects_of,
+                              pods_of, render, selected, write_files, yaml)
 
 HERE = pathlib.Path(__file__).parent
 NODES = ("StatefulSet/eir", "StatefulSet/eir-witness")

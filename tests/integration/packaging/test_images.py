@@ -12,12 +12,12 @@ import tempfile
 import time
 import unittest
 
-import announced
 import cli
-import containers
 import eirtest
-from containers import NODE_PORTS, READY
-from environments import may_unshare
+from clients import announced
+from hosts import containers
+from hosts.containers import NODE_PORTS, READY
+from hosts.environments import may_unshare
 from resp_client import ClusterClient, key_slot
 
 LIBRARIES = ("redis-py", "ioredis", "node-redis", "glide")

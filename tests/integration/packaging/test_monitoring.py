@@ -14,8 +14,8 @@ import backups
 import eirtest
 from certificates import Authority
 from eirtest import wait_until
-from pages import PagesCase
-from prometheus import PROMETHEUS, PROMTOOL, Prometheus
+from web.pages import PagesCase
+from web.prometheus import PROMETHEUS, PROMTOOL, Prometheus
 
 try:
     import yaml

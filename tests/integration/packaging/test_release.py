@@ -9,8 +9,8 @@ import tempfile
 import unittest
 
 import eirtest
-import helm_chart
-from environments import may_unshare
+from hosts import helm_chart
+from hosts.environments import may_unshare
 
 ROOT = pathlib.Path(eirtest.ROOT)
 VERSION = re.search(r"\n  version: '(.*)',", (ROOT / "meson.build").read_text("utf-8"))[1]

@@ -7,10 +7,11 @@ import shutil
 import socket
 import subprocess
 
-import aof_files
 import eirtest
 from eirtest import wait_until
-from aof_files import BASE, INCREMENT, MANIFEST, REPLICATION_ID, records, snapshot, wait_rewritten
+from formats import aof_files
+from formats.aof_files import (BASE, INCREMENT, MANIFEST, REPLICATION_ID, records, snapshot,
+                               wait_rewritten)
 
 SET = records("SELECT 0", "SET k log")
 

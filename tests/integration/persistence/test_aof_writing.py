@@ -13,9 +13,9 @@ import unittest
 
 import eirtest
 from eirtest import wait_until
-from pages import ask, firing_alerts
+from hosts.slow_disk import SlowDisk
 from resp_client import ReplyError, encode
-from slow_disk import SlowDisk
+from web.pages import ask, firing_alerts
 
 FOR_EVER = 10 ** 6
 

@@ -3,8 +3,8 @@ import itertools
 
 import eirtest
 from eirtest import wait_until
+from hosts.slow_disk import SlowDisk
 from resp_client import encode
-from slow_disk import SlowDisk
 
 
 def inline_writes(client):

@@ -9,8 +9,8 @@ import eirtest
 import restores
 from cluster_cli import eir
 from eirtest import wait_until
+from formats.redis_samples import RDB_VERSIONS, contents, path, read, recorded
 from mock_primary import MockPrimary
-from redis_samples import RDB_VERSIONS, contents, path, read, recorded
 from resp_client import encode
 
 REFUSAL = "of 3 keys, which 'skip-unsupported-keys yes' would drop: "

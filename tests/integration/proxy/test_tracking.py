@@ -2,12 +2,12 @@
 import os
 import subprocess
 
-import announced
 import eirtest
 import proxies
 import voters
+from clients import announced
+from clients.node_libraries import modules
 from eirtest import key_in_slot, wait_until
-from node_libraries import modules
 from proxies import ORDINARY, PINNED, SPLIT, connect
 
 SPREAD = [key_in_slot(slot).encode() for slot in (0, 8000, 16000)]

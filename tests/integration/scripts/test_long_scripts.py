@@ -6,10 +6,10 @@ import signal
 import time
 
 import eirtest
-import pages
 from eirtest import encode, wait_replicated, wait_until
 from long_scripts import (BOTH, GATE, KEYS, LOOP, NONE, TWO_WRITES, begin, between_writes, error_of,
                           info, release, wait_running, waiting, written)
+from web import pages
 
 BUSY = "BUSY Valkey is busy running a script. You can only call %s KILL or SHUTDOWN NOSAVE."
 KILLED = "ERR Script killed by user with SCRIPT KILL."

@@ -8,8 +8,8 @@ import subprocess
 import tempfile
 
 import eirtest
+from clients.node_libraries import SCRIPTS, modules
 from eirtest import wait_until
-from node_libraries import SCRIPTS, modules
 
 try:
     import redis.cluster

@@ -4,8 +4,8 @@ import pathlib
 import unittest
 
 import eirtest
-from environments import Place, may_unshare
-from machines import Machine, Node, may_make_networks
+from hosts.environments import Place, may_unshare
+from hosts.machines import Machine, Node, may_make_networks
 
 SAMPLE = pathlib.Path(eirtest.ROOT, "tests/data/released/acl/users.acl")
 OPEN = "the default user is open"

@@ -9,11 +9,11 @@ import subprocess
 
 import eirtest
 from certificates import Authority, context_of
+from clients.node_libraries import modules
 from eirtest import wait_until
 from encrypted import EncryptedCase
-from pages import ask
 from resp_client import Client, encode
-from node_libraries import modules
+from web.pages import ask
 
 # Prints, for each identity, what ioredis and node-redis get for a PING.
 NODE_PINGS = """

@@ -10,8 +10,8 @@ from unittest import mock
 
 import eirtest
 import outages
-from node_libraries import NodeClientTests
 from certificates import context_of
+from clients.node_libraries import NodeClientTests
 from eirtest import Writer, wait_until
 from encrypted import ClusterCase, epochs
 from resp_client import Client, key_in_slot

@@ -10,7 +10,7 @@ import tempfile
 import unittest
 
 import eirtest
-from environments import may_unshare
+from hosts.environments import may_unshare
 
 CLUSTER = "--cluster-enabled yes "
 UNPRIVILEGED = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] * (os.geteuid() == 0)

@@ -14,8 +14,8 @@ import proxies
 import voters
 from eirtest import Client, free_port, wait_until
 from encrypted import EncryptedCase
-from pages import ask
-from small_disks import small_disk
+from hosts.small_disks import small_disk
+from web.pages import ask
 
 LIMIT, RESERVED = 160, 32
 FLOOD = LIMIT + 20

@@ -8,8 +8,8 @@ import unittest
 
 import eirtest
 from eirtest import wait_until
-from environments import Place, may_unshare
-from syscall_filters import OWN_UNIT, SANDBOX, needs_filters, write_unit
+from hosts.environments import Place, may_unshare
+from hosts.syscall_filters import OWN_UNIT, SANDBOX, needs_filters, write_unit
 
 needs_root = unittest.skipUnless(may_unshare(), "skipped: no namespaces can be made here")
 

@@ -8,8 +8,8 @@ import subprocess
 import unittest
 
 import eirtest
-from environments import Place
-from syscall_filters import OWN_UNIT, SANDBOX, needs_filters, write_unit
+from hosts.environments import Place
+from hosts.syscall_filters import OWN_UNIT, SANDBOX, needs_filters, write_unit
 
 STRANGER = 1234
 # Root without capabilities is to the files of others what the service's user is to root's.

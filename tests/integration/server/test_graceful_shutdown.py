@@ -2,8 +2,8 @@
 import os
 import signal
 
-import counting
 import eirtest
+from clients import counting
 from eirtest import wait_until
 
 WAITING = "Waiting for replicas before shutting down."

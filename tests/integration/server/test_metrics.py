@@ -12,8 +12,8 @@ import unittest
 
 import eirtest
 from eirtest import wait_until
-from pages import PagesCase, ask
-from prometheus import PROMETHEUS, PROMTOOL, Prometheus
+from web.pages import PagesCase, ask
+from web.prometheus import PROMETHEUS, PROMTOOL, Prometheus
 
 REFERENCE = os.path.join(eirtest.ROOT, "docs", "reference")
 DATA = os.path.join(eirtest.ROOT, "tests", "data", "metrics.txt")

@@ -8,7 +8,7 @@ import time
 
 import eirtest
 from eirtest import wait_until
-from pages import PagesCase, ask
+from web.pages import PagesCase, ask
 
 
 def send_raw(port, request):

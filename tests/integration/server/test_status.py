@@ -7,7 +7,7 @@ import time
 
 import eirtest
 from eirtest import SLOT_COUNT, wait_until
-from pages import PATIENT, PagesCase, ask, give_pages, status
+from web.pages import PATIENT, PagesCase, ask, give_pages, status
 
 PATHS = "/", "/status.js", "/status.css", "/icon.svg", "/status.json"
 FOREIGN = {"Host": "127.0.0.1.example.com", **PATIENT}

@@ -12,9 +12,9 @@ import threading
 import eirtest
 import one_shard
 import planner
-from browser import Browser
 from eirtest import SLOT_COUNT, wait_until
-from pages import PagesCase, ask, give_pages, status
+from web.browser import Browser
+from web.pages import PagesCase, ask, give_pages, status
 
 MARKUP = "<img/src=x/onerror=alert(1)>&amp;</script>"
 

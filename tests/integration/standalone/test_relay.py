@@ -12,7 +12,7 @@ import one_shard
 import voters
 from certificates import Authority, context_of
 from eirtest import wait_until
-from machines import Node, connect_machines, may_make_networks
+from hosts.machines import Node, connect_machines, may_make_networks
 from resp_client import Client, ReplyError, encode
 
 MIB = 1 << 20

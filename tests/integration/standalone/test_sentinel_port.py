@@ -4,10 +4,10 @@ import socket
 import eirtest
 import encrypted
 import long_scripts
-import pages
 import sentinels
 from eirtest import Client, wait_until
 from sentinels import NAME, Subscriber, ask, connect, named_port, port_of
+from web import pages
 
 
 def counter(node, name):

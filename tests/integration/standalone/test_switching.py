@@ -1,11 +1,11 @@
 """Standalone client mode keeps one shard, and loses nothing in silence when it is switched on or
 off, or when members disagree."""
-import aof_files
 import eirtest
 import one_shard
 import planner
 import voters
 from eirtest import wait_until
+from formats import aof_files
 
 ONE_SHARD = "cluster-client-mode standalone allows one shard"
 

@@ -3,9 +3,9 @@ import json
 import os
 import subprocess
 
-import aof_files
 import eirtest
-from aof_files import BASE, INCREMENT, MANIFEST, records
+from formats import aof_files
+from formats.aof_files import BASE, INCREMENT, MANIFEST, records
 
 SET = records("SELECT 0", "SET k log")
 

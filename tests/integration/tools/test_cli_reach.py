@@ -8,12 +8,12 @@ import unittest
 
 import cli
 import eirtest
-import machines
 import voters
 from cluster_cli import eir
 from eirtest import wait_until
 from encrypted import EncryptedCase
 from forwarder import Forwarder
+from hosts import machines
 
 needs_networks = unittest.skipUnless(machines.may_make_networks(), "needs network namespaces")
 

@@ -11,7 +11,7 @@ from unittest import mock
 
 import cli
 import eirtest
-from environments import may_unshare
+from hosts.environments import may_unshare
 from resp_client import ClusterClient, key_slot
 
 ONE_SHARD = ("--shards", "1", "--replicas", "2")

@@ -9,7 +9,7 @@
 #include "config/config.h"
 #include "copies.h"
 #include "ledger.h"
-#include "lib/jobs.h"
+#include "lib/c/jobs.h"
 #include "look.h"
 #include "node/core/state.h"
 #include "node/proxy/internal.h"

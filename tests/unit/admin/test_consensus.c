@@ -1,5 +1,5 @@
 /* Consensus mode on a node that is alone: its options, CLUSTER CONSENSUS and the INFO fields. */
-#include "lib/log_shell.h"
+#include "lib/c/shell.h"
 #include "lib/unit.h"
 #include "node/bus/bus.h"
 #include "node/core/options.h"

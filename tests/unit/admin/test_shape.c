@@ -3,7 +3,7 @@
 #include "cluster/state/effects.h"
 #include "engine/builtin/slot_samples.h"
 #include "keyspace/slot_memory.h"
-#include "lib/log_shell.h"
+#include "lib/c/shell.h"
 #include "lib/unit.h"
 #include "node/bus/bus.h"
 #include "node/bus/load_report.h"

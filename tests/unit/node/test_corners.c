@@ -1,5 +1,5 @@
 /* Corner cases of commands and scripts that need a whole node, in virtual time. */
-#include "lib/log_shell.h"
+#include "lib/c/shell.h"
 #include "lib/unit.h"
 #include <stdio.h>
 

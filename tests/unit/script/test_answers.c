@@ -1,6 +1,6 @@
 /* Hundreds of scripts and a running Valkey's replies (tests/data/scripting): what the libraries
  * return and the text of their errors. */
-#include "lib/interpreter.h"
+#include "lib/c/interpreter.h"
 #include "lib/unit.h"
 #include <stdio.h>
 

@@ -1,5 +1,5 @@
 /* The libraries of scripts under limits: long work is counted, and memory may run out anywhere. */
-#include "lib/interpreter.h"
+#include "lib/c/interpreter.h"
 #include "lib/unit.h"
 
 /* Thirty entries, and a length of 2^29. */

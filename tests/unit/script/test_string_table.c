@@ -1,5 +1,5 @@
 /* Interning of Lua's strings: similar strings do not collide, and scripts see no other change. */
-#include "lib/interpreter.h"
+#include "lib/c/interpreter.h"
 #include "lib/unit.h"
 #include "script/string_table.h"
 #include <stdlib.h>

@@ -11,7 +11,7 @@ from collections.abc import Callable, Generator, Iterator
 from multiprocessing.connection import Connection, wait
 from typing import Any, NamedTuple
 
-from namespaces import NamespaceError
+from hosts.namespaces import NamespaceError
 
 from .. import Failure
 from ..nodes import NOT_NOW

@@ -5,7 +5,7 @@
  *
  * The argument "all" runs every combination, which takes half a minute. Without it, the kinds of
  * fault alternate over the operations, and the cuts after a fault are a sample. */
-#include "lib/log_shell.h"
+#include "lib/c/shell.h"
 #include "lib/unit.h"
 #include "node/aof/aof.h"
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* When the event loop appends to the AOF by itself, and when it leaves that to the worker. */
-#include "lib/log_shell.h"
+#include "lib/c/shell.h"
 #include "lib/unit.h"
 #include <stdio.h>
 

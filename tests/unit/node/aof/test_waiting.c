@@ -1,6 +1,6 @@
 /* Replies and writes that wait for the AOF, and their errors when the disk fails, in virtual
  * time. */
-#include "lib/log_shell.h"
+#include "lib/c/shell.h"
 #include "lib/unit.h"
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
 #include "lib/unit.h"
 #include "node/backup/cut.h"
 
-#include "lib/log_shell.h"
+#include "lib/c/shell.h"
 #include "node/snapshot/snapshots.h"
 #include "resp/read.h"
 

@@ -1,5 +1,5 @@
 /* The metadata file: what is on the disk when a save is answered, and what a start finds. */
-#include "lib/log_shell.h"
+#include "lib/c/shell.h"
 #include "lib/unit.h"
 #include "node/bus/metadata_file.h"
 

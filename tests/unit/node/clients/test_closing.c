@@ -1,6 +1,6 @@
 /* Clients that close while their requests wait, on a whole node in virtual time. Each case runs for
  * a client that has closed only its sending side, and for one whose connection is gone. */
-#include "lib/log_shell.h"
+#include "lib/c/shell.h"
 #include "lib/unit.h"
 
 enum { ADMIN, LEAVER, OTHER };

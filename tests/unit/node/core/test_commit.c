@@ -1,7 +1,7 @@
 /* The lease as a condition on replies. The reply to a write that outlasts the lease waits for the
  * next lease, or is never sent. The lease ends between the start and the end of a turn. */
 #include "base/memory.h"
-#include "lib/log_shell.h"
+#include "lib/c/shell.h"
 #include "lib/unit.h"
 #include "node/core/commit.h"
 #include "node/core/state.h"

@@ -1,6 +1,6 @@
 /* The marks of core/commit.c and the commands that wait for them, on a whole node in virtual time.
  * Two client connections act as replicas, so the test decides what is acknowledged and when. */
-#include "lib/log_shell.h"
+#include "lib/c/shell.h"
 #include "lib/unit.h"
 #include "node/core/commit.h"
 #include "repl/backlog.h"

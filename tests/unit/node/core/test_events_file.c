@@ -2,7 +2,7 @@
 #include "lib/unit.h"
 #include "node/core/events_file.h"
 
-#include "lib/log_shell.h"
+#include "lib/c/shell.h"
 #include "node/core/events.h"
 
 #define NAME "nodes.conf.events"

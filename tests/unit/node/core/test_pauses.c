@@ -1,7 +1,7 @@
 /* One node waits for each kind of peer. A pause of its own is held against none of them, and a
  * peer that stays silent is found, whether the node is idle or runs one slow command after another.
  * A new timeout that blames somebody gets a row in `waits`. */
-#include "lib/log_shell.h"
+#include "lib/c/shell.h"
 #include "lib/unit.h"
 #include "node/aof/aof.h"
 #include "repl/primary.h"

@@ -1,5 +1,5 @@
 /* What proxy-port says of the cluster, with and without proxy-announce. */
-#include "lib/log_shell.h"
+#include "lib/c/shell.h"
 #include "lib/unit.h"
 
 enum { DIRECT, PROXIED };

@@ -1,7 +1,7 @@
 /* The routes of all commands of a whole node, and how the replies of a split request are merged. */
 #include "base/log.h"
 #include "engine/internal.h"
-#include "lib/log_shell.h"
+#include "lib/c/shell.h"
 #include "lib/unit.h"
 #include "node/core/state.h"
 #include "node/proxy/merge.h"

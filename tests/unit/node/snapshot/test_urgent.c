@@ -1,6 +1,6 @@
 /* The priority of snapshot jobs: they yield to clients, unless something waits for the snapshot. A
  * whole node runs on a clock that only requests and encoded keys advance. */
-#include "lib/log_shell.h"
+#include "lib/c/shell.h"
 #include "lib/unit.h"
 #include "node/snapshot/snapshots.h"
 #include <stdio.h>

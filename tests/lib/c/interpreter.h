@@ -1,6 +1,6 @@
 /* A bare Lua interpreter with the libraries of src/script, and limits on memory and steps. */
-#ifndef EIR_TESTS_LIB_INTERPRETER_H
-#define EIR_TESTS_LIB_INTERPRETER_H
+#ifndef EIR_TESTS_LIB_C_INTERPRETER_H
+#define EIR_TESTS_LIB_C_INTERPRETER_H
 
 #include "base/buffer.h"
 #include "script/libs.h"

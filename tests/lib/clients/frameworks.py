@@ -18,9 +18,9 @@ import subprocess
 import threading
 import time
 
+from clients.node_libraries import modules
 from eirtest import wait_until
 from forwarder import Forwarder
-from node_libraries import modules
 
 DRIVERS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "queues")
 PACKAGES = ("bullmq@6.9.0", "ioredis@5.11.1", "redis@5.12.5")

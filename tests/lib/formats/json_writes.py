@@ -5,7 +5,7 @@ import random
 import re
 from typing import Any, Iterator
 
-from json_model import text
+from formats.json_model import text
 
 KEYS = "d", "e"
 NAMES = [*"aaabbbcc", "0", "a b", "a/b", "~x", "b~1c", "", "q\"", "C\\d", "\0"]

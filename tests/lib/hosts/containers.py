@@ -13,7 +13,7 @@ import tempfile
 import threading
 
 import eirtest
-import namespaces
+from hosts import namespaces
 
 ADDRESS = "10.0.0.2"
 NODE_PORTS = range(7000, 7006)

@@ -6,7 +6,7 @@ import unittest
 
 import eirtest
 
-SANDBOX = os.path.join(eirtest.ROOT, "tests", "lib", "sandbox.py")
+SANDBOX = os.path.join(eirtest.ROOT, "tests", "lib", "hosts", "sandbox.py")
 
 # The filters of the service unit that Debian ships for valkey-server.
 UNIT = """

@@ -1,6 +1,6 @@
 /* Worker queues for tests: a node's jobs wait here until the test runs them. */
-#ifndef EIR_TESTS_LIB_JOBS_H
-#define EIR_TESTS_LIB_JOBS_H
+#ifndef EIR_TESTS_LIB_C_JOBS_H
+#define EIR_TESTS_LIB_C_JOBS_H
 
 #include "node/node.h"
 

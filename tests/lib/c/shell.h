@@ -1,12 +1,12 @@
 /* The shell around a whole node in unit tests and fuzzers, in virtual time. The test advances the
  * clock, and the jobs of all worker queues run unless the memory disk is stalled. */
-#ifndef EIR_TESTS_LIB_LOG_SHELL_H
-#define EIR_TESTS_LIB_LOG_SHELL_H
+#ifndef EIR_TESTS_LIB_C_SHELL_H
+#define EIR_TESTS_LIB_C_SHELL_H
 
 #include "admin/admin.h"
 #include "base/log.h"
 #include "base/slabs.h"
-#include "lib/jobs.h"
+#include "lib/c/jobs.h"
 #include "lib/memory_disk.h"
 #include "node/core/state.h"
 #include <stdio.h>

@@ -8,7 +8,7 @@ import urllib.parse
 from typing import Any
 
 import eirtest
-from pages import ask
+from web.pages import ask
 
 PROMETHEUS, PROMTOOL = shutil.which("prometheus"), shutil.which("promtool")
 

@@ -3,8 +3,8 @@ import contextlib
 import subprocess
 
 import eirtest
-import namespaces
 from eirtest import wait_until
+from hosts import namespaces
 
 OUTSIDE = "10.77.0.254"
 

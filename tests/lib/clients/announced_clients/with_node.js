@@ -1,6 +1,6 @@
 // A cluster client with default options: node with_node.js ioredis|node-redis|glide PORT
 //
-// tests/lib/announced.py says what it reads and prints.
+// tests/lib/clients/announced.py says what it reads and prints.
 'use strict';
 const [library, port] = process.argv.slice(2);
 const place = { host: '127.0.0.1', port: Number(port) };

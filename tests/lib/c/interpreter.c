@@ -1,5 +1,5 @@
 /* A bare Lua interpreter for tests. It also implements script_steps for the libraries. */
-#include "lib/interpreter.h"
+#include "lib/c/interpreter.h"
 #include "base/ensure.h"
 #include "script/steps.h"
 #include <lauxlib.h>

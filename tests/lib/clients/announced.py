@@ -11,10 +11,9 @@ import collections
 import math
 import os
 
-import frameworks
-import sentinel_libraries
+from clients import frameworks, sentinel_libraries
+from clients.node_libraries import modules
 from eirtest import wait_until
-from node_libraries import modules
 
 DRIVERS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "announced_clients")
 WITH_GLIDE = ("@valkey/valkey-glide@2.5.2", "redis@5.12.5")

@@ -17,7 +17,7 @@ install_package() { # directory of the host
     mkdir "$1/etc/pam.d"
     printf '%s required pam_permit.so\n' auth account session > "$1/etc/pam.d/runuser"
     install -d -o 999 -g 999 -m 0750 "$1/etc/eir" "$1/lib/eir"
-    cp "$(dirname "$0")"/../../packaging/debian/* "$1/opt/debian"
+    cp "$(dirname "$0")"/../../../packaging/debian/* "$1/opt/debian"
     env -u MAKEFLAGS make -s -C "$1/opt" -f debian/rules execute_after_dh_auto_install
     cp "$0" "$1/opt/bin/systemctl"
     # Copies, since the user eir may not be able to reach the build directory.

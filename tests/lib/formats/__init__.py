@@ -1,0 +1,1 @@
+"""Files and values that tests build or read: AOF, RDB, JSON and the data of Redis."""

@@ -1,0 +1,1 @@
+"""What servers run on: networks, containers, disks and system call filters."""

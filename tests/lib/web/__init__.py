@@ -1,0 +1,1 @@
+"""Clients of http-port: plain requests, a browser and Prometheus."""
