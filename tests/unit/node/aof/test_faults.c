@@ -9,6 +9,7 @@
 #include "lib/unit.h"
 #include "node/aof/aof.h"
 #include <stdio.h>
+#include <stdlib.h>
 
 #define WRITES       24
 #define WRITES_MAX   64
