@@ -1,4 +1,4 @@
-/* A status as JSON; docs/internals/status-page.md lists the fields. What is unknown is null, never
+/* A status as JSON; docs/reference/status-page.md lists the fields. What is unknown is null, never
  * zero. */
 #include "admin/status/internal.h"
 
@@ -22,7 +22,7 @@ static void print_optional(struct json *json, const char *name, const char *text
         json_text(json, name, text);
 }
 
-/* Empties the buffer. */
+/* Prints the text in the buffer as a JSON field, and empties the buffer. */
 static void print_buffer(struct json *json, const char *name, struct buffer *text)
 {
     buffer_append_byte(text, 0);

@@ -15,7 +15,7 @@
 #include "persist/aof/directory.h"
 #include "persist/aof/estimate.h"
 
-/* As Valkey: after three failures in a row 1, 2, 4 ... 60 minutes. */
+/* As in Valkey, after three failures in a row a rewrite waits 1, 2, 4 ... 60 minutes. */
 #define FAILURES_FREE   3
 #define MINUTE_MS       INT64_C(60000)
 #define BACK_OFF_MAX_MS (60 * MINUTE_MS)
@@ -45,13 +45,13 @@ bool aof_rewrite_is_running(const struct node *node)
 {
     const struct aof *aof = node->aof;
     if (aof->rewrite.state != REWRITE_IDLE) return !aof->rewrite.is_probe;
-    /* It begins at the end of this turn. */
+    /* A rewrite that begins at the end of this turn counts as running. */
     return aof->state == AOF_NEEDS_BASE && aof->rewrite.next_ms <= node->clock.now_ms &&
            snapshots_base_may_begin(node);
 }
 
 /* Valkey and earlier releases cannot load what Redis has written. While Redis is the primary, more
- * of that would follow at once. */
+ * such writes would follow a rewrite at once. */
 static bool must_drop_redis(const struct node *node)
 {
     const struct aof_rewrite *rewrite = &node->aof->rewrite;
@@ -118,7 +118,7 @@ static void removal_run(struct node_job *job)
     struct removal *removal = CONTAINER_OF(job, struct removal, job);
     const struct aof_location *location = aof_writer_location(removal->writer);
     aof_manifest_remove_history(&removal->manifest, location);
-    /* If this fails, the next rewrite or the next start removes the file. */
+    /* If the removal fails, the next rewrite or the next start removes the file. */
     enum err ignored = disk_remove(location->disk, aof_writer_base_path(removal->writer).text);
     (void)ignored;
 }
@@ -136,7 +136,8 @@ static void removal_destroy(struct node_job *job)
     memory_free(removal);
 }
 
-/* `manifest` names the history; NULL: there is none. */
+/* Removes the files that a rewrite has left, and the history files of `manifest`, which may be
+ * NULL. */
 static void clean_up(struct node *node, const struct aof_manifest *manifest)
 {
     struct aof_rewrite *rewrite = &node->aof->rewrite;
@@ -248,12 +249,12 @@ static void split(struct node *node)
     /* An AOF that cannot be written is replaced, not continued. */
     if (aof->status.err) aof_stop_recording(node);
     if (!node_is_replica(node)) backlog_forget_db(node->backlog);
-    if (aof->feed.batch != NULL)
+    if (aof->recorder.batch != NULL)
         (void)aof_job_submit(node, false);
     else
-        aof_feed_start(node);
+        aof_recorder_start(node);
     aof_job_submit(node, false)->batch->begins_file = true;
-    aof->feed.stamped_s = 0;
+    aof->recorder.stamped_s = 0;
 }
 
 static void begin(struct node *node)
@@ -410,8 +411,8 @@ enum err aof_rewrite_now(struct node *node)
     struct aof_flush flush = { .syncs = true, .wall_s = node->clock.wall_ms / 1000 };
     struct aof_path path = aof_writer_base_path(aof->writer);
     log_notice("Creating AOF base file on server start");
-    aof_feed_start(node);
-    struct aof_batch *first = aof_feed_take(node);
+    aof_recorder_start(node);
+    struct aof_batch *first = aof_recorder_take(node);
     first->begins_file = true;
     aof_writer_put(aof->writer, first);
     enum err err = snapshots_base_now(node, path.text, is_snapshot);
@@ -421,7 +422,7 @@ enum err aof_rewrite_now(struct node *node)
     if (err) {
         enum err ignored = disk_remove(node->options.disk, path.text);
         (void)ignored;
-        aof_feed_stop(node);
+        aof_recorder_stop(node);
         aof_writer_stop(aof->writer);
         return err;
     }

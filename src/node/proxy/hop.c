@@ -9,7 +9,6 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "cluster/view.h"
-#include "node/core/effects.h"
 #include "node/proxy/proxy.h"
 #include "node/relay/protocol.h"
 
@@ -52,18 +51,6 @@ static struct address address_of(const struct node *node, const struct cluster_p
     return address;
 }
 
-static struct link *connect_to(struct node *node, const struct address *address, bool is_tls)
-{
-    struct link *link = node_link_create(node, CONNECTION_HOP);
-    struct node_effect *effect = node_add_effect(node, NODE_CONNECT);
-    effect->connection = link->number;
-    effect->kind = CONNECTION_HOP;
-    effect->port = is_tls ? address->port_other : address->port;
-    effect->is_tls = is_tls;
-    bytes_to_text(bytes_text(address->ip), effect->host, sizeof(effect->host));
-    return link;
-}
-
 /* Clients that have begun to open their hops need the last free connections, and a hop to this node
  * takes two. */
 bool proxy_hops_have_room(const struct node *node)
@@ -101,8 +88,10 @@ struct proxy_hop *proxy_hop_create(struct node *node, struct proxy_peer *peer,
     }
     if (peer->retry_ms != 0) peer->retry_ms = node->clock.now_ms + RETRY_MS;
 
+    uint16_t port = is_tls ? address.port_other : address.port;
+    struct link *link = node_link_connect(node, CONNECTION_HOP, address.ip, port, is_tls);
     struct proxy_hop *hop = memory_alloc(sizeof(*hop));
-    *hop = (struct proxy_hop){ .link = connect_to(node, &address, is_tls),
+    *hop = (struct proxy_hop){ .link = link,
                                .peer = peer,
                                .incarnation = view.incarnation,
                                .active_ms = node->clock.now_ms,
@@ -126,7 +115,7 @@ static void hop_connected(struct node *node, struct link *link)
     node_link_wants_send(node, link);
 }
 
-/* A feed or a probe has no client, and stands for itself. */
+/* A subscription link or a probe has no client, and stands for itself. */
 static bool introduce(struct node *node, struct proxy_hop *hop, struct bytes challenge)
 {
     const struct auth *key = relay_find_key(node, &hop->peer->id, &hop->peer->asked_ms);
@@ -145,12 +134,7 @@ static bool introduce(struct node *node, struct proxy_hop *hop, struct bytes cha
         names->has_certificate =
             own->is_tls && node->config->tls_auth_clients == CONFIG_TLS_AUTH_YES;
     }
-    memcpy(introduction.challenge, challenge.data, RELAY_CHALLENGE_SIZE);
-    struct buffer bytes = { 0 };
-    introduction_write(&introduction, key, &bytes);
-    output_append(&hop->link->output, buffer_bytes(&bytes));
-    node_link_wants_send(node, hop->link);
-    buffer_fini(&bytes);
+    relay_introduce(node, hop->link, challenge, &introduction, key);
     hop->phase = HOP_INTRODUCED;
     return true;
 }
@@ -375,27 +359,19 @@ static void become_open(struct node *node, struct proxy_hop *hop)
 
 static void take_answer(struct node *node, struct proxy_hop *hop)
 {
-    struct bytes input = buffer_bytes(&hop->link->input);
-    struct relay_answer answer;
-    enum relay_read result = relay_answer_read(input, &answer);
-    if (result == RELAY_READ_MORE) return;
-    bool is_read = result == RELAY_READ_DONE;
-    bool is_refused = is_read && answer.is_error &&
-                      !bytes_starts_with(answer.text, BYTES("ERR unknown")) &&
-                      !bytes_starts_with(answer.text, BYTES("NOAUTH"));
-    if (is_refused) {
-        bool has_code = bytes_starts_with(answer.text, BYTES(RELAY_AGAIN));
-        fail_attempt(node, hop, bytes_from(answer.text, has_code ? strlen(RELAY_AGAIN) : 0));
-    } else if (hop->phase == HOP_INTRODUCED && bytes_starts_with(input, RELAY_ACCEPTED)) {
+    struct bytes input = buffer_bytes(&hop->link->input), text = BYTES_EMPTY;
+    enum handshake_step step = relay_handshake_read(input, hop->phase == HOP_INTRODUCED, &text);
+    if (step == HANDSHAKE_INCOMPLETE) return;
+    bool is_unknown =
+        bytes_starts_with(text, BYTES("ERR unknown")) || bytes_starts_with(text, BYTES("NOAUTH"));
+    if (step == HANDSHAKE_ACCEPTED)
         become_open(node, hop);
-    } else if (!is_read || answer.is_error || hop->phase != HOP_CONNECTING ||
-               answer.text.size != RELAY_CHALLENGE_SIZE || answer.size != input.size) {
+    else if (step == HANDSHAKE_UNEXPECTED || (step == HANDSHAKE_REFUSED && is_unknown))
         fail_attempt(node, hop, BYTES("the primary runs a release without proxy-port"));
-    } else if (introduce(node, hop, answer.text)) {
-        buffer_clear(&hop->link->input);
-    } else {
+    else if (step == HANDSHAKE_REFUSED || step == HANDSHAKE_TRY_AGAIN)
+        fail_attempt(node, hop, text);
+    else if (!introduce(node, hop, text))
         fail_attempt(node, hop, bytes_text(why_no_key));
-    }
 }
 
 static void hop_received(struct node *node, struct link *link, struct bytes bytes)
