@@ -1,12 +1,12 @@
 """Valkey without its JSON module and earlier releases never lose a document in silence."""
 import os
 import shutil
-import subprocess
 
+import cli
 import eirtest
-import json_writes
 import slot_moves
 from eirtest import key_in_slot, wait_until
+from formats import json_writes
 
 SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released", "json")
 REFUSED = "NOREPLICAS A replica cannot hold JSON"
@@ -87,7 +87,7 @@ class Older:
         older = self.start_older(**{name: value for name, value in cluster.options.items()
                                     if name in ("cluster_enabled", "cluster_node_timeout")})
         primary.call("CLUSTER", "MEET", "127.0.0.1", older.port)
-        wait_until(lambda: ask(older, "CLUSTER", "REPLICATE", primary.call("CLUSTER", "MYID"))
+        wait_until(lambda: ask(older, "CLUSTER", "REPLICATE", primary.id)
                    == "OK", 20)
         return older
 
@@ -123,7 +123,7 @@ class Older:
         source.call("JSON.SET", key, "$", "[1]")
         slot_moves.begin(source, older, 0, 0)
         slot_moves.wait_state(source, "failed")
-        older.call("CLUSTER", "SETSLOT", 0, "IMPORTING", source.call("CLUSTER", "MYID"))
+        older.call("CLUSTER", "SETSLOT", 0, "IMPORTING", source.id)
         self.assertIn("Target instance replied with error",
                       str(ask(source, "MIGRATE", "127.0.0.1", older.port, key, 0, 5000)))
         older.call("CLUSTER", "SETSLOT", 0, "STABLE")
@@ -137,13 +137,13 @@ class Older:
     def test_a_backup_is_not_restored_to_its_primary(self):
         cluster = self.form([None, self.program()], shards=1, replicas=1)
         ours, older = cluster.nodes
-        words = [eirtest.eir_cli(), "--cluster", "restore", "127.0.0.1:%d" % ours.port,
-                 os.path.join(SAMPLES, "snapshot", "dump.rdb"), "--cluster-yes",
-                 "--cluster-flush", "127.0.0.1:%d" % ours.port]
+        words = ["--cluster", "restore", ours.address,
+                 os.path.join(SAMPLES, "snapshot", "dump.rdb"),
+                 "--cluster-yes", "--cluster-flush", ours.address]
         wait_until(lambda: ours.call("SET", "precious", 1))
-        done = subprocess.run(words, capture_output=True, text=True, timeout=60, check=False)
-        self.assertIn("cannot hold JSON", done.stdout + done.stderr)
-        self.assertNotEqual(done.returncode, 0)
+        done = cli.eir(*words, text=True, seconds=60)
+        self.assertIn("cannot hold JSON", done.out + done.err)
+        self.assertNotEqual(done.status, 0)
         self.assertEqual(ours.client().info("modules")["json_num_documents"], "0")
         self.assertEqual(ours.call("GET", "precious"), b"1")
         wait_until(lambda: is_linked(older), 20)

@@ -2,12 +2,9 @@
 import subprocess
 import tempfile
 
+import cli
 import eirtest
-import redis_data
-
-
-def place(server):
-    return f"127.0.0.1:{server.port}"
+from formats import redis_data
 
 
 def first_database(server):
@@ -19,11 +16,9 @@ def first_database(server):
 @eirtest.needs_redis
 class FromRedis(eirtest.TestCase):
     def subcommand(self, *words, status=0):
-        done = subprocess.run([eirtest.eir_cli(), "--cluster", *words], stdin=subprocess.DEVNULL,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              errors="replace", timeout=200, check=False)
-        self.assertEqual(done.returncode, status, done.stdout)
-        return done.stdout
+        done = cli.eir("--cluster", *words, stderr=subprocess.STDOUT, text=True, errors="replace",
+                       status=status, seconds=200)
+        return done.out
 
     def one_node(self, program=None):
         return self.start_cluster(shards=1, replicas=0, programs=[program],
@@ -39,7 +34,7 @@ class FromRedis(eirtest.TestCase):
         redis, eir = self.start_redis(), self.one_node()
         redis_data.Writer(redis.client(), 1).write(6)
         wanted = first_database(redis)
-        out = self.subcommand("import", place(eir), "--cluster-from", place(redis))
+        out = self.subcommand("import", eir.address, "--cluster-from", redis.address)
         self.assertEqual(redis_data.differences(wanted, first_database(eir)), [])
         self.assertRegex(out, r"Not imported: keys outside DB 0 \(db15:keys=\d+\)")
         self.assertNotIn("db0:", out)
@@ -49,7 +44,7 @@ class FromRedis(eirtest.TestCase):
         redis, eir = self.start_redis(), self.one_node()
         self.add_vector_set(redis)
         redis.call("MSET", *range(200))
-        words = ["import", place(eir), "--cluster-from", place(redis)]
+        words = ["import", eir.address, "--cluster-from", redis.address]
         self.assertIn('1 vectorset ("vectors")', self.subcommand(*words, status=1))
         self.assertEqual([redis.call("DBSIZE"), eir.call("DBSIZE")], [101, 0])
 
@@ -61,8 +56,8 @@ class FromRedis(eirtest.TestCase):
         redis, eir = self.one_node(eirtest.redis()), self.one_node()
         redis_data.Writer(redis.client(), 1, databases=(0,)).write(4)
         with tempfile.TemporaryDirectory() as folder:
-            self.subcommand("backup", place(redis), folder)
-            self.subcommand("restore", place(eir), folder, "--cluster-yes")
+            self.subcommand("backup", redis.address, folder)
+            self.subcommand("restore", eir.address, folder, "--cluster-yes")
         self.assertEqual(redis_data.differences(*map(redis_data.state_of, (redis, eir))), [])
 
     def test_a_restore_of_unsupported_types_flushes_nothing_unless_they_are_skipped(self):
@@ -71,7 +66,7 @@ class FromRedis(eirtest.TestCase):
         redis.call("SET", "new", 1)
         redis.call("SAVE")
         eir.call("SET", "old", 1)
-        words = ["restore", place(eir), redis.folder + "/dump.rdb", "--cluster-flush", place(eir)]
+        words = ["restore", eir.address, redis.folder + "/dump.rdb", "--cluster-flush", eir.address]
         self.assertIn('1 vectorset ("vectors")', self.subcommand(*words, status=1))
         self.assertEqual(eir.call("KEYS", "*"), [b"old"])
 

@@ -9,17 +9,11 @@ import re
 import select
 import subprocess
 import time
-from typing import NamedTuple
 
 import eirtest
+from cli import Done
 
 QUESTION = re.compile(r"(\? |: )$")
-
-
-class Run(NamedTuple):
-    out: str
-    err: str
-    status: int
 
 
 class Tool:
@@ -67,26 +61,18 @@ class Tool:
         for file in self.text:
             file.close()
         status = self.process.wait()
-        return Run(self.text[self.process.stdout], self.text[self.process.stderr], status)
+        return Done(self.text[self.process.stdout], self.text[self.process.stderr], status)
 
 
 def run(program, *words, **options):
     return Tool(program, *words, **options).end()
 
 
-def place(node):
-    return "127.0.0.1:%d" % node.port
-
-
-def node_id(node):
-    return node.call("CLUSTER", "MYID").decode()
-
-
 def masked(text, nodes):
     """With <0>, <1>, ... for the ids and <port 0>, ... for the ports of these nodes."""
     for index, node in enumerate(nodes):
         if node.is_running():
-            name = node_id(node)
+            name = node.id
             text = text.replace(name, "<%d>" % index).replace(name[:8] + "...", "<%d>..." % index)
         text = eirtest.replace_port(text, node.port, "<port %d>" % index)
     return text

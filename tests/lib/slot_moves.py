@@ -2,10 +2,10 @@
 from __future__ import annotations
 
 import random
-import subprocess
 import threading
 from typing import Any
 
+import cli
 import eirtest
 from eirtest import ReplyError, Server, wait_until
 
@@ -30,8 +30,7 @@ def wait_state(node: Server, *states: str) -> Job:
 
 
 def begin(source: Server, target: Server, *bounds: int) -> None:
-    source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", *bounds, "NODE",
-                target.call("CLUSTER", "MYID"))
+    source.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", *bounds, "NODE", target.id)
 
 
 def move(source: Server, target: Server, *bounds: int) -> None:
@@ -40,11 +39,9 @@ def move(source: Server, target: Server, *bounds: int) -> None:
     assert job["state"] == "success", (job, jobs(target)[:1])
 
 
-def reshard(cli: str, source: Server, target: Server, count: int, *words: str) -> None:
-    subprocess.run([cli, "--cluster", "reshard", "127.0.0.1:%d" % source.port, "--cluster-yes",
-                    "--cluster-from", source.call("CLUSTER", "MYID"), "--cluster-to",
-                    target.call("CLUSTER", "MYID"), "--cluster-slots", str(count), *words],
-                   check=True, stdout=subprocess.DEVNULL)
+def reshard(program: str, source: Server, target: Server, count: int, *words: str) -> None:
+    cli.run(program, "--cluster", "reshard", source.address, "--cluster-yes", "--cluster-from",
+            source.id, "--cluster-to", target.id, "--cluster-slots", count, *words, status=0)
 
 
 def fill_types(node: Server, slot: int, db: int = 0) -> None:

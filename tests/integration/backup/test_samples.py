@@ -1,10 +1,9 @@
 """Backups that a release wrote (tests/data/released/backup) stay readable."""
 import os
-import subprocess
 
 import backups
+import cli
 import eirtest
-from cluster_cli import place
 
 SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released", "backup")
 VALUES = {b"key:%d" % number: b"value %d" % number for number in range(60)}
@@ -22,11 +21,10 @@ class Samples(eirtest.TestCase):
             backups.check(files)
             self.assertEqual(backups.load(self, files), VALUES)
 
-    def test_they_are_restored(self):
+    def test_the_sample_backups_are_restored(self):
         for source in self.directory, "-":
             server = self.start_server()
-            subprocess.run([eirtest.eir_cli(), "--cluster", "restore", place(server), source],
-                           input=self.stream, check=True, capture_output=True, timeout=120)
+            cli.eir("--cluster", "restore", server.address, source, data=self.stream, status=0)
             self.assertEqual(server.call("MGET", *VALUES), list(VALUES.values()))
             self.assertEqual(server.call("FCALL", "one", 0), 1)
 
@@ -35,8 +33,7 @@ class Samples(eirtest.TestCase):
         self.assertTrue(backups.lines(backups.read_directory(directory)[backups.MANIFEST],
                                       "importing"))
         server = self.start_server()
-        subprocess.run([eirtest.eir_cli(), "--cluster", "restore", place(server), directory],
-                       check=True, capture_output=True, timeout=120)
+        cli.eir("--cluster", "restore", server.address, directory, status=0)
         self.assertEqual(server.call("MGET", "{b}stays", "{b}moved", "{b}copied"),
                          [b"old", b"old", b"new"])
 

@@ -8,11 +8,11 @@ import signal
 import time
 
 import eirtest
-import frameworks
 import one_shard
 import voters
+from clients import frameworks
+from clients.frameworks import Driver, RoundRobin, wait_for
 from eirtest import wait_until
-from frameworks import Driver, RoundRobin, wait_for
 
 LIBRARIES = ("celery", "redis-py", "sidekiq", "bullmq", "ioredis", "node-redis")
 # Its worker waits for BRPOP without any timeout, so only the end of its connection wakes it.
@@ -86,7 +86,7 @@ class Frameworks(one_shard.TestCase):
 
     def replace(self, old):
         """A node at new addresses, of which no Sentinel client was told, becomes the primary."""
-        old_id = voters.id_of(old)
+        old_id = old.id
         old.kill()
         self.nodes.remove(old)
         self.wait_replaced(self.nodes)

@@ -6,7 +6,7 @@ import time
 
 import eirtest
 from eirtest import wait_until
-from pages import PagesCase, ask, firing_alerts
+from web.pages import PagesCase, ask, firing_alerts
 
 KEY = eirtest.key_in_slot(0)
 REFUSES = "This primary has no lease and refuses"
@@ -110,7 +110,7 @@ class RefusalSignals(PagesCase):
     def test_a_restarted_primary_that_lacks_writes_and_waits_for_its_replica(self):
         cluster, primary = self.start_shard(cluster_replica_no_failover="yes")
         replica, = cluster.replicas_of(primary)
-        replica_id = replica.call("CLUSTER", "MYID").decode()
+        replica_id = replica.id
         primary.call("SAVE")
         primary.call("SET", KEY, "lost")
         eirtest.wait_replicated(primary)

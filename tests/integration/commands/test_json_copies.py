@@ -4,10 +4,10 @@ import json
 import os
 
 import eirtest
-import json_writes
 from eirtest import wait_until
-from json_model import text
-from json_writes import differences, documents
+from formats import json_writes
+from formats.json_model import text
+from formats.json_writes import differences, documents
 from mock_primary import MockPrimary
 from resp_client import encode
 
@@ -164,7 +164,7 @@ class ReplayedWrites(eirtest.TestCase):
                 (ROWS, ("DEL", costly), ROWS[:1])):
             self.assertEqual(self.replay(document, *words), result, words[1][:20])
 
-    def test_those_with_an_unknown_result_fail(self):
+    def test_replayed_writes_with_an_unknown_result_fail(self):
         for write in (({"a": {"a": 0}}, "SET", "$..a", '{"a":1}'),
                       ({"b/c": 1}, "SET", "$.b~1c", 2),
                       ({"b/c": [1]}, "DEL", "$.*[0]"),

@@ -8,8 +8,8 @@ import socket
 
 import eirtest
 from eirtest import encode, key_in_slot, owned_slots, wait_until
+from hosts.small_disks import small_disk
 from slot_moves import BY_KEYS, ENDS, begin, fill_types, jobs, move, reshard, wait_state
-from small_disks import small_disk
 
 KEY = key_in_slot(1)
 
@@ -73,7 +73,7 @@ class FullTarget(Moves):
 
 
 class LongStrings(Moves):
-    def test_neither_side_copies_one(self):
+    def test_neither_side_copies_a_long_string(self):
         self.form()
         size = 16 << 20
         self.source.call("SET", KEY, random.randbytes(size), "PXAT", 9000000000000)
@@ -228,7 +228,7 @@ class Unseen(Moves):
         cache.pipeline([("GET", key) for key in (KEY, opened, stays)])
         move(self.source, self.target, 0, 9)
         self.assertEqual(list(cache.read_any()), [b"invalidate", [KEY.encode()]])
-        self.source.call("CLUSTER", "SETSLOT", 10, "MIGRATING", self.target.call("CLUSTER", "MYID"))
+        self.source.call("CLUSTER", "SETSLOT", 10, "MIGRATING", self.target.id)
         self.assertEqual(list(cache.read_any()), [b"invalidate", [opened.encode()]])
         self.assertEqual(cache.info("stats")["tracking_total_keys"], "1")
 
@@ -292,14 +292,14 @@ class ReplicaOfTarget(Moves):
     def prepare(self, **options):
         self.form(replicas=1, **options)
         self.replica = self.cluster.nodes[3]
-        self.name = self.replica.call("CLUSTER", "MYID").decode()
+        self.name = self.replica.id
         self.source.call("SET", KEY, 1)
 
     def stall(self):
         self.replica.signal(signal.SIGSTOP)
         self.addCleanup(self.replica.kill)
 
-    def test_one_that_stalls_in_the_pause_fails_the_job(self):
+    def test_a_replica_that_stalls_in_the_pause_fails_the_job(self):
         self.prepare(cluster_node_timeout=60000)
         self.target.call("CONFIG", "SET", "cluster-manual-failover-timeout", 200)
         self.halt_midway()
@@ -309,7 +309,7 @@ class ReplicaOfTarget(Moves):
         self.expect_failure("refused", "Replica %s of the target" % self.name)
         self.assertEqual(self.source.call("GET", KEY), b"2")
 
-    def test_one_that_stalls_is_waited_for_until_it_has_failed(self):
+    def test_a_replica_that_stalls_is_waited_for_until_it_has_failed(self):
         self.prepare(cluster_node_timeout=1500)
         self.stall()
         move(self.source, self.target, 0, 9)
@@ -317,8 +317,8 @@ class ReplicaOfTarget(Moves):
 
     def test_migrate_keeps_a_key_that_it_lacks(self):
         self.prepare(cluster_node_timeout=60000)
-        self.target.call("CLUSTER", "SETSLOT", 1, "IMPORTING", self.source.call("CLUSTER", "MYID"))
-        self.source.call("CLUSTER", "SETSLOT", 1, "MIGRATING", self.target.call("CLUSTER", "MYID"))
+        self.target.call("CLUSTER", "SETSLOT", 1, "IMPORTING", self.source.id)
+        self.source.call("CLUSTER", "SETSLOT", 1, "MIGRATING", self.target.id)
         wait_until(lambda: self.name in str(self.source.call("CLUSTER", "SLOTS")))
         self.stall()
         migrate = ("MIGRATE", "127.0.0.1", self.target.port, KEY, 0)
@@ -471,7 +471,7 @@ class Ends(Moves):
         for number, stream in enumerate(streams):
             with self.target.client() as link:
                 link.call("CLUSTER", "SYNCSLOTS", "ESTABLISH", "NAME", "%040d" % number, "SOURCE",
-                          self.source.call("CLUSTER", "MYID"), "SLOTSRANGE", 1, 1)
+                          self.source.id, "SLOTSRANGE", 1, 1)
                 link.send_bytes(stream)
                 if number < 9:
                     wait_state(self.target, "failed")

@@ -12,11 +12,12 @@ import tempfile
 import time
 import unittest
 
-import announced
-import containers
+import cli
 import eirtest
-from containers import NODE_PORTS, READY
-from environments import may_unshare
+from clients import announced
+from hosts import containers
+from hosts.containers import NODE_PORTS, READY
+from hosts.environments import may_unshare
 from resp_client import ClusterClient, key_slot
 
 LIBRARIES = ("redis-py", "ioredis", "node-redis", "glide")
@@ -98,8 +99,7 @@ class Image(unittest.TestCase):
         self.assertEqual([node["client_port"] for node in nodes], list(published.values()))
         # Inside, only the inner ports can be reached, and outside only the published ones.
         self.container.execute("eir-cli", "--cluster", "check", "127.0.0.1:7000")
-        subprocess.run([eirtest.eir_cli(), "--cluster", "check", "127.0.0.1:%d" % published[7000]],
-                       check=True, stdout=subprocess.DEVNULL)
+        cli.eir("--cluster", "check", "127.0.0.1:%d" % published[7000], status=0)
         with ClusterClient([published[7000]]) as client:
             self.assertEqual([client.call("GET", key) for key in "abc"], [b"1"] * 3)
 

@@ -7,10 +7,10 @@ import subprocess
 
 import eirtest
 import restores
-from cluster_cli import eir, place
+from cluster_cli import eir
 from eirtest import wait_until
+from formats.redis_samples import RDB_VERSIONS, contents, path, read, recorded
 from mock_primary import MockPrimary
-from redis_samples import RDB_VERSIONS, contents, path, read, recorded
 from resp_client import encode
 
 REFUSAL = "of 3 keys, which 'skip-unsupported-keys yes' would drop: "
@@ -80,7 +80,7 @@ class Portable(Samples):
 
     def test_a_restore_and_a_reload(self):
         server = self.start_server()
-        eir("restore", place(server), path("8.8", "dump.rdb"))
+        eir("restore", server.address, path("8.8", "dump.rdb"))
         self.holds(server, "8.8")
         self.logs(server, "Dropped 3 idempotency records")
         server = self.start_server()
@@ -207,7 +207,7 @@ class Unsupported(Samples):
         self.logs(server, "Skipped 2 keys of the unsupported type array",
                   'vectorset, as skip-unsupported-keys allows: "vectors"')
 
-    def test_an_aof_likewise(self):
+    def test_an_aof_is_refused_or_loaded_without_its_unsupported_keys(self):
         server = self.on_aof("8.8", "aof-unsupported")
         self.assertIn(REFUSAL, self.refuse_to_start(server))
         server.options["skip-unsupported-keys"] = "yes"
@@ -228,7 +228,7 @@ class Unsupported(Samples):
 
     def test_a_restore_from_a_pipe(self):
         server = self.start_server()
-        words = [path("8.8", "unsupported.rdb"), "restore", place(server), "-"]
+        words = [path("8.8", "unsupported.rdb"), "restore", server.address, "-"]
         self.assertIn(REFUSAL, restores.piped(*words, status=1))
         self.assertEqual(keys(server), [])
         server.call("CONFIG", "SET", "skip-unsupported-keys", "yes")

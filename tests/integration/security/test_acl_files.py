@@ -4,8 +4,8 @@ import pathlib
 import unittest
 
 import eirtest
-from environments import Place, may_unshare
-from machines import Machine, Node, may_make_networks
+from hosts.environments import Place, may_unshare
+from hosts.machines import Machine, Node, may_make_networks
 
 SAMPLE = pathlib.Path(eirtest.ROOT, "tests/data/released/acl/users.acl")
 OPEN = "the default user is open"
@@ -42,7 +42,7 @@ class AclFile(Place):
         self.assertEqual(path.stat().st_mode & 0o777, 0o600)
 
     @eirtest.needs_peer
-    def test_valkey_opens_it_too(self):
+    def test_valkey_opens_the_released_sample(self):
         self.opens_the_sample(program=eirtest.peer("valkey-server"))
 
     def test_default_keeps_requirepass_where_the_file_does_not_name_it(self):
@@ -199,8 +199,7 @@ class UserLines(eirtest.TestCase):
 @unittest.skipUnless(may_make_networks(), "skipped: no networks can be made here")
 class ProtectedMode(eirtest.TestCase):
     def test_it_asks_whether_default_needs_a_password(self):
-        machine = Machine("10.77.0.1")
-        self.addCleanup(machine.end)
+        machine = Machine(self, "10.77.0.1")
         machine.run("ip", "address", "add", machine.address, "dev", "lo")
         node = Node(machine, user=("admin", "on", ">x", "+@all"))
         self._servers.append(node)

@@ -14,8 +14,8 @@ import proxies
 import voters
 from eirtest import Client, free_port, wait_until
 from encrypted import EncryptedCase
-from pages import ask
-from small_disks import small_disk
+from hosts.small_disks import small_disk
+from web.pages import ask
 
 LIMIT, RESERVED = 160, 32
 FLOOD = LIMIT + 20
@@ -172,7 +172,7 @@ class NoneLeft(eirtest.TestCase):
         self.assertEqual(waiting.call("PING"), "PONG")
         wait_logged(server, "New connections no longer wait")
 
-    def test_http_port_waits_too(self):
+    def test_connections_to_http_port_wait_for_a_descriptor(self):
         server = self.start_server(http_port=free_port())
         with without_descriptors(server):
             self.enterContext(socket.create_connection(("127.0.0.1", server.options["http-port"])))
@@ -226,7 +226,7 @@ class Renegotiation(EncryptedCase):
         output = pathlib.Path(self.folder, "output")
         with output.open("wb") as file:
             client = self.enterContext(subprocess.Popen(
-                [shutil.which("openssl"), "s_client", "-connect", "127.0.0.1:%d" % server.port,
+                [shutil.which("openssl"), "s_client", "-connect", server.address,
                  "-tls1_2", "-cert", certificate, "-key", key],
                 stdin=subprocess.PIPE, stdout=file, stderr=file, bufsize=0))
         self.addCleanup(client.kill)
@@ -240,7 +240,7 @@ class Renegotiation(EncryptedCase):
     def test_the_refusal_is_sent_without_a_reply(self):
         self.expect_refusal(io_threads=1)
 
-    def test_also_from_an_io_thread(self):
+    def test_an_io_thread_sends_the_refusal_without_a_reply(self):
         self.expect_refusal(io_threads=2, io_threads_always_active="yes")
 
 

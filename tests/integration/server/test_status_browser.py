@@ -12,9 +12,9 @@ import threading
 import eirtest
 import one_shard
 import planner
-from browser import Browser
 from eirtest import SLOT_COUNT, wait_until
-from pages import PagesCase, ask, give_pages, status
+from web.browser import Browser
+from web.pages import PagesCase, ask, give_pages, status
 
 MARKUP = "<img/src=x/onerror=alert(1)>&amp;</script>"
 
@@ -80,7 +80,7 @@ class Page(PagesCase, planner.PlannerCase):
         return cluster.start()
 
     def row(self, node):
-        address = "127.0.0.1:%d" % node.port
+        address = node.address
         return next((text for text in self.browser.texts("tr.node") if address in text), "")
 
     def wait_row(self, node, *words):

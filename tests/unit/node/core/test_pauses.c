@@ -1,7 +1,7 @@
 /* One node waits for each kind of peer. A pause of its own is held against none of them, and a
  * peer that stays silent is found, whether the node is idle or runs one slow command after another.
  * A new timeout that blames somebody gets a row in `waits`. */
-#include "lib/log_shell.h"
+#include "lib/c/shell.h"
 #include "lib/unit.h"
 #include "node/aof/aof.h"
 #include "repl/primary.h"
@@ -76,7 +76,7 @@ static void await_reading(void)
     connection_number peer = shell.clients[PEER];
     struct node_input input = { .type = NODE_RECEIVED, .connection = peer };
     input.bytes = BYTES("GET key\r\n");
-    node_turn(shell.node, shell_clock(&shell), &input, 1, &shell.effects);
+    shell_decide(&shell, &input, 1);
     node_effects_clear(&shell.effects);
 }
 
