@@ -18,10 +18,6 @@ def info(node):
         return client.cluster_info()
 
 
-def id_of(node):
-    return node.id
-
-
 def is_on(node):
     return info(node)["eir_consensus"] == "on"
 

@@ -151,7 +151,7 @@ class Relays(Case):
         self.start(cluster_node_timeout=60000)
         self.start_workers()
         with self.without_goodbyes():
-            wait_until(lambda: self.primary.call("CLUSTER", "FORGET", voters.id_of(self.lost)))
+            wait_until(lambda: self.primary.call("CLUSTER", "FORGET", self.lost.id))
             self.expect_no_lost_job("was removed")
 
 
@@ -178,7 +178,7 @@ class Listeners(Case):
         self.start(cluster_node_timeout=60000)
         self.expect_closed_when_cut_off(self.primary, "k")
 
-    def test_also_in_cluster_client_mode(self):
+    def test_listeners_of_a_cut_off_primary_are_closed_in_cluster_client_mode(self):
         with outages.wired_cluster() as cluster:
             self.expect_closed_when_cut_off(cluster.primary_of(0), outages.KEY)
 
