@@ -9,11 +9,14 @@
 #   check/      eir-check
 #   common/     what all programs share
 
+option_table_lib = static_library('eir_option_table', files('common/option_table.c'),
+  include_directories: src_inc, dependencies: base_dep)
+
 # The parts of --cluster that need no server, for unit tests and a fuzzer.
 cluster_plan_lib = static_library('eir_cluster_plan',
   files('client/cluster_options.c', 'client/members.c', 'client/slots.c', 'cluster/balance.c',
     'cluster/layout.c', 'cluster/recover_plan.c'),
-  include_directories: src_inc, dependencies: base_dep)
+  include_directories: src_inc, link_with: option_table_lib, dependencies: base_dep)
 cluster_plan_dep = declare_dependency(link_with: cluster_plan_lib, include_directories: src_inc,
   dependencies: base_dep)
 
@@ -33,7 +36,8 @@ json_read_lib = static_library('eir_json_read', files('common/json_read.c'),
 # The parsers of --cluster local, for a fuzzer.
 local_input_lib = static_library('eir_local_input',
   files('local/mapping.c', 'local/options.c', 'local/state.c', 'local/words.c'),
-  include_directories: src_inc, link_with: json_read_lib, dependencies: base_dep)
+  include_directories: src_inc, link_with: [json_read_lib, option_table_lib],
+  dependencies: base_dep)
 local_input_dep = declare_dependency(link_with: local_input_lib, include_directories: src_inc,
   dependencies: base_dep)
 
@@ -62,7 +66,7 @@ backup_read_dep = declare_dependency(link_with: backup_read_lib, include_directo
 tool_input_lib = static_library('eir_tool_input',
   files('cli/requests.c', 'client/context.c', 'common/advice.c', 'common/route.c',
     'common/since.c', 'common/uri.c'),
-  include_directories: src_inc, dependencies: [resp_dep, base_dep])
+  include_directories: src_inc, link_with: option_table_lib, dependencies: [resp_dep, base_dep])
 tool_input_dep = declare_dependency(link_with: tool_input_lib, include_directories: src_inc,
   dependencies: [resp_dep, base_dep])
 

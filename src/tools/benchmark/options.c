@@ -5,36 +5,18 @@
 #include "tools/benchmark/options.h"
 
 #include "base/memory.h"
-#include "base/number.h"
 #include "tools/common/advice.h"
+#include "tools/common/option_table.h"
 #include "tools/common/uri.h"
 #include <stdio.h>
 #include <stdlib.h>
 
-enum option_kind {
-    OPTION_FLAG,
-    OPTION_NUMBER,
-    OPTION_NUMBERS,
-    OPTION_TEXT,
-    OPTION_OWN_TEXT,
-    OPTION_PEER,
-    OPTION_URI,
-    OPTION_UNSUPPORTED,
-};
-
-struct option_row {
-    const char *name;
-    enum option_kind kind;
-    size_t place; /* in struct benchmark_options */
-    const char *argument;
-    int64_t low, high; /* of numbers */
-    const char *help;
-};
+enum { OPTION_NUMBERS = OPTION_CUSTOM, OPTION_PEER, OPTION_URI, OPTION_UNSUPPORTED };
 
 #define PLACE(field) offsetof(struct benchmark_options, field)
 
 /* clang-format off */
-static const struct option_row rows[] = {
+static const struct tool_option rows[] = {
     { "-h", OPTION_OWN_TEXT, PLACE(host), "<hostname>", 0, 0,
       "Server hostname (default 127.0.0.1)" },
     { "-p", OPTION_NUMBER, PLACE(port), "<port>", 0, 65535, "Server port (default 6379)" },
@@ -141,6 +123,8 @@ static const struct option_row rows[] = {
 };
 /* clang-format on */
 
+static const struct tool_option_table table = { OPTION_ROWS(rows) };
+
 static bool refuse(const char *format, const char *first, const char *second)
 {
     fprintf(stderr, format, first, second);
@@ -148,17 +132,10 @@ static bool refuse(const char *format, const char *first, const char *second)
     return false;
 }
 
-static void replace_text(char **text, struct bytes with)
-{
-    memory_free(*text);
-    *text = bytes_copy_text(with);
-}
-
 /* --- Values --- */
 
-static bool read_number(const struct option_row *row, struct bytes text, int64_t *number)
+static bool refuse_number(const struct tool_option *row, struct bytes text)
 {
-    if (number_parse(text, number) && *number >= row->low && *number <= row->high) return true;
     fprintf(stderr, "Invalid value \"%.*s\" of option %s: expected a number from %lld to %lld\n",
             (int)MIN(text.size, 100), text.data, row->name, (long long)row->low,
             (long long)row->high);
@@ -175,13 +152,15 @@ static bool cut(struct bytes *rest, char byte, struct bytes *before)
     return true;
 }
 
-static bool read_numbers(const struct option_row *row, struct bytes text, struct number_list *list)
+static bool read_numbers(const struct tool_option *row, struct bytes text, struct number_list *list)
 {
     list->count = 0;
     struct bytes part;
     while (list->count < NUMBER_LIST_MAX - 1 && cut(&text, ',', &part))
-        if (!read_number(row, part, &list->numbers[list->count++])) return false;
-    return read_number(row, text, &list->numbers[list->count++]);
+        if (option_table_parse_number(row, part, &list->numbers[list->count++]) != OPTION_OK)
+            return refuse_number(row, part);
+    return option_table_parse_number(row, text, &list->numbers[list->count++]) == OPTION_OK ||
+           refuse_number(row, text);
 }
 
 static bool read_uri(struct benchmark_options *options, const char *text)
@@ -205,19 +184,16 @@ static bool add_peer(struct peer_list *peers, const char *path)
     return true;
 }
 
-static bool apply(struct benchmark_options *options, const struct option_row *row,
+static bool apply(struct benchmark_options *options, const struct tool_option *row,
                   const char *value)
 {
-    void *place = (char *)options + row->place;
+    void *place = (char *)options + row->offset;
     switch (row->kind) {
-    case OPTION_FLAG: *(bool *)place = true; return true;
-    case OPTION_NUMBER: return read_number(row, bytes_text(value), place);
     case OPTION_NUMBERS: return read_numbers(row, bytes_text(value), place);
-    case OPTION_TEXT: *(const char **)place = value; return true;
-    case OPTION_OWN_TEXT: replace_text(place, bytes_text(value)); return true;
     case OPTION_PEER: return add_peer(place, value);
     case OPTION_URI: return read_uri(options, value);
     case OPTION_UNSUPPORTED: break;
+    default: return true;
     }
     return refuse("eir-benchmark does not support '%s' yet; valkey-benchmark does, and works "
                   "with Eir.%s",
@@ -276,13 +252,6 @@ void benchmark_options_print_help(void)
            "  $ eir-benchmark --compare /usr/bin/valkey-server --scenario memory --json\n");
 }
 
-static const struct option_row *row_find(const char *name)
-{
-    for (size_t i = 0; i < COUNT_OF(rows); i++)
-        if (strcmp(rows[i].name, name) == 0) return &rows[i];
-    return NULL;
-}
-
 static bool check(const struct benchmark_options *options)
 {
     if (options->request_count > 0 && options->duration_s > 0)
@@ -318,7 +287,7 @@ static bool check(const struct benchmark_options *options)
 }
 
 /* `row` is that of the word, if only its value is missing. */
-static bool refuse_option(const char *word, const struct option_row *row)
+static bool refuse_option(const char *word, const struct tool_option *row)
 {
     struct guess guess = advice_begin(word);
     for (size_t i = 0; i < COUNT_OF(rows); i++) guess_offer(&guess, rows[i].name, NULL);
@@ -350,11 +319,13 @@ bool benchmark_options_read(struct benchmark_options *options, int argc, char **
             index++;
             break;
         }
-        const struct option_row *row = row_find(name);
-        bool is_complete = row != NULL && (row->argument == NULL || index + 1 < argc);
-        if (!is_complete) return refuse_option(name, row);
-        const char *value = row->argument != NULL ? argv[++index] : NULL;
-        if (!apply(options, row, value)) return false;
+        struct option_match match =
+            option_table_read(&table, options, (size_t)(argc - index), argv + index);
+        if (match.fault == OPTION_UNKNOWN || match.fault == OPTION_MISSING_VALUE)
+            return refuse_option(name, match.row);
+        if (match.fault != OPTION_OK) return refuse_number(match.row, bytes_text(match.value));
+        if (!apply(options, match.row, match.value)) return false;
+        index += match.word_count - 1;
     }
     options->argc = (size_t)(argc - index);
     options->argv = argv + index;

@@ -3,69 +3,63 @@
 #include "tools/client/cluster_options.h"
 
 #include "base/number.h"
+#include "tools/common/option_table.h"
 
-enum option_kind {
-    OPTION_FLAG,
-    OPTION_TEXT,
-    OPTION_INTEGER,
-    OPTION_NUMBER,
-    OPTION_WEIGHTS, /* all arguments up to the next option */
-};
-
-struct cluster_row {
-    const char *name;
-    enum option_kind kind;
-    size_t offset;       /* of the field */
-    int64_t least, most; /* OPTION_INTEGER */
+enum {
+    OPTION_PERCENT = OPTION_CUSTOM,
+    OPTION_WEIGHTS, /* takes all arguments up to the next option */
 };
 
 #define FIELD(name) offsetof(struct cluster_options, name)
 
 /* clang-format off */
-static const struct cluster_row rows[] = {
-    { "--cluster-shards", OPTION_INTEGER, FIELD(shards), 1, INT32_MAX },
-    { "--cluster-replicas", OPTION_INTEGER, FIELD(replicas), 0, 1000 },
-    { "--cluster-from", OPTION_TEXT, FIELD(from), 0, 0 },
-    { "--cluster-from-user", OPTION_TEXT, FIELD(from_user), 0, 0 },
-    { "--cluster-from-pass", OPTION_TEXT, FIELD(from_password), 0, 0 },
-    { "--cluster-from-askpass", OPTION_FLAG, FIELD(asks_from_password), 0, 0 },
-    { "--cluster-to", OPTION_TEXT, FIELD(to), 0, 0 },
-    { "--cluster-slots", OPTION_INTEGER, FIELD(slots), 0, INT32_MAX },
-    { "--follow", OPTION_FLAG, FIELD(follows), 0, 0 },
-    { "--since", OPTION_TEXT, FIELD(since), 0, 0 },
-    { "--level", OPTION_TEXT, FIELD(level), 0, 0 },
-    { "--cluster-yes", OPTION_FLAG, FIELD(says_yes), 0, 0 },
-    { "--cluster-timeout", OPTION_INTEGER, FIELD(timeout_ms), 1, INT32_MAX },
-    { "--cluster-pipeline", OPTION_INTEGER, FIELD(pipeline), 1, 100000 },
-    { "--cluster-keep", OPTION_INTEGER, FIELD(keep), 1, INT32_MAX },
-    { "--cluster-retries", OPTION_INTEGER, FIELD(retries), 0, 12 },
-    { "--cluster-with-users", OPTION_FLAG, FIELD(with_users), 0, 0 },
-    { "--cluster-no-record", OPTION_FLAG, FIELD(is_unrecorded), 0, 0 },
-    { "--cluster-threshold", OPTION_NUMBER, FIELD(threshold), 0, 0 },
-    { "--cluster-weight", OPTION_WEIGHTS, 0, 0, 0 },
-    { "--cluster-replace", OPTION_FLAG, FIELD(replaces), 0, 0 },
-    { "--cluster-flush", OPTION_TEXT, FIELD(flush), 0, 0 },
-    { "--cluster-stopped", OPTION_TEXT, FIELD(stopped), 0, 0 },
-    { "--cluster-abort", OPTION_FLAG, FIELD(aborts), 0, 0 },
-    { "--cluster-copy", OPTION_FLAG, FIELD(copies), 0, 0 },
-    { "--cluster-simulate", OPTION_FLAG, FIELD(simulates), 0, 0 },
-    { "--cluster-replica", OPTION_FLAG, FIELD(is_replica), 0, 0 },
-    { "--cluster-slave", OPTION_FLAG, FIELD(is_replica), 0, 0 },
-    { "--cluster-primary-id", OPTION_TEXT, FIELD(primary_id), 0, 0 },
+static const struct tool_option rows[] = {
+    { "--cluster-shards", OPTION_NUMBER, FIELD(shards), "", 1, INT32_MAX, NULL },
+    { "--cluster-replicas", OPTION_NUMBER, FIELD(replicas), "", 0, 1000, NULL },
+    { "--cluster-from", OPTION_TEXT, FIELD(from), "", 0, 0, NULL },
+    { "--cluster-from-user", OPTION_TEXT, FIELD(from_user), "", 0, 0, NULL },
+    { "--cluster-from-pass", OPTION_TEXT, FIELD(from_password), "", 0, 0, NULL },
+    { "--cluster-from-askpass", OPTION_FLAG, FIELD(asks_from_password), NULL, 0, 0, NULL },
+    { "--cluster-to", OPTION_TEXT, FIELD(to), "", 0, 0, NULL },
+    { "--cluster-slots", OPTION_NUMBER, FIELD(slots), "", 0, INT32_MAX, NULL },
+    { "--follow", OPTION_FLAG, FIELD(follows), NULL, 0, 0, NULL },
+    { "--since", OPTION_TEXT, FIELD(since), "", 0, 0, NULL },
+    { "--level", OPTION_TEXT, FIELD(level), "", 0, 0, NULL },
+    { "--cluster-yes", OPTION_FLAG, FIELD(says_yes), NULL, 0, 0, NULL },
+    { "--cluster-timeout", OPTION_NUMBER, FIELD(timeout_ms), "", 1, INT32_MAX, NULL },
+    { "--cluster-pipeline", OPTION_NUMBER, FIELD(pipeline), "", 1, 100000, NULL },
+    { "--cluster-keep", OPTION_NUMBER, FIELD(keep), "", 1, INT32_MAX, NULL },
+    { "--cluster-retries", OPTION_NUMBER, FIELD(retries), "", 0, 12, NULL },
+    { "--cluster-with-users", OPTION_FLAG, FIELD(with_users), NULL, 0, 0, NULL },
+    { "--cluster-no-record", OPTION_FLAG, FIELD(is_unrecorded), NULL, 0, 0, NULL },
+    { "--cluster-threshold", OPTION_PERCENT, FIELD(threshold), "", 0, 0, NULL },
+    { "--cluster-weight", OPTION_WEIGHTS, 0, "", 0, 0, NULL },
+    { "--cluster-replace", OPTION_FLAG, FIELD(replaces), NULL, 0, 0, NULL },
+    { "--cluster-flush", OPTION_TEXT, FIELD(flush), "", 0, 0, NULL },
+    { "--cluster-stopped", OPTION_TEXT, FIELD(stopped), "", 0, 0, NULL },
+    { "--cluster-abort", OPTION_FLAG, FIELD(aborts), NULL, 0, 0, NULL },
+    { "--cluster-copy", OPTION_FLAG, FIELD(copies), NULL, 0, 0, NULL },
+    { "--cluster-simulate", OPTION_FLAG, FIELD(simulates), NULL, 0, 0, NULL },
+    { "--cluster-replica", OPTION_FLAG, FIELD(is_replica), NULL, 0, 0, NULL },
+    { "--cluster-slave", OPTION_FLAG, FIELD(is_replica), NULL, 0, 0, NULL },
+    { "--cluster-primary-id", OPTION_TEXT, FIELD(primary_id), "", 0, 0, NULL },
     /* As in valkey-cli's help. */
-    { "--cluster-primaries-id", OPTION_TEXT, FIELD(primary_id), 0, 0 },
-    { "--cluster-master-id", OPTION_TEXT, FIELD(primary_id), 0, 0 },
-    { "--cluster-use-empty-primaries", OPTION_FLAG, FIELD(uses_empty_primaries), 0, 0 },
-    { "--cluster-use-empty-masters", OPTION_FLAG, FIELD(uses_empty_primaries), 0, 0 },
-    { "--cluster-search-multiple-owners", OPTION_FLAG, FIELD(searches_owners), 0, 0 },
+    { "--cluster-primaries-id", OPTION_TEXT, FIELD(primary_id), "", 0, 0, NULL },
+    { "--cluster-master-id", OPTION_TEXT, FIELD(primary_id), "", 0, 0, NULL },
+    { "--cluster-use-empty-primaries", OPTION_FLAG, FIELD(uses_empty_primaries), NULL, 0, 0, NULL },
+    { "--cluster-use-empty-masters", OPTION_FLAG, FIELD(uses_empty_primaries), NULL, 0, 0, NULL },
+    { "--cluster-search-multiple-owners", OPTION_FLAG, FIELD(searches_owners), NULL, 0, 0, NULL },
     { "--cluster-fix-with-unreachable-primaries", OPTION_FLAG, FIELD(fixes_with_unreachable),
-      0, 0 },
-    { "--cluster-fix-with-unreachable-masters", OPTION_FLAG, FIELD(fixes_with_unreachable), 0, 0 },
-    { "--cluster-only-primaries", OPTION_FLAG, FIELD(only_primaries), 0, 0 },
-    { "--cluster-only-masters", OPTION_FLAG, FIELD(only_primaries), 0, 0 },
-    { "--cluster-only-replicas", OPTION_FLAG, FIELD(only_replicas), 0, 0 },
+      NULL, 0, 0, NULL },
+    { "--cluster-fix-with-unreachable-masters", OPTION_FLAG, FIELD(fixes_with_unreachable),
+      NULL, 0, 0, NULL },
+    { "--cluster-only-primaries", OPTION_FLAG, FIELD(only_primaries), NULL, 0, 0, NULL },
+    { "--cluster-only-masters", OPTION_FLAG, FIELD(only_primaries), NULL, 0, 0, NULL },
+    { "--cluster-only-replicas", OPTION_FLAG, FIELD(only_replicas), NULL, 0, 0, NULL },
 };
 /* clang-format on */
+
+static const struct tool_option_table table = { OPTION_ROWS(rows) };
 
 void cluster_options_init(struct cluster_options *options)
 {
@@ -95,16 +89,7 @@ size_t cluster_options_take_words(struct cluster_options *options, size_t argc, 
     return options->word_count;
 }
 
-static int take_integer(const struct cluster_row *row, const char *text, void *field)
-{
-    int64_t number;
-    if (!number_parse(bytes_text(text), &number) || number < row->least || number > row->most)
-        return -1;
-    *(int64_t *)field = number;
-    return 2;
-}
-
-static int take_number(const struct cluster_row *row, const char *text, void *field)
+static int take_percent(const char *text, void *field)
 {
     double number;
     if (!number_parse_double(bytes_text(text), &number) || number < 0 || number > 1e9) return -1;
@@ -122,23 +107,13 @@ static int take_weights(struct cluster_options *options, size_t argc, char **arg
 
 int cluster_options_take(struct cluster_options *options, size_t argc, char **argv)
 {
-    for (size_t i = 0; i < COUNT_OF(rows); ++i) {
-        const struct cluster_row *row = &rows[i];
-        if (strcmp(row->name, argv[0]) != 0) continue;
-        void *field = (char *)options + row->offset;
-        if (row->kind == OPTION_FLAG) {
-            *(bool *)field = true;
-            return 1;
-        }
-        if (argc < 2) return 0;
-        switch (row->kind) {
-        case OPTION_INTEGER: return take_integer(row, argv[1], field);
-        case OPTION_NUMBER: return take_number(row, argv[1], field);
-        case OPTION_WEIGHTS: return take_weights(options, argc, argv);
-        default: *(const char **)field = argv[1]; return 2;
-        }
-    }
-    return 0;
+    struct option_match match = option_table_read(&table, options, argc, argv);
+    if (match.fault == OPTION_UNKNOWN || match.fault == OPTION_MISSING_VALUE) return 0;
+    if (match.fault != OPTION_OK) return -1;
+    const struct tool_option *row = match.row;
+    if (row->kind == OPTION_PERCENT)
+        return take_percent(match.value, (char *)options + row->offset);
+    return row->kind == OPTION_WEIGHTS ? take_weights(options, argc, argv) : match.word_count;
 }
 
 void cluster_options_offer(const struct cluster_options *options, struct guess *guess)

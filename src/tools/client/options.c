@@ -6,6 +6,7 @@
 #include "os/terminal.h"
 #include "resp/request.h"
 #include "tools/common/advice.h"
+#include "tools/common/option_table.h"
 #include "tools/common/uri.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -53,12 +54,6 @@ static bool set_port(struct reading *at)
     return true;
 }
 
-static bool set_socket(struct reading *at)
-{
-    at->options->socket_path = at->value;
-    return true;
-}
-
 static bool set_user(struct reading *at)
 {
     replace_text(&at->options->user, bytes_text(at->value));
@@ -69,18 +64,6 @@ static bool set_password(struct reading *at)
 {
     replace_text(&at->options->password, bytes_text(at->value));
     at->options->shows_password = true;
-    return true;
-}
-
-static bool set_no_warning(struct reading *at)
-{
-    at->options->is_quiet_of_password = true;
-    return true;
-}
-
-static bool set_asks_password(struct reading *at)
-{
-    at->options->asks_password = true;
     return true;
 }
 
@@ -179,48 +162,6 @@ static bool set_format(struct reading *at)
     };
     for (size_t i = 0; i < COUNT_OF(formats); ++i)
         if (strcmp(formats[i].name, at->name) == 0) at->options->format = formats[i].format;
-    return true;
-}
-
-static bool set_item_delimiter(struct reading *at)
-{
-    at->options->item_delimiter = at->value;
-    return true;
-}
-
-static bool set_reply_delimiter(struct reading *at)
-{
-    at->options->reply_delimiter = at->value;
-    return true;
-}
-
-static bool set_redirects(struct reading *at)
-{
-    at->options->follows_redirects = true;
-    return true;
-}
-
-static bool set_fails(struct reading *at)
-{
-    at->options->fails_on_error = true;
-    return true;
-}
-
-static bool set_last_argument(struct reading *at)
-{
-    at->options->reads_last_argument = true;
-    return true;
-}
-
-static bool set_tag(struct reading *at)
-{
-    at->options->tag = at->value;
-    return true;
-}
-
-static bool set_quoted_input(struct reading *at)
-{
-    at->options->has_quoted_input = true;
     return true;
 }
 
@@ -374,12 +315,6 @@ static bool set_hint(struct reading *at)
     return true;
 }
 
-static bool set_mptcp(struct reading *at)
-{
-    at->options->is_multipath = true;
-    return true;
-}
-
 /* What valkey-cli takes and what has no effect here: --verbose is about --cluster. */
 static bool ignore(struct reading *at)
 {
@@ -387,139 +322,121 @@ static bool ignore(struct reading *at)
     return true;
 }
 
-static bool set_tls(struct reading *at)
-{
-    struct channel_tls *tls = &at->options->tls;
-    if (strcmp(at->name, "--tls") == 0) tls->is_wanted = true;
-    if (strcmp(at->name, "--sni") == 0) tls->name = at->value;
-    if (strcmp(at->name, "--cacert") == 0) tls->options.ca_file = at->value;
-    if (strcmp(at->name, "--cacertdir") == 0) tls->options.ca_directory = at->value;
-    if (strcmp(at->name, "--insecure") == 0) tls->options.trusts_all = true;
-    if (strcmp(at->name, "--cert") == 0) tls->options.client.certificate_file = at->value;
-    if (strcmp(at->name, "--key") == 0) tls->options.client.key_file = at->value;
-    if (strcmp(at->name, "--tls-ciphers") == 0) tls->options.ciphers = at->value;
-    if (strcmp(at->name, "--tls-ciphersuites") == 0) tls->options.ciphersuites = at->value;
-    return true;
-}
-
 /* --- Rows --- */
 
 struct option_row {
-    const char *name;
-    bool (*apply)(struct reading *at);
-    const char *argument; /* what its value is; NULL: it takes none */
-    const char *help;     /* NULL: not shown */
+    struct tool_option option;
+    bool (*apply)(struct reading *at); /* NULL: the option only sets a field */
 };
 
 /* clang-format off */
+#define FIELD(name) offsetof(struct cli_options, name)
+#define FLAG(name, field, help) { { name, OPTION_FLAG, FIELD(field), NULL, 0, 0, help }, NULL }
+#define TEXT(name, field, arg, help) { { name, OPTION_TEXT, FIELD(field), arg, 0, 0, help }, NULL }
+#define CALL(name, apply, arg, help) { { name, OPTION_CUSTOM, 0, arg, 0, 0, help }, apply }
+
 static const struct option_row rows[] = {
-    { "-h", set_host, "<hostname>", "Server hostname (default: 127.0.0.1)." },
-    { "-p", set_port, "<port>", "Server port (default: 6379)." },
-    { "-t", set_timeout, "<seconds>",
-      "Connection timeout; decimals allowed (default: none)." },
-    { "-s", set_socket, "<path>", "Unix socket, instead of hostname and port." },
-    { "-a", set_password, "<password>",
-      "Password. The variable VALKEYCLI_AUTH is safer." },
-    { "--user", set_user, "<name>", "ACL user name for AUTH (or VALKEYCLI_USER)." },
-    { "--pass", set_password, "<password>", "Alias of -a." },
-    { "--askpass", set_asks_password, NULL, "Prompt for the password." },
-    { "--no-auth-warning", set_no_warning, NULL,
-      "Do not warn about a password on the command line." },
-    { "-u", set_uri, "<uri>", "Server URI: valkey://user:password@host:port/database" },
-    { "-n", set_database, "<number>", "Database number." },
-    { "-2", set_protocol, NULL, "Use RESP2." },
-    { "-3", set_protocol, NULL, "Use RESP3." },
-    { "-4", set_family, NULL, "Prefer IPv4." },
-    { "-6", set_family, NULL, "Prefer IPv6." },
-    { "-c", set_redirects, NULL, "Cluster mode: follow MOVED and ASK redirects." },
-    { "-e", set_fails, NULL, "Exit with an error code when the command fails." },
-    { "-r", set_repeat, "<count>", "Run the command <count> times (-1: forever)." },
-    { "-i", set_interval, "<seconds>", "Pause between repetitions; decimals allowed." },
-    { "-x", set_last_argument, NULL, "Read the last argument from standard input." },
-    { "-X", set_tag, "<tag>", "Read the argument <tag> from standard input." },
-    { "-d", set_item_delimiter, "<text>",
-      "Delimiter between items of a raw reply (default: \\n)." },
-    { "-D", set_reply_delimiter, "<text>", "Delimiter after a raw reply (default: \\n)." },
-    { "--raw", set_format, NULL, "Print raw replies (default if the output is not a terminal)." },
-    { "--no-raw", set_format, NULL, "Format replies even if the output is not a terminal." },
-    { "--csv", set_format, NULL, "Print replies as CSV." },
-    { "--json", set_format, NULL, "Print replies as JSON (RESP3 unless -2 is given)." },
-    { "--quoted-json", set_format, NULL, "Like --json, with non-ASCII characters escaped." },
-    { "--quoted-input", set_quoted_input, NULL, "Parse the arguments as quoted strings." },
-    { "--show-pushes", set_pushes, "<yn>", "Print RESP3 pushes (default: on a terminal)." },
-    { "--pipe", set_mode, NULL, "Send RESP requests from standard input and count the replies." },
-    { "--pipe-timeout", set_pipe_timeout, "<seconds>",
-      "Abort --pipe if no reply arrives for this long (default: 30)." },
-    { "--scan", set_mode, NULL, "List keys with SCAN." },
-    { "--bigkeys", set_mode, NULL, "Find the keys with the most elements, per type." },
-    { "--memkeys", set_mode, NULL, "Find the keys that use the most memory." },
-    { "--memkeys-samples", set_samples, "<count>",
-      "Like --memkeys, sampling <count> elements per key (0: all)." },
-    { "--hotkeys", set_mode, NULL,
-      "Find the most accessed keys; needs an LFU maxmemory-policy." },
-    { "--hotkeys-count", set_hotkeys_count, "<count>",
-      "Like --hotkeys, listing <count> keys (default: 16)." },
-    { "--pattern", set_pattern, "<glob>",
-      "Key pattern for --scan, --bigkeys, --memkeys, --hotkeys." },
-    { "--quoted-pattern", set_quoted_pattern, "<glob>",
-      "Like --pattern, given as a quoted string." },
-    { "--count", set_count, "<count>", "COUNT of each SCAN (default: 10)." },
-    { "--stat", set_mode, NULL, "Print server statistics every second (or every -i)." },
-    { "--latency", set_mode, NULL, "Measure PING latency; on a terminal, until Ctrl-C." },
-    { "--latency-history", set_mode, NULL,
-      "Like --latency, restarting every 15 seconds (or every -i)." },
-    { "--latency-dist", set_mode, NULL, "Show the latency distribution; needs 256 colours." },
-    { "--intrinsic-latency", set_intrinsic_latency, "<seconds>",
-      "Measure this machine's scheduling latency; needs no server." },
-    { "--lru-test", set_lru_test, "<keys>",
-      "Simulate a cache workload: 80% of requests for 20% of the keys." },
-    { "--rdb", set_rdb, "<file>",
-      "Save a snapshot of the server to a file (-: standard output)." },
-    { "--functions-rdb", set_rdb, "<file>", "Like --rdb, with functions but no keys." },
-    { "--replica", set_mode, NULL, "Act as a replica and print the commands received." },
-    { "--eval", set_script, "<file>",
-      "Run a Lua script; pass keys, then a comma, then arguments." },
-    { "--ldb", set_debugger, NULL,
-      "Debug the --eval script. Needs a Valkey server: Eir has no debugger." },
-    { "--ldb-sync-mode", set_debugger, NULL,
-      "Like --ldb, but blocks the server and keeps the script's writes." },
-    { "--tls", set_tls, NULL, "Connect with TLS." },
-    { "--sni", set_tls, "<host>", "Server name for TLS (SNI)." },
-    { "--cacert", set_tls, "<file>", "CA certificates to trust (default: the system's)." },
-    { "--cacertdir", set_tls, "<dir>", "Directory of CA certificates to trust." },
-    { "--insecure", set_tls, NULL, "Do not verify the server's certificate." },
-    { "--cert", set_tls, "<file>", "Client certificate." },
-    { "--key", set_tls, "<file>", "Private key of the client certificate." },
-    { "--tls-ciphers", set_tls, "<list>", "Ciphers for TLS 1.2 and earlier." },
-    { "--tls-ciphersuites", set_tls, "<list>", "Cipher suites for TLS 1.3." },
-    { "--mptcp", set_mptcp, NULL, "Connect with Multipath TCP." },
-    { "--verbose", ignore, NULL, "Accepted for compatibility; has no effect." },
-    { "--cluster", set_cluster, "<command>",
-      "Manage a cluster; '--cluster help' lists the subcommands." },
-    { "--help", set_mode, NULL, "Print this help." },
-    { "--version", set_mode, NULL, "Print the version." },
-    { "-v", set_mode, NULL, NULL },
-    { "--test_hint", set_hint, "<line>", NULL },
+    CALL("-h", set_host, "<hostname>", "Server hostname (default: 127.0.0.1)."),
+    CALL("-p", set_port, "<port>", "Server port (default: 6379)."),
+    CALL("-t", set_timeout, "<seconds>", "Connection timeout; decimals allowed (default: none)."),
+    TEXT("-s", socket_path, "<path>", "Unix socket, instead of hostname and port."),
+    CALL("-a", set_password, "<password>", "Password. The variable VALKEYCLI_AUTH is safer."),
+    CALL("--user", set_user, "<name>", "ACL user name for AUTH (or VALKEYCLI_USER)."),
+    CALL("--pass", set_password, "<password>", "Alias of -a."),
+    FLAG("--askpass", asks_password, "Prompt for the password."),
+    FLAG("--no-auth-warning", is_quiet_of_password,
+         "Do not warn about a password on the command line."),
+    CALL("-u", set_uri, "<uri>", "Server URI: valkey://user:password@host:port/database"),
+    CALL("-n", set_database, "<number>", "Database number."),
+    CALL("-2", set_protocol, NULL, "Use RESP2."),
+    CALL("-3", set_protocol, NULL, "Use RESP3."),
+    CALL("-4", set_family, NULL, "Prefer IPv4."),
+    CALL("-6", set_family, NULL, "Prefer IPv6."),
+    FLAG("-c", follows_redirects, "Cluster mode: follow MOVED and ASK redirects."),
+    FLAG("-e", fails_on_error, "Exit with an error code when the command fails."),
+    CALL("-r", set_repeat, "<count>", "Run the command <count> times (-1: forever)."),
+    CALL("-i", set_interval, "<seconds>", "Pause between repetitions; decimals allowed."),
+    FLAG("-x", reads_last_argument, "Read the last argument from standard input."),
+    TEXT("-X", tag, "<tag>", "Read the argument <tag> from standard input."),
+    TEXT("-d", item_delimiter, "<text>", "Delimiter between items of a raw reply (default: \\n)."),
+    TEXT("-D", reply_delimiter, "<text>", "Delimiter after a raw reply (default: \\n)."),
+    CALL("--raw", set_format, NULL, "Print raw replies (default if the output is not a terminal)."),
+    CALL("--no-raw", set_format, NULL, "Format replies even if the output is not a terminal."),
+    CALL("--csv", set_format, NULL, "Print replies as CSV."),
+    CALL("--json", set_format, NULL, "Print replies as JSON (RESP3 unless -2 is given)."),
+    CALL("--quoted-json", set_format, NULL, "Like --json, with non-ASCII characters escaped."),
+    FLAG("--quoted-input", has_quoted_input, "Parse the arguments as quoted strings."),
+    CALL("--show-pushes", set_pushes, "<yn>", "Print RESP3 pushes (default: on a terminal)."),
+    CALL("--pipe", set_mode, NULL, "Send RESP requests from standard input and count the replies."),
+    CALL("--pipe-timeout", set_pipe_timeout, "<seconds>",
+         "Abort --pipe if no reply arrives for this long (default: 30)."),
+    CALL("--scan", set_mode, NULL, "List keys with SCAN."),
+    CALL("--bigkeys", set_mode, NULL, "Find the keys with the most elements, per type."),
+    CALL("--memkeys", set_mode, NULL, "Find the keys that use the most memory."),
+    CALL("--memkeys-samples", set_samples, "<count>",
+         "Like --memkeys, sampling <count> elements per key (0: all)."),
+    CALL("--hotkeys", set_mode, NULL,
+         "Find the most accessed keys; needs an LFU maxmemory-policy."),
+    CALL("--hotkeys-count", set_hotkeys_count, "<count>",
+         "Like --hotkeys, listing <count> keys (default: 16)."),
+    CALL("--pattern", set_pattern, "<glob>",
+         "Key pattern for --scan, --bigkeys, --memkeys, --hotkeys."),
+    CALL("--quoted-pattern", set_quoted_pattern, "<glob>",
+         "Like --pattern, given as a quoted string."),
+    CALL("--count", set_count, "<count>", "COUNT of each SCAN (default: 10)."),
+    CALL("--stat", set_mode, NULL, "Print server statistics every second (or every -i)."),
+    CALL("--latency", set_mode, NULL, "Measure PING latency; on a terminal, until Ctrl-C."),
+    CALL("--latency-history", set_mode, NULL,
+         "Like --latency, restarting every 15 seconds (or every -i)."),
+    CALL("--latency-dist", set_mode, NULL, "Show the latency distribution; needs 256 colours."),
+    CALL("--intrinsic-latency", set_intrinsic_latency, "<seconds>",
+         "Measure this machine's scheduling latency; needs no server."),
+    CALL("--lru-test", set_lru_test, "<keys>",
+         "Simulate a cache workload: 80% of requests for 20% of the keys."),
+    CALL("--rdb", set_rdb, "<file>",
+         "Save a snapshot of the server to a file (-: standard output)."),
+    CALL("--functions-rdb", set_rdb, "<file>", "Like --rdb, with functions but no keys."),
+    CALL("--replica", set_mode, NULL, "Act as a replica and print the commands received."),
+    CALL("--eval", set_script, "<file>",
+         "Run a Lua script; pass keys, then a comma, then arguments."),
+    CALL("--ldb", set_debugger, NULL,
+         "Debug the --eval script. Needs a Valkey server: Eir has no debugger."),
+    CALL("--ldb-sync-mode", set_debugger, NULL,
+         "Like --ldb, but blocks the server and keeps the script's writes."),
+    FLAG("--tls", tls.is_wanted, "Connect with TLS."),
+    TEXT("--sni", tls.name, "<host>", "Server name for TLS (SNI)."),
+    TEXT("--cacert", tls.options.ca_file, "<file>",
+         "CA certificates to trust (default: the system's)."),
+    TEXT("--cacertdir", tls.options.ca_directory, "<dir>",
+         "Directory of CA certificates to trust."),
+    FLAG("--insecure", tls.options.trusts_all, "Do not verify the server's certificate."),
+    TEXT("--cert", tls.options.client.certificate_file, "<file>", "Client certificate."),
+    TEXT("--key", tls.options.client.key_file, "<file>", "Private key of the client certificate."),
+    TEXT("--tls-ciphers", tls.options.ciphers, "<list>", "Ciphers for TLS 1.2 and earlier."),
+    TEXT("--tls-ciphersuites", tls.options.ciphersuites, "<list>", "Cipher suites for TLS 1.3."),
+    FLAG("--mptcp", is_multipath, "Connect with Multipath TCP."),
+    CALL("--verbose", ignore, NULL, "Accepted for compatibility; has no effect."),
+    CALL("--cluster", set_cluster, "<command>",
+         "Manage a cluster; '--cluster help' lists the subcommands."),
+    CALL("--help", set_mode, NULL, "Print this help."),
+    CALL("--version", set_mode, NULL, "Print the version."),
+    CALL("-v", set_mode, NULL, NULL),
+    CALL("--test_hint", set_hint, "<line>", NULL),
 };
 /* clang-format on */
 
-static const struct option_row *row_find(const char *name)
-{
-    for (size_t i = 0; i < COUNT_OF(rows); ++i)
-        if (strcmp(rows[i].name, name) == 0) return &rows[i];
-    return NULL;
-}
+static const struct tool_option_table table = { OPTION_ROWS(rows) };
 
 static bool refuse_option(struct cli_options *options, const char *word)
 {
     struct guess guess = advice_begin(word);
     for (size_t i = 0; i < COUNT_OF(rows); ++i)
-        if (rows[i].help != NULL || rows[i].name[1] != '-') guess_offer(&guess, rows[i].name, NULL);
+        if (rows[i].option.help != NULL || rows[i].option.name[1] != '-')
+            guess_offer(&guess, rows[i].option.name, NULL);
     cluster_options_offer(&options->cluster, &guess);
     /* -d and -D are spelt alike. */
-    char name[32];
-    if (bytes_to_text(guess.typed, name, sizeof(name)) && row_find(name) != NULL)
-        guess.name = row_find(name)->name;
+    const struct tool_option *exact = option_table_find(&table, guess.typed);
+    if (exact != NULL) guess.name = exact->name;
     refuse(options, "Unrecognized option or bad number of args for: '%s'", word);
     advice_print(&guess, word);
     return false;
@@ -537,9 +454,10 @@ void cli_options_print_help(void)
 {
     printf("eir-cli %s\n\nUsage: eir-cli [OPTIONS] [command [argument ...]]\n", EIR_VERSION);
     for (size_t i = 0; i < COUNT_OF(rows); ++i)
-        if (rows[i].help != NULL)
-            printf("  %-19s %-11s %s\n", rows[i].name,
-                   rows[i].argument != NULL ? rows[i].argument : "", rows[i].help);
+        if (rows[i].option.help != NULL)
+            printf("  %-19s %-11s %s\n", rows[i].option.name,
+                   rows[i].option.argument != NULL ? rows[i].option.argument : "",
+                   rows[i].option.help);
     printf("\nExamples:\n"
            "  eir-cli -r 100 -i 1 INFO memory | grep used_memory_human:\n"
            "  eir-cli -x SET greeting < greeting.txt\n"
@@ -607,22 +525,21 @@ bool cli_options_read(struct cli_options *options, int argc, char **argv)
     if (!read_environment(options)) return false;
     int index = 1;
     for (; index < argc && argv[index][0] == '-'; ++index) {
-        struct reading at = { .options = options, .name = argv[index] };
-        const struct option_row *row = row_find(at.name);
-        int taken = 0; /* words of an option of --cluster */
+        struct option_match match =
+            option_table_read(&table, options, (size_t)(argc - index), argv + index);
+        struct reading at = { .options = options, .name = argv[index], .value = match.value };
+        const struct option_row *row = match.row;
+        int taken = match.fault == OPTION_OK ? match.word_count : 0;
         if (row == NULL)
             taken = cluster_options_take(&options->cluster, (size_t)(argc - index), argv + index);
         if (taken < 0) return refuse_value(options, at.name, argv[index + 1]);
-        bool is_complete =
-            taken > 0 || (row != NULL && (row->argument == NULL || index + 1 < argc));
-        if (strcmp(at.name, "-h") == 0 && !is_complete) {
+        if (strcmp(at.name, "-h") == 0 && taken == 0) {
             options->mode = CLI_MODE_HELP;
             return true;
         }
-        if (!is_complete) return refuse_option(options, at.name);
-        if (taken > 0) index += taken - 1;
-        if (row != NULL && row->argument != NULL) at.value = argv[++index];
-        if (row != NULL && !row->apply(&at)) return false;
+        if (taken == 0) return refuse_option(options, at.name);
+        index += taken - 1;
+        if (row != NULL && row->apply != NULL && !row->apply(&at)) return false;
         index += (int)cluster_options_take_words(&options->cluster, (size_t)(argc - index - 1),
                                                  argv + index + 1);
     }

@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "base/number.h"
 #include "base/spelling.h"
+#include "tools/common/option_table.h"
 #include "tools/local/state.h"
 
 struct verb_row {
@@ -12,16 +13,11 @@ struct verb_row {
     const char *help;
 };
 
-enum option_kind { KIND_FLAG, KIND_TEXT, KIND_INTEGER, KIND_SECONDS, KIND_LIST };
+enum { OPTION_SECONDS = OPTION_CUSTOM, OPTION_LIST };
 
 struct local_row {
-    const char *name;
-    const char *value; /* for the help */
-    unsigned verbs;    /* that take it */
-    enum option_kind kind;
-    size_t offset;
-    int64_t least, most;
-    const char *help; /* NULL: another name of an option */
+    struct tool_option option;
+    unsigned verbs; /* a bit for each verb that takes the option */
 };
 
 #define FIELD(name) offsetof(struct local_options, name)
@@ -51,51 +47,53 @@ static const struct verb_row verbs[VERB_COUNT] = {
 };
 
 static const struct local_row rows[] = {
-    { "--dir", "<path>", ALL, KIND_TEXT, FIELD(directory), 0, 0,
-      "The cluster's directory (default: eir-cluster)." },
-    { "--timeout", "<seconds>", ALL, KIND_SECONDS, FIELD(timeout_ms), 0, 0,
-      "How long to wait for anything (default: 60)." },
-    { "--shards", "<count>", CREATING, KIND_INTEGER, FIELD(shards), 1, 16384,
-      "up: shards (default: 3)." },
-    { "--cluster-shards", "", CREATING, KIND_INTEGER, FIELD(shards), 1, 16384, NULL },
-    { "--replicas", "<count>", CREATING, KIND_INTEGER, FIELD(replicas), 0, 1000,
-      "up: replicas per shard (default: 1)." },
-    { "--cluster-replicas", "", CREATING, KIND_INTEGER, FIELD(replicas), 0, 1000, NULL },
-    { "--port", "<port>", CREATING, KIND_INTEGER, FIELD(port), 0, LOCAL_PORT_MAX,
-      "up: the port of node 0 (default: 7000); 0 finds free ports." },
-    { "-p", "", CREATING, KIND_INTEGER, FIELD(port), 0, LOCAL_PORT_MAX, NULL },
-    { "--http-port", "<port>", CREATING, KIND_INTEGER, FIELD(http_port), 0, UINT16_MAX,
-      "up: the HTTP port of node 0; the others follow." },
-    { "--option", "<name=value>", CREATING, KIND_LIST, FIELD(server_options), 0, 0,
-      "up: an option of every node; may be repeated." },
-    { "--tls", "", CREATING, KIND_FLAG, FIELD(has_tls), 0, 0,
-      "up: encrypt everything, with certificates made for it." },
-    { "--standalone", "", FOR(UP), KIND_FLAG, FIELD(is_standalone), 0, 0,
-      "up: one shard with 2 replicas, for clients that know no cluster." },
-    { "--proxy", "", FOR(UP) | FOR(ANNOUNCE), KIND_FLAG, FIELD(has_proxy), 0, 0,
-      "up: add proxy-port. announce: serve cluster clients there." },
-    { "--proxy-port", "<port>", FOR(UP), KIND_INTEGER, FIELD(proxy_port), 1, UINT16_MAX,
-      "up: --proxy, with this port for node 0; the others follow." },
-    { "--announce", "<host>", FOR(UP), KIND_TEXT, FIELD(host), 0, 0,
-      "up: send clients to this host, not to 127.0.0.1." },
-    { "--foreground", "", FOR(UP), KIND_FLAG, FIELD(is_foreground), 0, 0,
-      "up: stay, restart nodes that crash, and end all on SIGTERM." },
-    { "--server", "<program>", CREATING, KIND_TEXT, FIELD(server), 0, 0,
-      "up: the server (default: eir-server beside eir-cli, or in PATH)." },
-    { "--form", "<how>", CREATING, KIND_TEXT, FIELD(form), 0, 0,
-      "up: form it by seeds, commands or valkey-cli (default: auto)." },
-    { "--json", "", ALL, KIND_FLAG, FIELD(is_json), 0, 0,
-      "Print JSON, with the address, role and id of each node." },
-    { "--check", "", FOR(STATUS), KIND_FLAG, FIELD(checks), 0, 0,
-      "status: exit with 1 unless all slots are served." },
-    { "--signal", "<name>", FOR(KILL), KIND_TEXT, FIELD(signal), 0, 0,
-      "kill: the signal (default: KILL)." },
-    { "--lines", "<count>", FOR(LOGS), KIND_INTEGER, FIELD(lines), INT64_MIN + 1, INT64_MAX,
-      "logs: how many lines (default: 40; 0: all)." },
-    { "--keys", "<count>", FOR(DEMO), KIND_INTEGER, FIELD(keys), 0, INT32_MAX,
-      "demo: keys to write first (default: 2000)." },
+    { { "--dir", OPTION_TEXT, FIELD(directory), "<path>", 0, 0,
+        "The cluster's directory (default: eir-cluster)." }, ALL },
+    { { "--timeout", OPTION_SECONDS, FIELD(timeout_ms), "<seconds>", 0, 0,
+        "How long to wait for anything (default: 60)." }, ALL },
+    { { "--shards", OPTION_NUMBER, FIELD(shards), "<count>", 1, 16384,
+        "up: shards (default: 3)." }, CREATING },
+    { { "--cluster-shards", OPTION_NUMBER, FIELD(shards), "", 1, 16384, NULL }, CREATING },
+    { { "--replicas", OPTION_NUMBER, FIELD(replicas), "<count>", 0, 1000,
+        "up: replicas per shard (default: 1)." }, CREATING },
+    { { "--cluster-replicas", OPTION_NUMBER, FIELD(replicas), "", 0, 1000, NULL }, CREATING },
+    { { "--port", OPTION_NUMBER, FIELD(port), "<port>", 0, LOCAL_PORT_MAX,
+        "up: the port of node 0 (default: 7000); 0 finds free ports." }, CREATING },
+    { { "-p", OPTION_NUMBER, FIELD(port), "", 0, LOCAL_PORT_MAX, NULL }, CREATING },
+    { { "--http-port", OPTION_NUMBER, FIELD(http_port), "<port>", 0, UINT16_MAX,
+        "up: the HTTP port of node 0; the others follow." }, CREATING },
+    { { "--option", OPTION_LIST, FIELD(server_options), "<name=value>", 0, 0,
+        "up: an option of every node; may be repeated." }, CREATING },
+    { { "--tls", OPTION_FLAG, FIELD(has_tls), NULL, 0, 0,
+        "up: encrypt everything, with certificates made for it." }, CREATING },
+    { { "--standalone", OPTION_FLAG, FIELD(is_standalone), NULL, 0, 0,
+        "up: one shard with 2 replicas, for clients that know no cluster." }, FOR(UP) },
+    { { "--proxy", OPTION_FLAG, FIELD(has_proxy), NULL, 0, 0,
+        "up: add proxy-port. announce: serve cluster clients there." }, FOR(UP) | FOR(ANNOUNCE) },
+    { { "--proxy-port", OPTION_NUMBER, FIELD(proxy_port), "<port>", 1, UINT16_MAX,
+        "up: --proxy, with this port for node 0; the others follow." }, FOR(UP) },
+    { { "--announce", OPTION_TEXT, FIELD(host), "<host>", 0, 0,
+        "up: send clients to this host, not to 127.0.0.1." }, FOR(UP) },
+    { { "--foreground", OPTION_FLAG, FIELD(is_foreground), NULL, 0, 0,
+        "up: stay, restart nodes that crash, and end all on SIGTERM." }, FOR(UP) },
+    { { "--server", OPTION_TEXT, FIELD(server), "<program>", 0, 0,
+        "up: the server (default: eir-server beside eir-cli, or in PATH)." }, CREATING },
+    { { "--form", OPTION_TEXT, FIELD(form), "<how>", 0, 0,
+        "up: form it by seeds, commands or valkey-cli (default: auto)." }, CREATING },
+    { { "--json", OPTION_FLAG, FIELD(is_json), NULL, 0, 0,
+        "Print JSON, with the address, role and id of each node." }, ALL },
+    { { "--check", OPTION_FLAG, FIELD(checks), NULL, 0, 0,
+        "status: exit with 1 unless all slots are served." }, FOR(STATUS) },
+    { { "--signal", OPTION_TEXT, FIELD(signal), "<name>", 0, 0,
+        "kill: the signal (default: KILL)." }, FOR(KILL) },
+    { { "--lines", OPTION_NUMBER, FIELD(lines), "<count>", INT64_MIN + 1, INT64_MAX,
+        "logs: how many lines (default: 40; 0: all)." }, FOR(LOGS) },
+    { { "--keys", OPTION_NUMBER, FIELD(keys), "<count>", 0, INT32_MAX,
+        "demo: keys to write first (default: 2000)." }, FOR(DEMO) },
 };
 /* clang-format on */
+
+static const struct tool_option_table table = { OPTION_ROWS(rows), .allows_equals = true };
 
 void local_options_init(struct local_options *options)
 {
@@ -128,35 +126,24 @@ void local_options_append_help(struct buffer *into)
               "After --, up takes options in the server's own form.\n"
               "After its HOST, announce takes pairs such as 7000=32771, or - to read\n"
               "the output of `docker port`; without them the ports keep their numbers.\n\n");
-    for (size_t i = 0; i < COUNT_OF(rows); i++)
-        if (rows[i].help != NULL)
-            buffer_printf(into, "  %-12s %-12s %s\n", rows[i].name, rows[i].value, rows[i].help);
+    for (size_t i = 0; i < COUNT_OF(rows); i++) {
+        const struct tool_option *option = &rows[i].option;
+        if (option->help != NULL)
+            buffer_printf(into, "  %-12s %-12s %s\n", option->name,
+                          option->argument != NULL ? option->argument : "", option->help);
+    }
 }
 
-static char *set_value(struct local_options *options, const struct local_row *row,
-                       const char *value)
+static char *store_custom(struct local_options *options, const struct tool_option *option,
+                          const char *value)
 {
-    void *field = (char *)options + row->offset;
-    int64_t number;
+    void *field = (char *)options + option->offset;
+    if (option->kind == OPTION_LIST) words_add(field, value, (char *)NULL);
+    if (option->kind != OPTION_SECONDS) return NULL;
     double seconds;
-    switch (row->kind) {
-    case KIND_FLAG: *(bool *)field = true; break;
-    case KIND_TEXT: *(const char **)field = value; break;
-    case KIND_LIST: words_add(field, value, (char *)NULL); break;
-    case KIND_SECONDS:
-        if (!number_parse_double(bytes_text(value), &seconds) || seconds < 0)
-            return word_format("%s needs a number of seconds, not '%s'", row->name, value);
-        *(time_ms *)field = (time_ms)(MIN(seconds, 1e9) * 1000);
-        break;
-    case KIND_INTEGER:
-        if (!number_parse(bytes_text(value), &number))
-            return word_format("%s needs a number, not '%s'", row->name, value);
-        if (number < row->least || number > row->most)
-            return word_format("%s must be from %lld to %lld", row->name, (long long)row->least,
-                               (long long)row->most);
-        *(int64_t *)field = number;
-        break;
-    }
+    if (!number_parse_double(bytes_text(value), &seconds) || seconds < 0)
+        return word_format("%s needs a number of seconds, not '%s'", option->name, value);
+    *(time_ms *)field = (time_ms)(MIN(seconds, 1e9) * 1000);
     return NULL;
 }
 
@@ -169,31 +156,38 @@ static char *refuse_name(const char *kind, const struct guess *guess)
                        guess->name);
 }
 
-/* Reads "--name", "--name value" or "--name=value" at argv[*at], and notes its row in `given`. */
-static char *take_option(struct local_options *options, size_t argc, char **argv, size_t *at,
-                         bool *given)
+static char *refuse_option(const struct local_options *options, const char *word)
 {
-    const char *word = argv[*at];
     struct bytes name = bytes_of(word, strcspn(word, "="));
-    const char *value = word[name.size] == '=' ? word + name.size + 1 : NULL;
-    for (size_t i = 0; i < COUNT_OF(rows); i++) {
-        const struct local_row *row = &rows[i];
-        if (!bytes_equal(name, bytes_text(row->name))) continue;
-        given[i] = true;
-        if (row->kind == KIND_FLAG)
-            return value == NULL ? set_value(options, row, "")
-                                 : word_format("%s takes no value", row->name);
-        if (value == NULL && *at + 1 == argc) return word_format("%s needs a value", row->name);
-        return set_value(options, row, value != NULL ? value : argv[++*at]);
-    }
     struct guess guess = { .typed = name };
-    for (size_t i = 0; i < COUNT_OF(rows); i++) guess_offer(&guess, rows[i].name, NULL);
+    for (size_t i = 0; i < COUNT_OF(rows); i++) guess_offer(&guess, rows[i].option.name, NULL);
     char *fault = refuse_name("option", &guess);
     if (options->verb != VERB_UP || !bytes_starts_with(name, BYTES("--"))) return fault;
     char *hint = word_format("%s; for an option of the server write --option %.*s=VALUE", fault,
                              (int)name.size - 2, name.data + 2);
     memory_free(fault);
     return hint;
+}
+
+/* Reads "--name", "--name value" or "--name=value" at argv[*at], and notes its row in `given`. */
+static char *take_option(struct local_options *options, size_t argc, char **argv, size_t *at,
+                         bool *given)
+{
+    struct option_match match = option_table_read(&table, options, argc - *at, argv + *at);
+    const struct local_row *row = match.row;
+    if (row == NULL) return refuse_option(options, argv[*at]);
+    given[row - rows] = true;
+    *at += (size_t)match.word_count - 1;
+    const char *name = row->option.name;
+    switch (match.fault) {
+    case OPTION_MISSING_VALUE: return word_format("%s needs a value", name);
+    case OPTION_UNEXPECTED_VALUE: return word_format("%s takes no value", name);
+    case OPTION_NOT_A_NUMBER: return word_format("%s needs a number, not '%s'", name, match.value);
+    case OPTION_OUT_OF_RANGE:
+        return word_format("%s must be from %lld to %lld", name, (long long)row->option.low,
+                           (long long)row->option.high);
+    default: return store_custom(options, &row->option, match.value);
+    }
 }
 
 static char *take_word(struct local_options *options, const char *word)
@@ -243,7 +237,7 @@ static char *complete(struct local_options *options, const bool *given)
     const struct verb_row *verb = &verbs[options->verb];
     for (size_t i = 0; i < COUNT_OF(rows); i++)
         if (given[i] && (rows[i].verbs & 1U << options->verb) == 0)
-            return word_format("%s is no option of %s", rows[i].name, verb->name);
+            return word_format("%s is no option of %s", rows[i].option.name, verb->name);
     if (verb->argument[0] != '\0' && options->argument == NULL)
         return word_format("%s needs a %s", verb->name, verb->argument);
     if (options->directory[0] == '\0') options->directory = ".";
