@@ -64,8 +64,8 @@ backup_read_dep = declare_dependency(link_with: backup_read_lib, include_directo
 
 # The parsers of the tools' input, for unit tests and a fuzzer.
 tool_input_lib = static_library('eir_tool_input',
-  files('cli/requests.c', 'client/context.c', 'common/advice.c', 'common/route.c',
-    'common/since.c', 'common/uri.c'),
+  files('cli/requests.c', 'client/context.c', 'common/advice.c', 'common/info_reply.c',
+    'common/route.c', 'common/since.c', 'common/uri.c'),
   include_directories: src_inc, link_with: option_table_lib, dependencies: [resp_dep, base_dep])
 tool_input_dep = declare_dependency(link_with: tool_input_lib, include_directories: src_inc,
   dependencies: [resp_dep, base_dep])

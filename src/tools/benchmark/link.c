@@ -4,8 +4,8 @@
 #include "base/memory.h"
 #include "os/channel.h"
 #include "resp/reply.h"
+#include "tools/common/info_reply.h"
 #include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #define READ_SIZE  (16 * KIB)
@@ -116,13 +116,7 @@ bool benchmark_link_order(struct benchmark_link *link, size_t argc, const struct
 static void read_info(struct benchmark_link *link, const char *name, char *value, size_t capacity)
 {
     struct resp_value *info = benchmark_link_ask(link, "INFO", NULL);
-    value[0] = 0;
-    if (info != NULL && info->text.data != NULL) {
-        char field[80];
-        int size = snprintf(field, sizeof(field), "\n%s:", name);
-        const char *at = strstr(info->text.data, field);
-        if (at != NULL) snprintf(value, capacity, "%s", at + size);
-    }
+    (void)bytes_to_text(info_reply_find(info, name), value, capacity);
     resp_value_destroy(info);
 }
 

@@ -15,6 +15,7 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/terminal.h"
+#include "tools/common/info_reply.h"
 #include <stdio.h>
 
 /* The pauses double, and add up to 5 s: more than a failover takes by default. */
@@ -109,17 +110,12 @@ static bool fetch_users(struct remote_node *server, struct buffer *users)
 
 static void read_cluster_id(struct remote_node *server, struct backup_manifest *manifest)
 {
-    static const char field[] = "\neir_cluster_id:";
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("INFO") };
     struct resp_value *info = server_try_long(server, COUNT_OF(argv), argv, 0);
-    const char *id =
-        info != NULL && info->type == RESP_BULK ? strstr(info->text.data, field) : NULL;
-    if (id != NULL) {
-        id += strlen(field);
-        size_t size = strspn(id, "0123456789abcdef");
-        if (strspn(id, "0") < size)
-            bytes_to_text(bytes_of(id, size), manifest->cluster_id, sizeof(manifest->cluster_id));
-    }
+    const char *id = info_reply_find(info, "eir_cluster_id").data;
+    size_t size = strspn(id, "0123456789abcdef");
+    if (strspn(id, "0") < size)
+        bytes_to_text(bytes_of(id, size), manifest->cluster_id, sizeof(manifest->cluster_id));
     resp_value_destroy(info);
 }
 

@@ -6,6 +6,7 @@
 #include "base/number.h"
 #include "tools/client/transfer.h"
 #include "tools/cluster/progress.h"
+#include "tools/common/info_reply.h"
 #include <stdio.h>
 
 /* While a primary prepares its snapshot, it sends a newline every second, except during a fork. */
@@ -56,11 +57,9 @@ static bool describe_data(struct remote_node *server, struct backup_part *part)
 {
     struct resp_value *info = server_ask(server, "INFO", NULL);
     if (info == NULL) return true;
-    bool is_restoring = info->type == RESP_BULK && strstr(info->text.data, "\neir_restoring:1");
-    struct bytes rest = info->text, line, name;
-    while (rest.size > 0 && bytes_next_part(&rest, '\n', &line))
-        if (bytes_index_of(line, ':') > 0 && bytes_next_part(&line, ':', &name))
-            read_info_field(part, name, bytes_trim(line));
+    bool is_restoring = info_reply_equals(info, "eir_restoring", "1");
+    struct bytes rest = info->text, name, value;
+    while (info_reply_next(&rest, &name, &value)) read_info_field(part, name, value);
     resp_value_destroy(info);
     return !is_restoring;
 }
@@ -153,14 +152,10 @@ static bool read_one(struct remote_node *server, size_t index, struct backup_wri
 /* Empty if it does not say. Prints nothing. */
 static void read_run_id(struct remote_node *server, char id[RUN_ID_MAX])
 {
-    static const char field[] = "\nrun_id:";
     server->console->is_muted = true;
     struct resp_value *info = server_ask(server, "INFO", "server", NULL);
     server->console->is_muted = false;
-    const char *at =
-        info != NULL && info->type == RESP_BULK ? strstr(info->text.data, field) : NULL;
-    at = at != NULL ? at + strlen(field) : "";
-    snprintf(id, RUN_ID_MAX, "%.*s", (int)strcspn(at, "\r"), at);
+    (void)bytes_to_text(info_reply_find(info, "run_id"), id, RUN_ID_MAX);
     resp_value_destroy(info);
 }
 

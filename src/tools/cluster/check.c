@@ -7,6 +7,7 @@
 #include "os/terminal.h"
 #include "tools/cluster/atomic_move.h"
 #include "tools/cluster/json.h"
+#include "tools/common/info_reply.h"
 
 void check_start(struct view *view, bool lists_nodes)
 {
@@ -235,11 +236,8 @@ static bool refuses_by_info(struct remote_node *server)
 {
     if (server->self.is_replica || server->self.slots.count == 0) return false;
     struct resp_value *info = ask_cluster(server, "INFO");
-    struct bytes text = info != NULL ? info->text : BYTES_EMPTY;
-    bool refuses = false;
-    for (struct bytes line; bytes_next_part(&text, '\n', &line);)
-        refuses |= bytes_starts_with(line, BYTES("cluster_state:fail")) ||
-                   bytes_starts_with(line, BYTES("eir_serves:0"));
+    bool refuses = info_reply_equals(info, "cluster_state", "fail") ||
+                   info_reply_equals(info, "eir_serves", "0");
     resp_value_destroy(info);
     return refuses;
 }

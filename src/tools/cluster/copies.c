@@ -2,30 +2,19 @@
  * knows which of them answer, so each is asked for its CLUSTER INFO. */
 #include "tools/cluster/copies.h"
 
-#include "base/number.h"
+#include "tools/common/info_reply.h"
 
 struct copies {
     int64_t present, required;
 };
 
-/* 0 if the field is missing, as with Valkey and earlier releases. */
-static int64_t read_number(struct bytes info, struct bytes name)
-{
-    int64_t number;
-    for (struct bytes line; bytes_next_part(&info, '\n', &line);)
-        if (bytes_starts_with(line, name) &&
-            number_parse(bytes_trim(bytes_from(line, name.size)), &number))
-            return number;
-    return 0;
-}
-
 static struct copies ask_copies(struct remote_node *server)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("INFO") };
     struct resp_value *info = server_try(server, COUNT_OF(argv), argv);
-    struct bytes text = info != NULL ? info->text : BYTES_EMPTY;
-    struct copies copies = { .present = read_number(text, BYTES("eir_in_sync_copies:")),
-                             .required = read_number(text, BYTES("eir_sync_copies:")) };
+    /* Valkey and earlier releases of Eir do not report in-sync copies. */
+    struct copies copies = { .present = info_reply_integer(info, "eir_in_sync_copies", 0),
+                             .required = info_reply_integer(info, "eir_sync_copies", 0) };
     resp_value_destroy(info);
     return copies;
 }

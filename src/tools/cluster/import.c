@@ -8,6 +8,7 @@
 #include "base/number.h"
 #include "os/socket.h"
 #include "os/terminal.h"
+#include "tools/common/info_reply.h"
 #include <stdio.h>
 
 #define WORDS_MAX 16
@@ -51,7 +52,7 @@ static bool is_standalone(struct import *import)
 {
     struct resp_value *value = server_ask(import->source, "INFO", "cluster", NULL);
     if (value == NULL) return false;
-    bool is_cluster = strstr(value->text.data, "cluster_enabled:1") != NULL;
+    bool is_cluster = info_reply_equals(value, "cluster_enabled", "1");
     resp_value_destroy(value);
     if (is_cluster)
         console_print(import->run->view.console, CONSOLE_BAD,

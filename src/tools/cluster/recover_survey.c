@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "base/number.h"
 #include "tools/cluster/check.h"
+#include "tools/common/info_reply.h"
 #include <stdio.h>
 
 #define TIMEOUT_MS 2000 /* enough for one lost SYN */
@@ -19,38 +20,23 @@ static struct resp_value *ask(struct remote_node *server, const char *command, c
     return NULL;
 }
 
-/* `name` is as "\nrole:". Empty if there is no such line. */
-static struct bytes info_field(const struct resp_value *info, const char *name)
-{
-    const char *at = info != NULL && info->text.size > 0 ? strstr(info->text.data, name) : NULL;
-    if (at == NULL) return BYTES("");
-    at += strlen(name);
-    return bytes_of(at, strcspn(at, "\r\n"));
-}
-
-static int64_t info_number(const struct resp_value *info, const char *name)
-{
-    int64_t number;
-    return number_parse(info_field(info, name), &number) && number >= 0 ? number : 0;
-}
-
 /* --- one node --- */
 
 static bool read_info(struct recover_node *node)
 {
     struct resp_value *info = ask(node->server, "INFO", "default");
     if (info == NULL) return false;
-    node->is_loading = info_number(info, "\nloading:") != 0;
+    node->is_loading = info_reply_unsigned(info, "loading") != 0;
     for (const char *at = info->text.data; at != NULL && (at = strstr(at, ":keys=")) != NULL;) {
         at += strlen(":keys=");
         int64_t count;
         if (number_parse(bytes_of(at, strspn(at, "0123456789")), &count))
             node->key_count += MIN(count, INT64_MAX - node->key_count);
     }
-    int64_t offset = info_number(info, "\nmaster_repl_offset:");
+    int64_t offset = info_reply_integer(info, "master_repl_offset", 0);
     node->position = (struct data_position){ .exists = offset > 0 || node->key_count > 0,
                                              .is_offset_only = true,
-                                             .offset = offset };
+                                             .offset = MAX(offset, 0) };
     resp_value_destroy(info);
     return true;
 }
@@ -59,17 +45,17 @@ static bool read_cluster_info(struct recover_survey *survey, struct recover_node
 {
     struct resp_value *info = ask(node->server, "CLUSTER", "INFO");
     if (info == NULL) return false;
-    node->is_eir = info_field(info, "\neir_").size > 0;
-    node->is_waiting = bytes_equal(info_field(info, "\neir_serves:"), BYTES("0"));
-    node->is_ok = bytes_equal(info_field(info, "cluster_state:"), BYTES("ok")) && !node->is_waiting;
-    node->is_in_consensus = bytes_equal(info_field(info, "\neir_consensus:"), BYTES("on"));
-    node->has_quorum =
-        info_number(info, "\neir_voters_reachable:") > info_number(info, "\neir_voters:") / 2;
-    node->is_forked = bytes_starts_with(info_field(info, "\neir_not_serving_because:"),
+    node->is_eir = info->text.size > 0 && strstr(info->text.data, "\neir_") != NULL;
+    node->is_waiting = info_reply_equals(info, "eir_serves", "0");
+    node->is_ok = info_reply_equals(info, "cluster_state", "ok") && !node->is_waiting;
+    node->is_in_consensus = info_reply_equals(info, "eir_consensus", "on");
+    node->has_quorum = info_reply_unsigned(info, "eir_voters_reachable") >
+                       info_reply_unsigned(info, "eir_voters") / 2;
+    node->is_forked = bytes_starts_with(info_reply_find(info, "eir_not_serving_because"),
                                         BYTES("This node has seen two different metadata"));
-    node->has_sync_copies = info_number(info, "\neir_sync_copies:") > 0;
+    node->has_sync_copies = info_reply_unsigned(info, "eir_sync_copies") > 0;
     if (!node->is_in_consensus && node->member.slots.count > 0)
-        (void)bytes_to_text(info_field(info, "\neir_consensus_reason:"), survey->classic_reason,
+        (void)bytes_to_text(info_reply_find(info, "eir_consensus_reason"), survey->classic_reason,
                             sizeof(survey->classic_reason));
     resp_value_destroy(info);
     return true;

@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/terminal.h"
+#include "tools/common/info_reply.h"
 
 #define WATCH_MS 3000 /* replicas try again once a second */
 #define PAUSE_US 100000
@@ -36,10 +37,7 @@ static void read_field(struct remote_node *server, const char *section, const ch
 {
     struct bytes argv[] = { BYTES("INFO"), bytes_text(section) };
     struct resp_value *info = server_try(server, COUNT_OF(argv), argv);
-    struct bytes rest = info != NULL ? info->text : BYTES_EMPTY;
-    for (struct bytes line; bytes_next_part(&rest, '\n', &line);)
-        if (bytes_starts_with(line, bytes_text(name)))
-            buffer_append(value, bytes_trim(bytes_from(line, strlen(name))));
+    buffer_append(value, info_reply_find(info, name));
     buffer_append_byte(value, '\0');
     resp_value_destroy(info);
 }
@@ -58,13 +56,13 @@ static enum link_state classify(struct view *view, struct remote_node *replica, 
 {
     watched->handshake_count = bytes_is_word(word, "handshake") ? watched->handshake_count + 1 : 0;
     if (bytes_is_word(word, "connected"))
-        return has_flag(replica, "replication", "eir_replica_diverged:") ? LINK_DIVERGED : LINK_UP;
+        return has_flag(replica, "replication", "eir_replica_diverged") ? LINK_DIVERGED : LINK_UP;
     if (bytes_is_word(word, "sync")) return LINK_SYNC_RUNS;
     struct remote_node *primary = view_find(view, replica->self.primary_id);
     if (primary == NULL) return LINK_NO_PRIMARY;
     bool waits = watched->handshake_count >= HANDSHAKES_OF_WAITING ||
-                 has_flag(replica, "persistence", "loading:") ||
-                 has_flag(primary, "persistence", "loading:");
+                 has_flag(replica, "persistence", "loading") ||
+                 has_flag(primary, "persistence", "loading");
     return waits ? LINK_SYNC_WAITS : LINK_DOWN;
 }
 
@@ -99,7 +97,7 @@ static void watch(struct view *view, struct watched *all)
 static void print_refused(struct view *view, struct remote_node *replica)
 {
     struct buffer why = { 0 };
-    read_field(replica, "replication", "eir_sync_error:", &why);
+    read_field(replica, "replication", "eir_sync_error", &why);
     console_print(view->console, CONSOLE_BAD,
                   "[ERR] Replica %s cannot sync with its primary %s: %s\n", replica->address,
                   view_find(view, replica->self.primary_id)->address,

@@ -6,6 +6,7 @@
 #include "base/number.h"
 #include "os/channel.h"
 #include "resp/reply.h"
+#include "tools/common/info_reply.h"
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -232,15 +233,14 @@ const struct database_set *server_pinned(struct remote_node *server)
 {
     if (server->has_asked_pinned) return &server->pinned;
     server->has_asked_pinned = true;
-    struct bytes argv[] = { BYTES("INFO"), BYTES("cluster") }, line;
-    struct bytes field = BYTES("eir_pinned_databases:");
+    struct bytes argv[] = { BYTES("INFO"), BYTES("cluster") };
     struct resp_value *value = server_try(server, COUNT_OF(argv), argv);
     server->hides_pinned = value == NULL || value->type == RESP_ERROR;
     struct bytes rest = server->hides_pinned ? BYTES_EMPTY : value->text;
-    while (rest.size > 0 && bytes_next_part(&rest, '\n', &line)) {
-        if (bytes_starts_with(line, BYTES("eir_client_mode:"))) server->hides_pinned = true;
-        if (bytes_starts_with(line, field) &&
-            !database_set_parse(bytes_trim(bytes_from(line, field.size)), &server->pinned))
+    for (struct bytes name, text; info_reply_next(&rest, &name, &text);) {
+        if (bytes_equal(name, BYTES("eir_client_mode"))) server->hides_pinned = true;
+        if (bytes_equal(name, BYTES("eir_pinned_databases")) &&
+            !database_set_parse(text, &server->pinned))
             server->hides_pinned = true;
     }
     resp_value_destroy(value);
@@ -263,8 +263,7 @@ bool server_has_proxy_port(struct remote_node *server)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("clients") };
     struct resp_value *value = server_try(server, COUNT_OF(argv), argv);
-    bool has_it = value != NULL && value->text.data != NULL &&
-                  strstr(value->text.data, "\neir_proxy_clients:") != NULL;
+    bool has_it = info_reply_find(value, "eir_proxy_clients").size > 0;
     resp_value_destroy(value);
     return has_it;
 }

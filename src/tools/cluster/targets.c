@@ -6,69 +6,53 @@
 #include "base/number.h"
 #include "os/clock.h"
 #include "os/terminal.h"
+#include "tools/common/info_reply.h"
 #include <stdio.h>
 
 #define AWAITED_MAX 16 /* requests in flight to one primary */
 #define POLL_US     10000
 
-static struct bytes info_field(struct bytes info, const char *name)
+static bool can_evict(const struct resp_value *info)
 {
-    struct bytes line, wanted = bytes_text(name);
-    while (info.size > 0 && bytes_next_part(&info, '\n', &line))
-        if (bytes_starts_with(line, wanted) && line.size >= wanted.size + 2 &&
-            line.data[wanted.size] == ':')
-            return bytes_of(line.data + wanted.size + 1, line.size - wanted.size - 2);
-    return BYTES_EMPTY;
-}
-
-static uint64_t info_number(struct bytes info, const char *name)
-{
-    uint64_t number;
-    return number_parse_unsigned(info_field(info, name), &number) ? number : 0;
-}
-
-static bool can_evict(struct bytes info)
-{
-    struct bytes policy = info_field(info, "maxmemory_policy");
+    struct bytes policy = info_reply_find(info, "maxmemory_policy");
     if (!bytes_starts_with(policy, BYTES("volatile")))
         return bytes_starts_with(policy, BYTES("allkeys"));
-    for (const char *at = info.data; (at = strstr(at, ",expires=")) != NULL; at++)
+    for (const char *at = info->text.data; (at = strstr(at, ",expires=")) != NULL; at++)
         if (at[strlen(",expires=")] != '0') return true;
     return false;
 }
 
 bool target_read_state(struct remote_node *server, struct target_state *state)
 {
-    struct resp_value *reply = server_ask(server, "INFO", NULL);
-    if (reply == NULL) return false;
-    struct bytes info = reply->text;
-    struct bytes mark = info_field(info, "eir_restore_mark");
-    bool hides_cluster = info_field(info, "eir_client_mode").size > 0;
-    uint64_t used = info_number(info, "used_memory");
+    struct resp_value *info = server_ask(server, "INFO", NULL);
+    if (info == NULL) return false;
+    struct bytes mark = info_reply_find(info, "eir_restore_mark");
+    bool hides_cluster = info_reply_find(info, "eir_client_mode").size > 0;
+    uint64_t used = info_reply_unsigned(info, "used_memory");
     *state = (struct target_state){
         .can_restore = mark.size > 0,
-        .is_cluster = info_number(info, "cluster_enabled") == 1 || hides_cluster,
+        .is_cluster = info_reply_unsigned(info, "cluster_enabled") == 1 || hides_cluster,
         .hides_cluster = hides_cluster,
-        .is_primary = bytes_equal(info_field(info, "role"), BYTES("master")),
-        .has_keys = info.size > 0 && strstr(info.data, ":keys=") != NULL,
+        .is_primary = info_reply_equals(info, "role", "master"),
+        .has_keys = info->text.size > 0 && strstr(info->text.data, ":keys=") != NULL,
         .mark = mark.size > 0 ? restore_mark_parse(mark) : (struct restore_mark){ 0 },
-        .memory_max = info_number(info, "maxmemory"),
-        .memory_at_start = info_number(info, "used_memory_startup"),
-        .memory_counted = used - MIN(used, info_number(info, "mem_not_counted_for_evict")),
+        .memory_max = info_reply_unsigned(info, "maxmemory"),
+        .memory_at_start = info_reply_unsigned(info, "used_memory_startup"),
+        .memory_counted = used - MIN(used, info_reply_unsigned(info, "mem_not_counted_for_evict")),
         .can_evict = can_evict(info),
-        .is_freeing = info_number(info, "lazyfree_pending_objects") > 0,
-        .evicted_count = info_number(info, "evicted_keys"),
-        .replica_count = info_number(info, "connected_slaves"),
+        .is_freeing = info_reply_unsigned(info, "lazyfree_pending_objects") > 0,
+        .evicted_count = info_reply_unsigned(info, "evicted_keys"),
+        .replica_count = info_reply_unsigned(info, "connected_slaves"),
     };
     /* A backlog that only the AOF reads takes no room from keys. */
-    if (info_number(info, "repl_backlog_active") == 1 &&
-        (state->replica_count > 0 || info_number(info, "aof_enabled") == 0)) {
-        state->backlog_held = info_number(info, "repl_backlog_histlen");
-        state->backlog_max = info_number(info, "repl_backlog_size");
+    if (info_reply_unsigned(info, "repl_backlog_active") == 1 &&
+        (state->replica_count > 0 || info_reply_unsigned(info, "aof_enabled") == 0)) {
+        state->backlog_held = info_reply_unsigned(info, "repl_backlog_histlen");
+        state->backlog_max = info_reply_unsigned(info, "repl_backlog_size");
     }
-    bytes_to_text(info_field(info, "eir_restore_waits_for"), state->waits_for,
+    bytes_to_text(info_reply_find(info, "eir_restore_waits_for"), state->waits_for,
                   sizeof(state->waits_for));
-    resp_value_destroy(reply);
+    resp_value_destroy(info);
     return true;
 }
 
@@ -139,7 +123,7 @@ static bool read_name(struct restore_targets *targets)
 {
     struct resp_value *reply = server_ask(targets->run->view.servers[0], "CLUSTER", "INFO", NULL);
     if (reply == NULL) return false;
-    struct bytes id = info_field(reply->text, "eir_cluster_id");
+    struct bytes id = info_reply_find(reply, "eir_cluster_id");
     if (id.size > 0 && !bytes_equal(id, BYTES("0000000000000000")))
         bytes_to_text(id, targets->name, sizeof(targets->name));
     resp_value_destroy(reply);

@@ -4,7 +4,7 @@
 
 #include "base/ensure.h"
 #include "base/memory.h"
-#include "base/number.h"
+#include "tools/common/info_reply.h"
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -217,11 +217,10 @@ bool ask_answers(struct local *local, const struct local_node *node)
 
 bool ask_info_is_ok(const struct local *local, const struct resp_value *info)
 {
-    const char *text = info != NULL && info->text.data != NULL ? info->text.data : "";
     /* proxy-port forwards nothing before consensus mode is on. */
-    if (local->state.has_proxy && strstr(text, "eir_consensus:on") == NULL) return false;
-    return strstr(text, "cluster_slots_ok:16384") != NULL &&
-           strstr(text, "cluster_state:ok") != NULL;
+    if (local->state.has_proxy && !info_reply_equals(info, "eir_consensus", "on")) return false;
+    return info_reply_equals(info, "cluster_slots_ok", "16384") &&
+           info_reply_equals(info, "cluster_state", "ok");
 }
 
 bool ask_is_ready(struct local *local, const struct local_node *node)

@@ -5,7 +5,7 @@
 #include "tools/local/internal.h"
 
 #include "base/memory.h"
-#include "base/number.h"
+#include "tools/common/info_reply.h"
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -64,17 +64,6 @@ static void survey_fini(struct cluster_survey *survey)
         resp_value_destroy(survey->views[i].info);
     }
     memory_free(survey->views);
-}
-
-/* -1 if there is no such field, as with Valkey. */
-static int64_t number_in(const struct node_view *view, const char *field)
-{
-    struct bytes rest = view->info != NULL ? view->info->text : BYTES_EMPTY, line, name;
-    int64_t number;
-    while (bytes_next_part(&rest, '\n', &line))
-        if (bytes_next_part(&line, ':', &name) && bytes_equal(name, bytes_text(field)))
-            return number_parse(bytes_trim(line), &number) ? number : -1;
-    return -1;
 }
 
 static bool has_slots(const struct member *member)
@@ -184,9 +173,9 @@ static bool has_successors(struct cluster_survey *survey, int primary)
 {
     const struct node_view *view = &survey->views[primary];
     int64_t count = count_replicas(survey, primary);
-    int64_t successors = number_in(view, "eir_successors");
-    bool is_set_short =
-        number_in(view, "eir_sync_copies") > 0 && number_in(view, "eir_in_sync_copies") <= count;
+    int64_t successors = info_reply_integer(view->info, "eir_successors", -1);
+    bool is_set_short = info_reply_integer(view->info, "eir_sync_copies", -1) > 0 &&
+                        info_reply_integer(view->info, "eir_in_sync_copies", -1) <= count;
     if (!has_slots(view->self) || ((successors < 0 || successors >= count) && !is_set_short))
         return true;
     return note_obstacle(survey, OBSTACLE_SUCCESSOR, "a replica of node %d cannot take over",
@@ -218,7 +207,7 @@ static bool serves(struct cluster_survey *survey, int index)
     if (!ask_answers(local, &local->state.nodes[index]))
         return note_obstacle(survey, OBSTACLE_DATA, "node %d is loading its data, or busy", index);
     if (view->self->is_replica && !follows_primary(survey, index)) return false;
-    if (!ask_info_is_ok(local, view->info) || number_in(view, "eir_serves") == 0)
+    if (!ask_info_is_ok(local, view->info) || info_reply_integer(view->info, "eir_serves", -1) == 0)
         return note_obstacle(survey, OBSTACLE_OTHER, "node %d does not see all slots served",
                              index);
     return is_seen_by_all(survey, index);
@@ -269,7 +258,8 @@ static bool is_given_up(struct cluster_survey *survey, const struct local_node *
 static bool moves_nothing(struct cluster_survey *survey, int index)
 {
     const struct node_view *view = &survey->views[index];
-    bool is_moving = view->self->open_count > 0 || number_in(view, "eir_slots_to_move") > 0 ||
+    bool is_moving = view->self->open_count > 0 ||
+                     info_reply_integer(view->info, "eir_slots_to_move", -1) > 0 ||
                      strstr(view->info->text.data, "eir_shape_state:changing") != NULL;
     return !is_moving || note_obstacle(survey, OBSTACLE_OTHER,
                                        "node %d sees slots or replicas being moved", index);
@@ -290,10 +280,10 @@ static bool has_no_place_to_take(struct cluster_survey *survey, int index)
     const struct local_state *state = &survey->local->state;
     const struct node_view *view = &survey->views[index];
     if (state->form != FORM_SEEDS || view->self->is_replica || has_slots(view->self)) return true;
-    if (number_in(view, "eir_spares") == 0 ||
+    if (info_reply_integer(view->info, "eir_spares", -1) == 0 ||
         strstr(view->info->text.data, "eir_shape_state:paused") != NULL)
         return true;
-    int64_t wanted = number_in(view, "eir_replicas_wanted");
+    int64_t wanted = info_reply_integer(view->info, "eir_replicas_wanted", -1);
     if (wanted < 0) wanted = state->replicas;
     for (int i = 0; i < (int)state->node_count; i++) {
         const struct member *other = survey->views[i].self;
