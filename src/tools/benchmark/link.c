@@ -5,10 +5,10 @@
 #include "os/channel.h"
 #include "resp/reply.h"
 #include "tools/common/info_reply.h"
+#include "tools/common/resp_client.h"
 #include <stdarg.h>
 #include <stdlib.h>
 
-#define READ_SIZE  (16 * KIB)
 #define CONNECT_MS 10000
 
 enum err benchmark_link_open_within(struct benchmark_link *link,
@@ -16,15 +16,10 @@ enum err benchmark_link_open_within(struct benchmark_link *link,
                                     const struct channel_tls *tls, time_ms limit_ms)
 {
     *link = (struct benchmark_link){ .channel.patience_ms = limit_ms };
-    enum err err = address->is_unix ? connect_unix(address->ip, &link->channel.fd)
-                                    : connect_tcp(address->ip, address->port, CONNECT_ANY,
-                                                  limit_ms, &link->channel.fd);
-    if (err) {
-        link->channel.fd = -1;
-        return err;
-    }
-    link->reader = resp_reader_create(&RESP_LIMITS_DEFAULT);
-    err = channel_secure(&link->channel, tls, limit_ms);
+    struct resp_endpoint to = { .socket_path = address->is_unix ? address->ip : NULL,
+                                .host = address->ip, .port = address->port,
+                                .family = CONNECT_ANY, .tls = tls, .timeout_ms = limit_ms };
+    enum err err = resp_client_open(&link->channel, &link->reader, &to);
     if (err) benchmark_link_close(link);
     return err;
 }
@@ -39,28 +34,15 @@ enum err benchmark_link_open(struct benchmark_link *link, const struct socket_ad
 
 void benchmark_link_close(struct benchmark_link *link)
 {
-    if (link->channel.fd < 0) return;
-    channel_close(&link->channel);
-    resp_reader_destroy(link->reader);
-    link->reader = NULL;
+    resp_client_close(&link->channel, &link->reader);
 }
 
 static enum err read_reply(struct benchmark_link *link, struct resp_value **value)
 {
     for (;;) {
-        switch (resp_reader_next(link->reader, value)) {
-        case RESP_READY:
-            if ((*value)->type != RESP_PUSH) return ERR_NONE;
-            resp_value_destroy(*value);
-            continue;
-        case RESP_BROKEN: return ERR_MALFORMED;
-        case RESP_MORE: break;
-        }
-        char piece[READ_SIZE];
-        size_t got;
-        enum err err = channel_receive(&link->channel, piece, sizeof(piece), &got);
-        if (err) return err;
-        resp_reader_feed(link->reader, bytes_of(piece, got));
+        enum err err = resp_client_read(&link->channel, link->reader, value);
+        if (err || (*value)->type != RESP_PUSH) return err;
+        resp_value_destroy(*value);
     }
 }
 

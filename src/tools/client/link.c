@@ -6,10 +6,10 @@
 #include "os/channel.h"
 #include "os/terminal.h"
 #include "resp/reply.h"
+#include "tools/common/resp_client.h"
 #include <ctype.h>
 #include <stdio.h>
 
-#define READ_SIZE (16 * KIB)
 #define RETRY_US  1000000
 
 void cli_link_init(struct cli_link *link, const struct cli_options *options)
@@ -51,9 +51,7 @@ void cli_link_set_login(struct cli_link *link, const struct cli_login *login)
 void cli_link_close(struct cli_link *link)
 {
     if (link->channel.fd < 0) return;
-    channel_close(&link->channel);
-    resp_reader_destroy(link->reader);
-    link->reader = NULL;
+    resp_client_close(&link->channel, &link->reader);
     link->has_lost_transaction |= link->is_in_transaction || link->is_watching;
     link->is_in_transaction = false;
     link->is_watching = false;
@@ -147,17 +145,10 @@ enum err cli_link_open(struct cli_link *link)
     cli_link_close(link);
     link->is_refused = false;
     link->channel = (struct channel){ .patience_ms = link->patience_ms };
-    int *fd = &link->channel.fd;
-    enum err err = link->socket_path != NULL
-                       ? connect_unix(link->socket_path, fd)
-                       : connect_tcp(link->host, link->port, family, link->timeout_ms, fd);
-    if (err) {
-        link->channel.fd = -1;
-        say_unreachable(link, err);
-        return err;
-    }
-    link->reader = resp_reader_create(&RESP_LIMITS_DEFAULT);
-    err = channel_secure(&link->channel, &options->tls, link->timeout_ms);
+    struct resp_endpoint to = { .socket_path = link->socket_path, .host = link->host,
+                                .port = link->port, .family = family, .tls = &options->tls,
+                                .timeout_ms = link->timeout_ms };
+    enum err err = resp_client_open(&link->channel, &link->reader, &to);
     if (!err) err = greet_all(link);
     if (err)
         say_unreachable(link, err);
@@ -205,13 +196,10 @@ const char *cli_link_reason(struct cli_link *link, enum err err)
 enum err cli_link_refresh(struct cli_link *link)
 {
     struct connect_ready ready;
-    char piece[READ_SIZE];
-    size_t got;
     if (link->channel.fd < 0 || channel_wait(&link->channel, false, 0, &ready))
         return cli_link_open(link);
     if (!ready.can_read) return ERR_NONE;
-    if (channel_receive(&link->channel, piece, sizeof(piece), &got)) return cli_link_open(link);
-    resp_reader_feed(link->reader, bytes_of(piece, got)); /* pushes */
+    if (resp_client_receive(&link->channel, link->reader)) return cli_link_open(link); /* pushes */
     return ERR_NONE;
 }
 
@@ -247,19 +235,11 @@ enum resp_result cli_link_take(struct cli_link *link, struct resp_value **value)
 
 enum err cli_link_read(struct cli_link *link, struct resp_value **value)
 {
-    *value = NULL; /* callers that skip pushes have just freed what it points to */
-    for (;;) {
-        switch (cli_link_take(link, value)) {
-        case RESP_READY: return ERR_NONE;
-        case RESP_BROKEN: return ERR_MALFORMED;
-        case RESP_MORE: break;
-        }
-        char piece[READ_SIZE];
-        size_t got;
-        enum err err = channel_receive(&link->channel, piece, sizeof(piece), &got);
-        if (err) return err;
-        resp_reader_feed(link->reader, bytes_of(piece, got));
-    }
+    enum err err = resp_client_read(&link->channel, link->reader, value);
+    if (err) return err;
+    link->has_answered = true;
+    make_harmless(*value);
+    return ERR_NONE;
 }
 
 enum err cli_link_read_reply(struct cli_link *link, struct resp_value **value)
