@@ -148,23 +148,6 @@ static bool set_interval(struct reading *at)
            refuse(at->options, "Invalid interval for -i.");
 }
 
-static bool set_format(struct reading *at)
-{
-    static const struct {
-        const char *name;
-        enum cli_format format;
-    } formats[] = {
-        { "--raw", CLI_FORMAT_RAW },
-        { "--no-raw", CLI_FORMAT_TERMINAL },
-        { "--csv", CLI_FORMAT_CSV },
-        { "--json", CLI_FORMAT_JSON },
-        { "--quoted-json", CLI_FORMAT_QUOTED_JSON },
-    };
-    for (size_t i = 0; i < COUNT_OF(formats); ++i)
-        if (strcmp(formats[i].name, at->name) == 0) at->options->format = formats[i].format;
-    return true;
-}
-
 static bool set_pushes(struct reading *at)
 {
     char first = at->value[0];
@@ -178,31 +161,6 @@ static bool set_pushes(struct reading *at)
 static void choose_mode(struct reading *at, enum cli_mode mode)
 {
     at->options->mode = MIN(at->options->mode, mode);
-}
-
-static bool set_mode(struct reading *at)
-{
-    static const struct {
-        const char *name;
-        enum cli_mode mode;
-    } modes[] = {
-        { "--pipe", CLI_MODE_PIPE },
-        { "--scan", CLI_MODE_SCAN },
-        { "--bigkeys", CLI_MODE_BIGKEYS },
-        { "--memkeys", CLI_MODE_MEMKEYS },
-        { "--hotkeys", CLI_MODE_HOTKEYS },
-        { "--stat", CLI_MODE_STAT },
-        { "--latency", CLI_MODE_LATENCY },
-        { "--latency-history", CLI_MODE_LATENCY_HISTORY },
-        { "--latency-dist", CLI_MODE_LATENCY_DIST },
-        { "--replica", CLI_MODE_REPLICA },
-        { "--help", CLI_MODE_HELP },
-        { "--version", CLI_MODE_VERSION },
-        { "-v", CLI_MODE_VERSION },
-    };
-    for (size_t i = 0; i < COUNT_OF(modes); ++i)
-        if (strcmp(modes[i].name, at->name) == 0) choose_mode(at, modes[i].mode);
-    return true;
 }
 
 static bool set_cluster(struct reading *at)
@@ -324,16 +282,21 @@ static bool ignore(struct reading *at)
 
 /* --- Rows --- */
 
+enum { OPTION_MODE = OPTION_CUSTOM + 1, OPTION_FORMAT };
+
 struct option_row {
     struct tool_option option;
     bool (*apply)(struct reading *at); /* NULL: the option only sets a field */
+    int choice;                        /* the mode or format that the option selects */
 };
 
 /* clang-format off */
 #define FIELD(name) offsetof(struct cli_options, name)
-#define FLAG(name, field, help) { { name, OPTION_FLAG, FIELD(field), NULL, 0, 0, help }, NULL }
-#define TEXT(name, field, arg, help) { { name, OPTION_TEXT, FIELD(field), arg, 0, 0, help }, NULL }
+#define FLAG(name, field, help) { { name, OPTION_FLAG, FIELD(field), NULL, 0, 0, help } }
+#define TEXT(name, field, arg, help) { { name, OPTION_TEXT, FIELD(field), arg, 0, 0, help } }
 #define CALL(name, apply, arg, help) { { name, OPTION_CUSTOM, 0, arg, 0, 0, help }, apply }
+#define MODE(name, mode, help) { { name, OPTION_MODE, 0, NULL, 0, 0, help }, NULL, mode }
+#define FORMAT(name, format, help) { { name, OPTION_FORMAT, 0, NULL, 0, 0, help }, NULL, format }
 
 static const struct option_row rows[] = {
     CALL("-h", set_host, "<hostname>", "Server hostname (default: 127.0.0.1)."),
@@ -360,22 +323,23 @@ static const struct option_row rows[] = {
     TEXT("-X", tag, "<tag>", "Read the argument <tag> from standard input."),
     TEXT("-d", item_delimiter, "<text>", "Delimiter between items of a raw reply (default: \\n)."),
     TEXT("-D", reply_delimiter, "<text>", "Delimiter after a raw reply (default: \\n)."),
-    CALL("--raw", set_format, NULL, "Print raw replies (default if the output is not a terminal)."),
-    CALL("--no-raw", set_format, NULL, "Format replies even if the output is not a terminal."),
-    CALL("--csv", set_format, NULL, "Print replies as CSV."),
-    CALL("--json", set_format, NULL, "Print replies as JSON (RESP3 unless -2 is given)."),
-    CALL("--quoted-json", set_format, NULL, "Like --json, with non-ASCII characters escaped."),
+    FORMAT("--raw", CLI_FORMAT_RAW, "Print raw replies (default if the output is not a terminal)."),
+    FORMAT("--no-raw", CLI_FORMAT_TERMINAL, "Format replies even if the output is not a terminal."),
+    FORMAT("--csv", CLI_FORMAT_CSV, "Print replies as CSV."),
+    FORMAT("--json", CLI_FORMAT_JSON, "Print replies as JSON (RESP3 unless -2 is given)."),
+    FORMAT("--quoted-json", CLI_FORMAT_QUOTED_JSON,
+           "Like --json, with non-ASCII characters escaped."),
     FLAG("--quoted-input", has_quoted_input, "Parse the arguments as quoted strings."),
     CALL("--show-pushes", set_pushes, "<yn>", "Print RESP3 pushes (default: on a terminal)."),
-    CALL("--pipe", set_mode, NULL, "Send RESP requests from standard input and count the replies."),
+    MODE("--pipe", CLI_MODE_PIPE, "Send RESP requests from standard input and count the replies."),
     CALL("--pipe-timeout", set_pipe_timeout, "<seconds>",
          "Abort --pipe if no reply arrives for this long (default: 30)."),
-    CALL("--scan", set_mode, NULL, "List keys with SCAN."),
-    CALL("--bigkeys", set_mode, NULL, "Find the keys with the most elements, per type."),
-    CALL("--memkeys", set_mode, NULL, "Find the keys that use the most memory."),
+    MODE("--scan", CLI_MODE_SCAN, "List keys with SCAN."),
+    MODE("--bigkeys", CLI_MODE_BIGKEYS, "Find the keys with the most elements, per type."),
+    MODE("--memkeys", CLI_MODE_MEMKEYS, "Find the keys that use the most memory."),
     CALL("--memkeys-samples", set_samples, "<count>",
          "Like --memkeys, sampling <count> elements per key (0: all)."),
-    CALL("--hotkeys", set_mode, NULL,
+    MODE("--hotkeys", CLI_MODE_HOTKEYS,
          "Find the most accessed keys; needs an LFU maxmemory-policy."),
     CALL("--hotkeys-count", set_hotkeys_count, "<count>",
          "Like --hotkeys, listing <count> keys (default: 16)."),
@@ -384,11 +348,12 @@ static const struct option_row rows[] = {
     CALL("--quoted-pattern", set_quoted_pattern, "<glob>",
          "Like --pattern, given as a quoted string."),
     CALL("--count", set_count, "<count>", "COUNT of each SCAN (default: 10)."),
-    CALL("--stat", set_mode, NULL, "Print server statistics every second (or every -i)."),
-    CALL("--latency", set_mode, NULL, "Measure PING latency; on a terminal, until Ctrl-C."),
-    CALL("--latency-history", set_mode, NULL,
+    MODE("--stat", CLI_MODE_STAT, "Print server statistics every second (or every -i)."),
+    MODE("--latency", CLI_MODE_LATENCY, "Measure PING latency; on a terminal, until Ctrl-C."),
+    MODE("--latency-history", CLI_MODE_LATENCY_HISTORY,
          "Like --latency, restarting every 15 seconds (or every -i)."),
-    CALL("--latency-dist", set_mode, NULL, "Show the latency distribution; needs 256 colours."),
+    MODE("--latency-dist", CLI_MODE_LATENCY_DIST,
+         "Show the latency distribution; needs 256 colours."),
     CALL("--intrinsic-latency", set_intrinsic_latency, "<seconds>",
          "Measure this machine's scheduling latency; needs no server."),
     CALL("--lru-test", set_lru_test, "<keys>",
@@ -396,7 +361,7 @@ static const struct option_row rows[] = {
     CALL("--rdb", set_rdb, "<file>",
          "Save a snapshot of the server to a file (-: standard output)."),
     CALL("--functions-rdb", set_rdb, "<file>", "Like --rdb, with functions but no keys."),
-    CALL("--replica", set_mode, NULL, "Act as a replica and print the commands received."),
+    MODE("--replica", CLI_MODE_REPLICA, "Act as a replica and print the commands received."),
     CALL("--eval", set_script, "<file>",
          "Run a Lua script; pass keys, then a comma, then arguments."),
     CALL("--ldb", set_debugger, NULL,
@@ -418,14 +383,21 @@ static const struct option_row rows[] = {
     CALL("--verbose", ignore, NULL, "Accepted for compatibility; has no effect."),
     CALL("--cluster", set_cluster, "<command>",
          "Manage a cluster; '--cluster help' lists the subcommands."),
-    CALL("--help", set_mode, NULL, "Print this help."),
-    CALL("--version", set_mode, NULL, "Print the version."),
-    CALL("-v", set_mode, NULL, NULL),
+    MODE("--help", CLI_MODE_HELP, "Print this help."),
+    MODE("--version", CLI_MODE_VERSION, "Print the version."),
+    MODE("-v", CLI_MODE_VERSION, NULL),
     CALL("--test_hint", set_hint, "<line>", NULL),
 };
 /* clang-format on */
 
 static const struct tool_option_table table = { OPTION_ROWS(rows) };
+
+static bool apply_row(const struct option_row *row, struct reading *at)
+{
+    if (row->option.kind == OPTION_MODE) choose_mode(at, (enum cli_mode)row->choice);
+    if (row->option.kind == OPTION_FORMAT) at->options->format = (enum cli_format)row->choice;
+    return row->apply == NULL || row->apply(at);
+}
 
 static bool refuse_option(struct cli_options *options, const char *word)
 {
@@ -539,7 +511,7 @@ bool cli_options_read(struct cli_options *options, int argc, char **argv)
         }
         if (taken == 0) return refuse_option(options, at.name);
         index += taken - 1;
-        if (row != NULL && row->apply != NULL && !row->apply(&at)) return false;
+        if (row != NULL && !apply_row(row, &at)) return false;
         index += (int)cluster_options_take_words(&options->cluster, (size_t)(argc - index - 1),
                                                  argv + index + 1);
     }
