@@ -1,4 +1,4 @@
-/* The only door of libarchive. It takes its memory from malloc, uncounted.
+/* The only file that uses libarchive, whose memory comes from malloc and is not counted.
  *
  * The input is a stack of layers: any compressions, and then a tar archive or a single file. The
  * layers are told apart here and not by the library, so that gzip goes to gzip.c at any depth. */
@@ -95,7 +95,7 @@ static enum err fail(struct layer *layer)
     layer->content.why = layer->input.why;
     if (layer->from_err) return layer->from_err;
     const char *said = archive_error_string(layer->archive);
-    /* The library has no option for a larger window, which would take up to 2 GB. */
+    /* libarchive has no option for a larger zstd window, which would take up to 2 GB. */
     if (said != NULL && strstr(said, "requires too much memory") != NULL) {
         layer->content.why = "it is compressed by zstd with a window above 128 MB. Unpack it "
                              "first, with zstd -dc --long=31";
@@ -132,7 +132,7 @@ static enum err open_library(struct layer *layer, bool is_compressed)
         archive_read_support_filter_lz4(archive);
     } else {
         archive_read_support_format_tar(archive);
-        /* Otherwise whatever follows an end-of-archive mark would be dropped without a word. */
+        /* By default, libarchive silently drops whatever follows an end-of-archive mark. */
         archive_read_set_format_option(archive, "tar", "read_concatenated_archives", "1");
     }
     int status = archive_read_open2(archive, layer, NULL, on_read, on_skip, NULL);
@@ -145,7 +145,7 @@ static enum err next_member(struct layer *layer, struct archive_member *member)
     int status = archive_read_next_header(layer->archive, &entry);
     layer->has_ended = status == ARCHIVE_EOF;
     if (layer->has_ended) return ERR_NONE;
-    /* A warning is about a name that the locale cannot show, or an attribute. */
+    /* A warning of libarchive is about a name that the locale cannot show, or an attribute. */
     if (status != ARCHIVE_OK && status != ARCHIVE_WARN) return fail(layer);
     if (archive_format(layer->archive) == ARCHIVE_FORMAT_RAW) return ERR_NONE;
     member->path = archive_entry_pathname(entry);
@@ -168,7 +168,7 @@ bool archive_head_is_snapshot(struct bytes head)
            bytes_starts_with(head, BYTES("VCS\1"));
 }
 
-/* A frame of zstd (RFC 8878, 3.1), a skippable one, a frame of lz4, or one in its legacy format. */
+/* Detects a zstd frame (RFC 8878, 3.1), a skippable frame, an lz4 frame or a legacy lz4 frame. */
 static bool head_is_zstd_or_lz4(struct bytes head)
 {
     bool is_skippable = head.size > 0 && (head.data[0] & 0xf0) == 0x50 &&

@@ -1,5 +1,5 @@
-/* Reading what may be compressed (gzip, zstd, lz4) and may be a tar archive. Nothing is ever
- * extracted. The only door of libarchive. */
+/* Reading input that may be compressed (gzip, zstd, lz4) and may be a tar archive. Nothing is ever
+ * extracted. No other module uses libarchive. */
 #ifndef EIR_TOOLS_BACKUP_ARCHIVE_H
 #define EIR_TOOLS_BACKUP_ARCHIVE_H
 
@@ -18,12 +18,14 @@ struct archive_reader;
 /* `from` is borrowed. Without `reads_tar`, the input is only decompressed. */
 struct archive_reader *archive_reader_create(struct byte_source *from, bool reads_tar);
 void archive_reader_destroy(struct archive_reader *reader); /* NULL is allowed */
-/* ERR_CLOSED after the last member. An input that is no archive has exactly one. */
+/* Goes to the next member; ERR_CLOSED after the last. An input that is no archive has one
+ * member. */
 NODISCARD enum err archive_reader_next(struct archive_reader *reader,
                                        struct archive_member *member);
-/* After the last member: the zeros that end a tar archive were missing. */
+/* After the last member, tells whether the zeros that end a tar archive were missing. */
 bool archive_reader_lacks_end(const struct archive_reader *reader);
-/* The content of the current member. It also has the `why` of archive_reader_next. Borrowed. */
+/* Lends the content of the current member. Its `why` also explains an error of
+ * archive_reader_next. */
 struct byte_source *archive_reader_content(struct archive_reader *reader);
 
 #endif

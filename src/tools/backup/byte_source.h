@@ -7,16 +7,16 @@
 
 #define BYTE_SOURCE_SLICE_SIZE (256 * KIB) /* a few milliseconds of a server's time */
 
-/* Implementations embed this. */
+/* Each kind of byte source embeds this struct. */
 struct byte_source {
     /* Lends the next bytes until the next call; none at the end. */
     enum err (*read)(struct byte_source *source, struct bytes *bytes);
-    /* Passes over at most so many bytes, and returns their number. May be NULL. */
+    /* Skips at most `count` bytes, and returns their number. NULL if the source cannot skip. */
     uint64_t (*skip)(struct byte_source *source, uint64_t count);
     const char *why; /* after an error, if there is more to say than err_text */
 };
 
-/* After an error: a clause for the user. Borrowed. */
+/* Returns a borrowed clause that explains a read error to the user. */
 static inline const char *byte_source_why(const struct byte_source *source, enum err err)
 {
     return source->why != NULL ? source->why : err_text(err);

@@ -1,4 +1,4 @@
-/* The only door of zlib. It takes its memory from malloc, uncounted.
+/* The only file that uses zlib, whose memory comes from malloc and is not counted.
  *
  * libarchive unpacks gzip too, but skips the CRC and the length at the end of each member
  * (RFC 1952, 2.3.1). A snapshot that was saved with `rdbchecksum no` has no other checksum. */

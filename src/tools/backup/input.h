@@ -20,9 +20,9 @@ struct input {
 /* Adopts the file, which is NULL for standard input. */
 void input_init(struct input *input, struct file *file, uint64_t *done);
 void input_fini(struct input *input);
-/* Begins to unpack it from its start; standard input only once. */
+/* Begins to unpack the input from its start. Standard input allows this only once. */
 void input_rewind(struct input *input, bool reads_tar);
-/* Standard input will not be spooled. */
+/* Stops keeping a copy of standard input, after which input_spool fails. */
 void input_forget(struct input *input);
 /* Copies all of standard input into a temporary file, which takes its place. */
 NODISCARD enum err input_spool(struct input *input);

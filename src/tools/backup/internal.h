@@ -10,7 +10,7 @@
 
 #include "tools/backup/reader.h"
 
-/* These two return false. */
+/* Both backup_reader_fail functions record the failure, and return false. */
 bool backup_reader_fail(struct backup_reader *reader, enum err err, const char *culprit,
                         const char *format, ...) __attribute__((format(printf, 4, 5)));
 bool backup_reader_fail_err(struct backup_reader *reader, enum err err, const char *culprit);
@@ -22,7 +22,7 @@ bool backup_reader_parse_member(struct backup_reader *reader, const char *name,
 
 /* Sets index, manifest, parts and root from the sorted listing. */
 bool backup_locate(struct backup_reader *reader);
-/* After that: names the other files, and fails if one of them may hold keys of the backup. */
+/* After backup_locate, warns of skipped files, and fails if one may hold keys of the backup. */
 bool backup_check_skipped(struct backup_reader *reader);
 /* Adds a part that may hold any slot. */
 bool backup_locate_add_file(struct backup_reader *reader, const struct listed_file *file);

@@ -17,10 +17,10 @@ struct listed_file {
     char *path;         /* owned */
     struct bytes plain; /* the path without one of listing_suffixes */
     size_t ordinal;     /* in an archive: how many members precede it */
-    bool is_regular;    /* likewise in an archive */
-    struct buffer text; /* likewise: the content of an index */
+    bool is_regular;    /* in an archive: the member is a regular file */
+    struct buffer text; /* in an archive: the content of an index */
     enum err text_err;
-    bool may_have_keys; /* in an archive: by its content */
+    bool may_have_keys; /* in an archive: the content may be keys */
     bool is_entered;    /* it is a directory, and its entries are listed too */
 };
 
@@ -36,8 +36,8 @@ struct backup_listing {
 };
 
 void listing_fini(struct backup_listing *listing);
-/* The entries of a directory, and those further down. Beside an index only dated directories are
- * entered, and with `is_flat` none. */
+/* Lists a directory and its sub-directories. Beside an index, such as a manifest, only dated
+ * sub-directories are entered, and with `is_flat` none. */
 NODISCARD enum err listing_read_directory(struct backup_listing *listing, struct disk *disk,
                                           const char *directory, bool is_flat);
 /* Returns NULL if the listing is full. */
@@ -45,34 +45,35 @@ struct listed_file *listing_add(struct backup_listing *listing, struct bytes pat
 /* Adds a member of an archive, unless it is ignored, and reads it if it is an index. */
 void listing_add_member(struct backup_listing *listing, const struct archive_member *member,
                         size_t ordinal, struct byte_source *content);
-/* Sorts by `plain`. Of files that share it, one stays: the uncompressed one, and the latest. */
+/* Sorts by `plain`, and keeps one file for each such path: the uncompressed and latest version. */
 void listing_sort(struct backup_listing *listing);
-/* In a sorted listing: the file whose `plain` is the two together. NULL: none. */
+/* Finds the file in a sorted listing whose `plain` is `directory` plus `name`, or returns NULL. */
 const struct listed_file *listing_find(const struct backup_listing *listing, struct bytes directory,
                                        const char *name);
-/* Opens a file of a directory, and never through a link: ERR_INVALID. */
+/* Opens a file of a listed directory. Returns ERR_INVALID if the file is a link. */
 NODISCARD enum err listing_open(const struct backup_listing *listing, const char *path,
                                 struct file **file);
-/* Does it begin as a snapshot or an archive does, or can that not be seen? */
+/* Returns true if the file begins like a snapshot or an archive, or cannot be read. */
 bool listing_may_have_keys(const struct backup_listing *listing, const struct listed_file *file);
 /* Appends the decompressed content of an index. */
 NODISCARD enum err listing_read_text(const struct backup_listing *listing,
                                      const struct listed_file *file, struct buffer *into);
-/* The same, of an archive's current member. */
+/* Appends the decompressed content of an archive's current member. */
 NODISCARD enum err listing_read_content(struct byte_source *content, struct buffer *into);
 
 /* ---- paths ---- */
 
-/* Without a leading "./" or "/", and a trailing "/". */
+/* Returns the path without a leading "./" or "/", and without a trailing "/". */
 struct bytes member_path_trim(const char *path);
 struct bytes member_path_plain(struct bytes path);
 struct bytes member_path_name(struct bytes path);
-/* Empty, or with its trailing '/'. */
+/* Returns the directory of a path with its trailing '/', or nothing if the path has none. */
 struct bytes member_path_directory(struct bytes path);
 bool member_path_ends_with(struct bytes path, const char *ending);
-/* Hidden files, such as the "._" files of macOS, and backups that are still being written. */
+/* A listing ignores hidden files, such as macOS's "._" files, and backups still being written. */
 bool member_path_is_ignored(struct bytes path);
-/* Of a plain path: a manifest, a stream's header, or nodes.json. */
+/* Does the path name an index: a manifest, a stream's header, or nodes.json? The path must not have
+ * a compression suffix. */
 bool member_path_is_index(struct bytes path);
 bool member_path_is_snapshot(struct bytes path);
 

@@ -31,7 +31,7 @@ static const struct listed_file *find(const struct backup_reader *reader, const 
     return listing_find(&reader->listing, root_of(reader), name);
 }
 
-/* The plain path below the root; empty for a file elsewhere. */
+/* Returns a file's plain path relative to the backup's root; empty for a file elsewhere. */
 static struct bytes below_root(const struct backup_reader *reader, const struct listed_file *file)
 {
     return bytes_starts_with(file->plain, root_of(reader))
@@ -118,12 +118,12 @@ bool backup_locate_add_file(struct backup_reader *reader, const struct listed_fi
     slot_set_add_range(&part->slots, 0, SLOT_COUNT - 1);
     reader->parts = memory_realloc(reader->parts, (count + 1) * sizeof(*reader->parts));
     reader->parts[count] = (struct part_reading){ .file = file };
-    /* An interrupted backup of a cluster leaves such files. */
+    /* An interrupted backup of a cluster leaves snapshots of shards without a manifest. */
     reader->may_lack_shards |= backup_name_is_of_shard(member_path_name(file->plain).data);
     return true;
 }
 
-/* Does the name of an entry of the root end so, or with `goes_down` of any entry below it? */
+/* Does a name in the backup's root have this ending? `goes_down` includes sub-directories. */
 static bool has_entry(const struct backup_reader *reader, const char *ending, bool goes_down)
 {
     LISTING_EACH(reader, file)
@@ -165,7 +165,7 @@ static bool take_files(struct backup_reader *reader, bool goes_down)
 
 /* ---- nodes.json ---- */
 
-/* Returns how many there are. */
+/* Finds the snapshot named after a part's primary. Returns how many files have such a name. */
 static size_t find_snapshot(struct backup_reader *reader, size_t index)
 {
     char ending[MEMBER_ID_SIZE + 8];
@@ -182,7 +182,7 @@ static size_t find_snapshot(struct backup_reader *reader, size_t index)
     return count;
 }
 
-/* Returns what is wrong with it, or NULL. */
+/* Loads nodes.json. Returns what is wrong with the file, or NULL. */
 static const char *load_nodes(struct backup_reader *reader, const struct listed_file *file)
 {
     struct buffer text = { 0 };
@@ -221,7 +221,7 @@ static bool take_nodes(struct backup_reader *reader, const struct listed_file *f
 
 /* ---- directories of backups ---- */
 
-/* The dated directory of `home` that it is, or is in; otherwise empty. */
+/* Returns the name of the dated directory in `home` that is or contains the file, or nothing. */
 static struct bytes date_of(struct bytes home, const struct listed_file *file)
 {
     if (!bytes_starts_with(file->plain, home)) return BYTES_EMPTY;
@@ -270,11 +270,11 @@ static bool has_kept_keys(struct backup_reader *reader, const struct series *ser
         backup_manifest_fini(&older);
     }
     backup_manifest_fini(&last);
-    if (is_good) reader->err = ERR_NONE; /* an older one may be damaged */
+    if (is_good) reader->err = ERR_NONE; /* an older backup may be damaged */
     return is_good;
 }
 
-/* What has no manifest must be known to be older than `date`. */
+/* Fails if a backup without a manifest may be newer than `date`. */
 static bool is_none_newer(struct backup_reader *reader, const struct series *series,
                           struct bytes date)
 {
@@ -319,7 +319,8 @@ static bool take_newest(struct backup_reader *reader, struct series *series)
     return take_manifest(reader, series->newest);
 }
 
-/* The root is itself a dated directory if the others are empty. */
+/* Finds the backups of --cluster-keep. The root is itself a dated directory if all other dated
+ * directories are empty. */
 static struct series find_series(const struct backup_reader *reader)
 {
     struct series series = { .home = root_of(reader) };

@@ -56,7 +56,7 @@ bool backup_part_add_database(struct backup_part *part, uint32_t number, uint64_
     return true;
 }
 
-/* Is it not empty, and made of letters, digits and `others`? */
+/* Is the text not empty, and made only of letters, digits and `others`? */
 static bool is_made_of(struct bytes text, const char *others)
 {
     for (size_t i = 0; i < text.size; i++) {
@@ -94,7 +94,7 @@ bool backup_manifest_add_library(struct backup_manifest *manifest, struct bytes 
     return append_library(manifest, name);
 }
 
-/* Not CRC-64: an RDB file ends with its own, so that of the whole file is always 0. */
+/* Parts use CRC-32C: an RDB file ends with its own CRC-64, so the whole file's is always 0. */
 uint64_t backup_checksum(uint64_t checksum, struct bytes bytes)
 {
     return crc32c((uint32_t)checksum, bytes);
@@ -137,7 +137,8 @@ uint64_t backup_manifest_key_count(const struct backup_manifest *manifest)
     return count;
 }
 
-/* At least two, which are most of one list and half of the other: a cluster may have doubled. */
+/* Two backups must share at least two nodes, which are most of the shorter list and half of the
+ * longer one: a cluster may have doubled. */
 static bool share_most_nodes(const struct backup_manifest *a, const struct backup_manifest *b)
 {
     size_t shared = 0;
@@ -158,7 +159,8 @@ static bool has_kept_a_slot(const struct backup_part *part, const struct backup_
     return false;
 }
 
-/* This holds however many nodes have been added, and whatever became of the replicas. */
+/* Do the older backup's primaries of most slots each still own one of their slots? This holds
+ * however many nodes were added, and whatever became of the replicas. */
 static bool keeps_most_primaries(const struct backup_manifest *older,
                                  const struct backup_manifest *newer)
 {
@@ -230,8 +232,8 @@ void backup_manifest_write(const struct backup_manifest *manifest, struct buffer
 
 struct manifest_parser {
     struct backup_manifest *manifest;
-    struct backup_part *snapshot;       /* that the following lines describe, or NULL */
-    uint64_t key_count;                 /* of that snapshot */
+    struct backup_part *snapshot;       /* the part that the next lines describe, or NULL */
+    uint64_t key_count;                 /* in the current snapshot so far */
     struct slot_bitmap named, imported; /* by any part */
 };
 

@@ -56,18 +56,16 @@ struct backup_part {
     uint64_t size;
     uint64_t checksum; /* backup_checksum(0, content) */
 
-    /* Of a snapshot. */
+    /* Only a snapshot part has the remaining fields. */
     char node_id[MEMBER_ID_SIZE + 1];
     char server_version[BACKUP_WORD_MAX];
-    struct slot_bitmap
-        slots; /* no two parts share one. The file may hold keys of other slots too */
-    struct slot_bitmap
-        importing; /* open slots, of which it has the keys that had moved; likewise */
-    /* The counts are the server's. They include keys that had expired and were not yet deleted.
-     * Without a cut they are from a moment before the snapshot. */
+    struct slot_bitmap slots;     /* no two parts share a slot; the file may hold other keys too */
+    struct slot_bitmap importing; /* open slots with keys moved here; no two parts share one */
+    /* The key counts come from the server. They include keys that had expired and were not yet
+     * deleted. Without a cut they are from a moment before the snapshot. */
     struct backup_database *databases; /* owned; those with keys, in ascending order */
     size_t database_count;
-    uint64_t memory_bytes; /* that the data took on that node */
+    uint64_t memory_bytes; /* the memory that the data took on the source node */
 };
 
 /* All zero is an empty manifest. */
@@ -87,36 +85,36 @@ void backup_manifest_fini(struct backup_manifest *manifest);
 /* Appends a zeroed part. The pointer is valid until the next call. */
 struct backup_part *backup_manifest_add_part(struct backup_manifest *manifest,
                                              enum backup_part_kind kind);
-/* False if the number is not above those that the part has. */
+/* Adds a database to a part. Returns false unless its number is above all that the part has. */
 bool backup_part_add_database(struct backup_part *part, uint32_t number, uint64_t key_count);
-/* Adds those of `wanted` that are not in `taken` to it and to `slots`: a slot that two primaries
- * claim goes to the first. */
+/* Adds each slot of `wanted` that is not yet taken to both `taken` and `slots`. So a slot that two
+ * primaries claim goes to the first. */
 void backup_claim_slots(const struct slot_bitmap *wanted, struct slot_bitmap *taken,
                         struct slot_bitmap *slots);
 /* Does nothing if the library is listed. False if no library can have this name. */
 bool backup_manifest_add_library(struct backup_manifest *manifest, struct bytes name);
 
 void backup_manifest_write(const struct backup_manifest *manifest, struct buffer *into);
-/* ERR_TOO_LARGE, ERR_TRUNCATED, ERR_CHECKSUM, ERR_MALFORMED, or ERR_UNSUPPORTED for a later
- * format. After an error the manifest is empty. */
+/* Parses a manifest. Fails with ERR_TOO_LARGE, ERR_TRUNCATED, ERR_CHECKSUM, ERR_MALFORMED, or
+ * ERR_UNSUPPORTED for a later format. After an error the manifest is empty. */
 NODISCARD enum err backup_manifest_parse(struct bytes text, struct backup_manifest *manifest);
 /* Appends a text file of a backup without what an editor or a copy may have given it: a byte-order
  * mark, other line ends, empty lines. Its last line ends with a newline. */
 void backup_text_clean(struct bytes text, struct buffer *into);
 
-/* Of a part; chainable from 0. */
+/* Extends the checksum of a backup's part by more bytes. The first call passes 0. */
 uint64_t backup_checksum(uint64_t checksum, struct bytes bytes);
-/* Is it the name of a file directly in the backup's directory, other than the manifest? It has only
- * letters, digits and "-_.:%", and does not begin with a dot. */
+/* A part's name has only letters, digits and "-_.:%", does not begin with a dot, and is not the
+ * manifest's. So the part lies directly in the backup's directory. */
 bool backup_name_is_valid(struct bytes name);
-/* Is it named as a backup of a cluster names the snapshot of a primary? */
+/* Does the name look like that of a primary's snapshot in a backup of a cluster? */
 bool backup_name_is_of_shard(const char *name);
-/* Is it named as --cluster-keep names a sub-directory? */
+/* Is the name a date, as --cluster-keep gives to its sub-directories? */
 bool backup_name_is_date(struct bytes name);
 uint64_t backup_part_key_count(const struct backup_part *part);
 uint64_t backup_manifest_key_count(const struct backup_manifest *manifest);
-/* By the clusters' ids if both have one. Otherwise they share most nodes, or the primaries of most
- * slots have stayed: a single node may have been moved from one cluster to another. */
+/* Compares the cluster ids, if both backups have one. Otherwise the backups must share most nodes,
+ * or the primaries of most slots: a single node may have been moved between clusters. */
 bool backup_is_of_same_cluster(const struct backup_manifest *older,
                                const struct backup_manifest *newer);
 

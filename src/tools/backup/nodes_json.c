@@ -16,7 +16,7 @@ static bool take_slot(struct bytes *rest, uint64_t *slot)
     return number_parse_unsigned(json_take_word(rest), slot) && *slot < SLOT_COUNT;
 }
 
-/* Ranges ascend, which also bounds the work. A single slot may stand alone. */
+/* Slot ranges must ascend, which also bounds the work. A single slot may stand alone. */
 static bool take_slots(struct bytes *rest, struct slot_bitmap *slots)
 {
     if (slots->count > 0 || !json_take_char(rest, '[')) return false;
@@ -35,7 +35,7 @@ static bool take_slots(struct bytes *rest, struct slot_bitmap *slots)
     return json_take_char(rest, ']');
 }
 
-/* An object whose names are slots. */
+/* Reads the importing slots, which are the names in a JSON object. */
 static bool take_importing(struct bytes *rest, struct slot_bitmap *slots)
 {
     if (!json_take_char(rest, '{')) return false;

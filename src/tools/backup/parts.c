@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "tools/backup/stream.h"
 
-#define TEXTS_SIZE_MAX (8 * MIB) /* larger ones must be exactly as they were written */
+#define TEXTS_SIZE_MAX (8 * MIB) /* larger text files must be exactly as they were written */
 #define FILES_MAX      32        /* read side by side, so that many primaries load at once */
 
 struct pass {
@@ -18,7 +18,7 @@ static bool is_snapshot(const struct pass *pass, size_t index)
     return pass->reader->manifest.parts[index].kind == BACKUP_PART_SNAPSHOT;
 }
 
-/* What is no snapshot is only checked, and once. */
+/* A part that is no snapshot is only checked, and only in the first reading. */
 static bool is_wanted(const struct pass *pass, size_t index)
 {
     const struct part_reading *part = &pass->reader->parts[index];
@@ -80,7 +80,8 @@ static bool end_part(struct pass *pass, size_t index)
     return !is_snapshot(pass, index) || pass->consumer->end(pass->consumer->context, index);
 }
 
-/* Takes the next bytes of a file or a chunk. `is_over` also if its part was given up. */
+/* Takes the next bytes of a file or a chunk. Sets `is_over` at its end, or if the part has
+ * failed. */
 static bool read_piece(struct pass *pass, size_t index, struct byte_source *from, bool *is_over)
 {
     struct backup_reader *reader = pass->reader;
@@ -181,7 +182,7 @@ static bool read_side_by_side(struct pass *pass, size_t first, size_t count)
     return is_good;
 }
 
-/* Also finds a part that cannot be opened before any is read. */
+/* Sums the sizes of the wanted parts. So a part that cannot be opened fails before any is read. */
 static bool measure_files(struct pass *pass)
 {
     struct backup_reader *reader = pass->reader;
@@ -262,7 +263,7 @@ static bool read_manifest(struct backup_reader *reader)
     return is_good;
 }
 
-/* `is_first`: no listing has seen this archive, and no reading. */
+/* Reads a member of a backup stream. `is_first`: the archive was neither listed nor read before. */
 static bool read_of_stream(struct pass *pass, struct bytes path, bool is_first)
 {
     struct backup_reader *reader = pass->reader;
@@ -277,7 +278,7 @@ static bool read_of_stream(struct pass *pass, struct bytes path, bool is_first)
     return backup_reader_fail(reader, ERR_MALFORMED, "", "it holds several backups");
 }
 
-/* Returns part_count if that member is no part. */
+/* Returns the index of the part that an archive's member is, or part_count if it is none. */
 static size_t part_of_member(const struct backup_reader *reader, size_t ordinal)
 {
     size_t index = 0;

@@ -59,7 +59,7 @@ static bool open_stream(struct backup_reader *reader, struct bytes header_path)
     return true;
 }
 
-/* The index may be anywhere in the archive, so this takes a pass of its own. */
+/* The index may be anywhere in the archive, so listing takes a pass of its own. */
 static bool list_archive(struct backup_reader *reader)
 {
     struct input *input = &reader->input;
@@ -137,7 +137,7 @@ static void warn_of_interrupted_move(struct backup_reader *reader)
                        reader->directory, BACKUP_STAGING_NAME);
 }
 
-/* An index stands for its directory, without the backups further down. */
+/* The path of an index, such as a manifest, stands for its directory without sub-directories. */
 static char *directory_of(const char *path)
 {
     if (!member_path_is_index(bytes_text(path))) return memory_copy_text(path);

@@ -12,12 +12,12 @@
 #include "tools/backup/listing.h"
 #include "tools/backup/manifest.h"
 
-/* What says which parts there are. */
+/* The kind of file that lists the parts of a backup. */
 enum source_index {
     SOURCE_MANIFEST,
     SOURCE_NODES_JSON,
-    SOURCE_ONE_FILE, /* which holds all slots */
-    SOURCE_FILES,    /* nothing: each of them may hold any slot */
+    SOURCE_ONE_FILE, /* no index: one RDB file holds all slots */
+    SOURCE_FILES,    /* no index: each RDB file may hold any slot */
 };
 
 /* What a reading has seen of a part. */
@@ -26,8 +26,8 @@ struct part_reading {
     uint64_t chunk_count, size, checksum;
     struct buffer text; /* the content of a part that is no snapshot */
     bool has_ended;
-    bool was_read;           /* to its end, by any reading */
-    uint64_t first_checksum; /* then */
+    bool was_read;           /* some reading has reached the part's end */
+    uint64_t first_checksum; /* from the first complete reading */
 };
 
 /* All zero is a closed reader. It must not move while it is open. */
@@ -35,42 +35,43 @@ struct backup_reader {
     enum source_index index;
     /* The manifest, a stream's header, or what stands in for them. */
     struct backup_manifest manifest;
-    struct part_reading *parts; /* owned; one for each part of it */
-    bool is_pipe;               /* it can be read only once */
+    struct part_reading *parts; /* owned; one for each part of the manifest */
+    bool is_pipe;               /* the backup can be read only once */
     bool may_lack_shards;       /* files of a backup of a cluster, without its index */
     bool lacks_extras;          /* a part that is no snapshot is absent or has changed */
     uint64_t done, total;       /* bytes of input in this reading; a total of 0 is unknown */
     struct buffer warnings;     /* lines; the caller prints and clears them */
-    enum err err;               /* after a failure; ERR_NONE if the consumer has ended it */
-    struct buffer culprit, why; /* then: the name of a file, or nothing; and a clause */
+    enum err err;               /* after a failure; ERR_NONE if the consumer stopped */
+    struct buffer culprit, why; /* after a failure: a file's name, if any, and the cause */
 
     struct disk *disk;             /* borrowed */
     char *directory;               /* owned */
     struct backup_listing listing; /* of named files: their paths, in the given order */
     struct input input;            /* the one file or pipe; closed if there is none */
     struct buffer root;            /* where in the listing the backup is: empty, or ending in '/' */
-    size_t text_size;              /* that the parts have kept */
+    size_t text_size;              /* bytes of text that all parts have kept */
     bool is_chunked;
     bool awaits_manifest; /* `manifest` is a stream's header */
 };
 
 struct backup_consumer {
-    /* The bytes of snapshot parts, which are interleaved, and the end of each. False ends the
-     * reading. */
+    /* `take` gets the bytes of the snapshot parts, interleaved, and `end` the end of each part.
+     * Either stops the reading by returning false. */
     bool (*take)(void *context, size_t part_index, struct bytes bytes);
     bool (*end)(void *context, size_t part_index);
     void *context;
     const bool *wanted; /* one for each part; NULL: all. The first reading takes all */
 };
 
-/* A directory, a file, "-" for standard input, or several RDB files. Finish it in any case. */
+/* Opens a backup: a directory, a file, "-" for standard input, or several RDB files. Call
+ * backup_reader_fini also after a failure. */
 bool backup_reader_open(struct backup_reader *reader, struct disk *disk, const char *const *paths,
                         size_t count);
-/* The same for a file that is open, which it adopts; NULL is standard input. */
+/* Opens the backup in an open file, which the reader adopts. NULL is standard input. */
 bool backup_reader_open_file(struct backup_reader *reader, struct file *file);
 void backup_reader_fini(struct backup_reader *reader);
-/* What the consumer gets is valid only if this succeeds. A later reading also fails if a part has
- * changed since the first. */
+/* Passes the snapshots to the consumer. Their bytes are valid only if the whole reading succeeds. A
+ * later reading also fails if a part has changed since the first. */
 bool backup_reader_read(struct backup_reader *reader, const struct backup_consumer *consumer);
 
 #endif

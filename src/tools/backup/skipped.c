@@ -15,7 +15,8 @@ struct skipping {
     size_t count;
 };
 
-/* As s1.rdb.gpg, whose content shows nothing; but not its checksum or description. */
+/* Matches a name like s1.rdb.gpg, whose content shows nothing, but not a checksum or
+ * description. */
 static bool is_named_like_snapshot(const char *path)
 {
     static const char *const harmless[] = { ".md5",    ".sha1", ".sha256", ".sha256sum",
@@ -26,7 +27,7 @@ static bool is_named_like_snapshot(const char *path)
     return strstr(name.data, ".rdb") != NULL;
 }
 
-/* `file` is NULL if it is not in the listing. */
+/* Warns of a skipped file, or fails if it may hold keys. `file` is NULL for an unlisted path. */
 static bool skip(struct skipping *skipping, const char *path, const struct listed_file *file)
 {
     struct backup_reader *reader = skipping->reader;
@@ -40,7 +41,7 @@ static bool skip(struct skipping *skipping, const char *path, const struct liste
     return true;
 }
 
-/* The index itself, and the other backups of --cluster-keep. */
+/* The index itself and the other backups of --cluster-keep are skipped without a warning. */
 static bool is_expected(const struct skipping *skipping, struct bytes path)
 {
     struct bytes root = buffer_bytes(&skipping->reader->root), name;

@@ -37,7 +37,7 @@ void backup_stream_write_header(const struct backup_manifest *header, struct buf
 /* `number` counts the part's chunks from 0. The content is not empty. */
 void backup_stream_write_chunk(const struct backup_manifest *header, size_t part_index,
                                uint64_t number, struct bytes content, struct buffer *into);
-/* The manifest, and the end of the archive. */
+/* Appends the manifest, and the end of the archive. */
 void backup_stream_write_end(const struct backup_manifest *manifest, struct buffer *into);
 
 #endif

@@ -15,13 +15,13 @@ struct part_survey {
     struct snapshot_reader *reader;  /* owned; NULL before the first byte and after the end */
     const struct backup_part *entry; /* borrowed */
     uint64_t key_count;              /* in its slots, expired or not */
-    bool has_checksum;               /* the file's own */
+    bool has_checksum;               /* the RDB file has a checksum of its own */
     bool has_excess;                 /* bytes follow the end of the snapshot */
     char first_excess;
-    bool is_of_restore;         /* it was taken while a restore was loading */
-    uint64_t key_offset;        /* where the value at hand begins */
-    struct buffer large_values; /* such offsets, as uint64_t: one for a megabyte at most */
-    size_t large_values_passed; /* bytes of that, while decoding */
+    bool is_of_restore;                   /* the snapshot was taken during a restore */
+    uint64_t key_offset;                  /* where the value at hand begins */
+    struct buffer large_values;           /* the offsets of values above 1 MB, as uint64_t */
+    size_t large_values_passed;           /* bytes of large_values that decoding has passed */
     struct unsupported_keys *unsupported; /* owned; NULL if it has none */
 };
 
@@ -29,8 +29,8 @@ struct snapshot_survey {
     struct keyspace *keyspace; /* owned; stays empty */
     time_ms wall_ms;
     bool skips_unsupported; /* keys of types that Eir lacks are no error; set it before feeding */
-    bool is_relaxed;        /* nor is a later version of the format; likewise */
-    int later_version;      /* of any part; 0: none */
+    bool is_relaxed;        /* a later RDB version is no error; set it before feeding */
+    int later_version;      /* a later RDB version that a part has; 0: none */
     struct part_survey *parts; /* owned; one for each part of the manifest */
     size_t part_count;
     uint64_t key_count, expired_count; /* the first includes the second */
@@ -40,11 +40,11 @@ struct snapshot_survey {
     struct database_set pinned, ordinary; /* the databases with keys, as far as a set has room */
     /* Estimated memory of each slot's keys. It lacks the overhead of elements, so it is low. */
     uint64_t slot_bytes[SLOT_COUNT];
-    struct buffer *libraries; /* owned; the code of each, the first one of its name */
+    struct buffer *libraries; /* owned; the code of the first library of each name */
     size_t library_count, library_bytes;
-    size_t conflict_count; /* libraries left out for another of their name */
+    size_t conflict_count; /* libraries left out because their name was taken */
     char why[320];         /* after an error; empty before */
-    /* NULL, or also told of all that is counted. */
+    /* An optional callback, which sees everything that the survey counts. */
     void (*observe)(void *context, size_t part_index, const struct snapshot_sighting *sighting);
     void *observer;
 };
@@ -52,14 +52,14 @@ struct snapshot_survey {
 /* The manifest must outlive the survey. */
 struct snapshot_survey *survey_create(const struct backup_manifest *manifest, time_ms wall_ms);
 void survey_destroy(struct snapshot_survey *survey); /* NULL is allowed */
-/* The next bytes of a snapshot part, and its end. False: `why` says what is wrong with it. */
+/* Feeds the survey the next bytes of a snapshot part. After false, `why` says what is wrong. */
 bool survey_feed(struct snapshot_survey *survey, size_t part_index, struct bytes bytes);
 bool survey_end(struct snapshot_survey *survey, size_t part_index);
-/* After its end: feeding the part again decodes its values as a server would, and counts nothing.
- * Those of more than a megabyte are left out if a checksum vouches for them. */
+/* Prepares a second reading of a part, which decodes its values as a server would, and counts
+ * nothing. Values of more than a megabyte are left out if a checksum vouches for them. */
 void survey_begin_decoding(struct snapshot_survey *survey, size_t part_index);
 
-/* From the first line of its code; empty if that has none. */
+/* Returns a function library's name from the first line of its code, or nothing. */
 struct bytes survey_library_name(struct bytes code);
 
 #endif

@@ -15,7 +15,7 @@
 #define VALUE_SIZE     64
 #define KEYS           10000 /* a forwarder keeps none, so more would only take longer to fill */
 #define FILL_PIPELINE  64
-/* Requests of each client, after which 3 x (2/3)^16 = 0.5% still lack a connection to a shard. */
+/* After 16 requests each, only 3 x (2/3)^16 = 0.5% of the clients lack a connection to a shard. */
 #define WARMUP_REQUESTS 16
 
 enum process { PROXY, RELAY, TWEMPROXY, PROCESSES };
@@ -38,7 +38,7 @@ static const struct {
 struct proxy_trial {
     struct comparison *comparison;
     struct forwarder forwarders[PROCESSES];
-    size_t way_count; /* without --compare the last is left out */
+    size_t way_count; /* without --compare, twemproxy is left out */
     size_t client_count;
     struct fill fill;
     struct histogram *latency_us; /* owned; a load needs one */

@@ -104,7 +104,7 @@ bool forwarder_start_proxy(struct forwarder *forwarder, const struct comparison 
 {
     uint16_t port = 0;
     for (size_t i = 0; i <= FORWARDER_SHARDS; i++) {
-        if (i == FORWARDER_SHARDS) { /* it finds all slots taken */
+        if (i == FORWARDER_SHARDS) { /* the proxy joins when all slots are taken */
             if (!await_members(forwarder)) return false;
             port = free_port();
         }
@@ -153,7 +153,7 @@ static bool write_pool(const struct forwarder *forwarder, const char *path, uint
         buffer_append_int(&text, forwarder->servers[i].address.port);
         buffer_append(&text, BYTES(":1\n"));
     }
-    /* As in a cluster, so that the keys of a pipeline are spread alike. */
+    /* twemproxy hashes as a cluster does, so that the keys of a pipeline are spread alike. */
     buffer_append(&text, BYTES("  hash: crc16\n  distribution: modula\n"));
     struct disk *disk = os_disk_create();
     enum err err = disk_write_synced(disk, path, buffer_bytes(&text));
@@ -178,7 +178,7 @@ bool forwarder_start_twemproxy(struct forwarder *forwarder, const struct compari
     snprintf(pool, sizeof(pool), "%s/pool.yml", forwarder->servers[0].directory);
     if (!write_pool(forwarder, pool, port)) return false;
 
-    /* Without these it would write under /var and /run, and listen on all interfaces. */
+    /* By default twemproxy would write under /var and /run, and listen on all interfaces. */
     const char *words[] = { program,    "-c", "pool.yml", "-o", "pool.log", "-p",
                             "pool.pid", "-a", LOOPBACK,   "-s", stats_port };
     char *argv[COUNT_OF(words) + 1] = { 0 };

@@ -13,19 +13,19 @@
 struct forwarder {
     struct measured_server servers[FORWARDER_SHARDS + 1];
     size_t server_count;
-    long pid;                      /* of the one that forwards; 0: it has not started */
-    bool is_foreign;               /* that process is none of `servers` */
+    long pid;                      /* of the process that forwards; 0: it has not started */
+    bool is_foreign;               /* the process that forwards is none of `servers` */
     struct socket_address address; /* for its clients */
 };
 
-/* Each takes a forwarder of zeros, which is to be stopped even after a failure. The process that
- * forwards gets the servers' core to itself. False: standard error was told why. */
+/* Each start function takes a zeroed forwarder, which must be stopped even after a failure, and
+ * prints why it fails. The process that forwards gets the servers' core to itself. */
 
-/* A node without data, with proxy-port, in a cluster of FORWARDER_SHARDS primaries. */
+/* Starts a node without data, with proxy-port, in a cluster of FORWARDER_SHARDS primaries. */
 bool forwarder_start_proxy(struct forwarder *forwarder, const struct comparison *comparison);
-/* A replica with primary-port, in standalone client mode. */
+/* Starts a replica with primary-port, in standalone client mode. */
 bool forwarder_start_relay(struct forwarder *forwarder, const struct comparison *comparison);
-/* The program of --compare, before FORWARDER_SHARDS stand-alone servers. */
+/* Starts the program of --compare, in front of FORWARDER_SHARDS standalone servers. */
 bool forwarder_start_twemproxy(struct forwarder *forwarder, const struct comparison *comparison);
 void forwarder_stop(struct forwarder *forwarder);
 

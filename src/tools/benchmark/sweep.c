@@ -27,13 +27,13 @@ struct result {
 
 struct sweep {
     struct comparison *comparison;
-    size_t row_count; /* that are selected */
+    size_t row_count; /* the number of selected rows */
     size_t rows_done;
     struct result results[ROWS_MAX]; /* of rows that a peer has run too */
     size_t result_count;
 };
 
-/* One row on all servers. Eir is the first. */
+/* One row of the sweep, run on all servers. Eir is the first server. */
 struct sweep_trial {
     const struct sweep_row *row;
     struct request_template requests[CONTESTANTS_MAX];
@@ -252,7 +252,8 @@ static double cpu_us(const struct comparison *comparison, size_t server)
     return quantile(comparison->contestants[server].samples[FIGURE_CPU], comparison->rounds, 50);
 }
 
-/* Against the peer with the lowest median; 0: no peer has run the row. */
+/* Returns Eir's CPU time relative to the peer with the lowest median, or 0 if no peer ran the
+ * row. */
 static double ratio_to_best(const struct comparison *comparison, const struct sweep_trial *trial)
 {
     size_t best = 0;

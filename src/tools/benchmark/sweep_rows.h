@@ -11,9 +11,10 @@ struct sweep_row {
     uint32_t pipeline;
     uint32_t keyspace;   /* __rand_int__ and __rand_1st__ are below it */
     uint32_t value_size; /* of __data__; 0: 16 bytes */
-    /* At most one of these two gives the word __reply__, which each server is asked for. */
-    const char *script;     /* its digest */
-    const char *dumped_key; /* its DUMP payload */
+    /* A row sets at most one of `script` and `dumped_key`. Each server's reply to it replaces the
+     * word __reply__ in the request. */
+    const char *script;     /* __reply__ is this script's digest */
+    const char *dumped_key; /* __reply__ is this key's DUMP payload */
 };
 
 struct sweep_group {

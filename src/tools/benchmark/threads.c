@@ -20,7 +20,8 @@
 #define VALUE_SIZE       3
 #define CLIENTS          500
 #define FILL_CONNECTIONS 8
-/* Of one pipeline. A thread that spins on the clients' core makes each wait for a time slice. */
+/* The keys are filled in long pipelines, because a thread that spins on the clients' core makes
+ * each pipeline wait for a time slice. */
 #define FILL_BYTES (512 * KIB)
 /* A request costs the client about as much as the server; the second thread is a margin. */
 #define CLIENT_THREADS_PER_THREAD 2
@@ -28,7 +29,7 @@
 static const struct threads_part {
     const char *name;
     struct number_list io_threads;
-    /* Pinned parts compare their two values of io-threads, in alternating rounds. The other
+    /* Pinned parts compare their two values of io-threads, in alternating rounds. An unpinned part
      * measures one server after the other, since connections take a while to follow the load. */
     bool is_pinned;
     bool is_always_active;
@@ -60,7 +61,7 @@ static const struct threads_part {
 struct trial {
     struct comparison *comparison;
     const struct threads_part *part;
-    size_t server_core_count; /* they start on so many of the comparison's first cores */
+    size_t server_core_count; /* servers start on the comparison's first so many cores */
     struct threads_clients clients;
     struct comparison_row row;
     uint64_t key_count;
@@ -92,7 +93,7 @@ static bool pin(const struct trial *trial, const struct threads_subject *subject
            threads_pin(subject, comparison->server_core, comparison->client_core);
 }
 
-/* Unlike contestant_fill, this does not wait for the memory to settle. */
+/* Writes the keys. Unlike contestant_fill, it does not wait for the memory to settle. */
 static bool fill(const struct trial *trial, struct contestant *contestant)
 {
     struct fill fill = { .value_size = (size_t)trial->row.value_size, .seed = trial->clients.seed };
@@ -217,7 +218,7 @@ static bool run_trial(struct trial *trial, const int64_t *io_threads, size_t cou
     return is_good;
 }
 
-/* False if they are too few; the report then says so. */
+/* Returns false if there are too few usable cores, and reports the trial as skipped. */
 static bool has_cores(const struct trial *trial, int64_t io_threads, size_t needed, size_t usable)
 {
     if (usable >= needed || trial->comparison->options->shares_cores) return true;

@@ -52,7 +52,7 @@ void threads_disconnect(struct threads_subject *subject)
     subject->load_count = 0;
 }
 
-/* By the names that Eir, and Valkey and Redis, give them. */
+/* Recognizes I/O threads by the names that Eir, Valkey and Redis give them. */
 static bool is_io_thread(const struct probe_thread *thread)
 {
     struct bytes name = bytes_text(thread->name);
@@ -75,7 +75,7 @@ bool threads_pin(const struct threads_subject *subject, int main_core, int io_co
     return true;
 }
 
-/* What has been used since the start of the processes. */
+/* The time and loop iterations that the server and the clients have used since their start. */
 struct usage {
     double main_us, main_waited_us, main_active_us, io_us, all_us;
     double load_us;
@@ -126,7 +126,7 @@ static void run_load(void *context)
     thread->tally = (struct load_tally){ .started_ns = clock_ticks() };
     histogram_reset(thread->latency_us);
     if (thread->pin_err || (thread->work.request_count == 0 && thread->work.duration_ms == 0))
-        return; /* without either it would never end */
+        return; /* without a count or a duration, the load would never end */
     load_run(thread->load, &thread->work, &thread->tally, thread->latency_us);
 }
 

@@ -4,7 +4,7 @@
 
 #include "tools/benchmark/measure.h"
 
-/* The first four are microseconds per request. */
+/* The first four figures are microseconds per request. */
 enum threads_figure {
     THREADS_MAIN_CPU,
     THREADS_MAIN_ACTIVE, /* by INFO; it leaves out the time in which Valkey's main thread spins */
@@ -22,7 +22,7 @@ enum threads_figure {
 struct threads_subject {
     struct contestant *contestant; /* borrowed */
     bool is_peer;
-    int64_t io_threads;        /* the option */
+    int64_t io_threads;        /* the value of io-threads */
     size_t io_threads_running; /* beside the main thread, after the last run */
     struct load_thread *loads; /* owned */
     size_t load_count;
@@ -42,7 +42,7 @@ bool threads_connect(struct threads_subject *subject, const struct threads_clien
 void threads_disconnect(struct threads_subject *subject);
 /* Pins the I/O threads that the server has by now to one core, and all its others to another. */
 bool threads_pin(const struct threads_subject *subject, int main_core, int io_core);
-/* One run; its figures go into samples[...][round]. */
+/* Runs the load once, and stores its figures in samples[...][round]. */
 bool threads_run(struct threads_subject *subject, const struct load_work *work, size_t round);
 
 #endif

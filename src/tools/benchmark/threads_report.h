@@ -10,9 +10,10 @@
 /* One test of one part, on all servers of the comparison. */
 struct threads_row {
     const char *part;
-    unsigned figures; /* THREADS_SHOWS of each that the part can tell */
+    unsigned figures; /* a THREADS_SHOWS bit for each figure to print */
     const struct comparison_row *load;
-    /* One for each contestant. With two values of io-threads, the second half has the higher. */
+    /* Each contestant has a subject. Of two values of io-threads, the second half has the
+     * higher. */
     const struct threads_subject *subjects;
 };
 

@@ -318,7 +318,7 @@ struct manifest_search {
 static void see_name(void *context, const char *name)
 {
     struct manifest_search *search = context;
-    /* The other is what a crash has left of a manifest that was being replaced. */
+    /* A manifest named "temp-..." was left by a crash while the manifest was being replaced. */
     if (!has_ending(name, ".manifest") || bytes_starts_with(bytes_text(name), BYTES("temp-")))
         return;
     int size = snprintf(search->path, AOF_PATH_SIZE, "%s/%s", search->directory, name);

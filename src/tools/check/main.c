@@ -98,7 +98,8 @@ static enum file_kind kind_of_program(const char *path)
     return strstr(name, "check-rdb") != NULL ? FILE_RDB : FILE_ANY;
 }
 
-/* Taken for an AOF, these would be called damaged, and --fix would offer to cut them. */
+/* Taken for an AOF, a backup's archive or manifest would be called damaged, and --fix would offer
+ * to cut it. */
 static bool is_of_backup(struct disk *disk, const char *path)
 {
     struct file *file = NULL;

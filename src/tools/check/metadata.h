@@ -5,7 +5,7 @@
 #include "base/disk.h"
 #include "tools/check/options.h"
 
-/* By its name. */
+/* Recognizes the metadata file by its name. */
 bool check_is_metadata(const char *path);
 /* Returns true if the file is valid. It is never repaired: a node gets it anew from its peers. */
 bool check_metadata(struct disk *disk, const struct check_options *options);

@@ -14,7 +14,7 @@
 #include <stdio.h>
 
 #define SLICE_SIZE    ((size_t)1 * MIB)
-#define PROGRESS_STEP (64 * MIB) /* smaller files finish too fast to need it */
+#define PROGRESS_STEP (64 * MIB) /* smaller files finish too fast to show progress */
 
 /* ---- reading ---- */
 

@@ -60,7 +60,7 @@ static void take_record(struct check_report *report, const struct snapshot_recor
     if (is_expired) report->expired++;
     if (record->unsupported_type != NULL)
         check_support_add_key(report->support, record->unsupported_type, report->db, record->key);
-    else if (report->duplicates != NULL && !is_expired) /* a server drops the others */
+    else if (report->duplicates != NULL && !is_expired) /* a server drops expired keys */
         duplicates_add(report->duplicates, 0, report->db, record->key);
     if (report->stats != NULL) check_stats_record(report->stats, record, is_expired);
 }
@@ -164,7 +164,7 @@ static void print_counts(const struct check_report *report)
            "[info] %" PRIu64 " already expired\n"
            "[info] %" PRIu64 " functions\n",
            report->keys, report->expiring, report->expired, report->libraries);
-    /* Of an AOF, that is reported after its commands. */
+    /* For an AOF, unsupported data are reported after its commands. */
     if (!report->support->is_aof) check_support_print(report->support);
 }
 

@@ -13,7 +13,7 @@ struct check_report {
     time_ms wall_ms;
     struct check_stats *stats;     /* borrowed; NULL without --stats */
     struct check_support *support; /* borrowed; filled in */
-    struct duplicates *duplicates; /* borrowed; NULL: nobody looks for them */
+    struct duplicates *duplicates; /* borrowed; NULL: duplicate keys are not looked for */
     uint64_t duplicate_count;      /* set before the end */
     uint32_t db;
     uint64_t keys;

@@ -9,7 +9,7 @@ struct check_stats;
 
 struct check_stats *check_stats_create(void);
 void check_stats_destroy(struct check_stats *stats); /* NULL is allowed */
-/* The database of the records that follow. */
+/* Sets the database of the records that follow. */
 void check_stats_select(struct check_stats *stats, uint64_t db);
 void check_stats_record(struct check_stats *stats, const struct snapshot_record *record,
                         bool is_expired);
@@ -20,7 +20,7 @@ enum check_format {
     CHECK_CSV,
 };
 
-/* As valkey-check-rdb --stats prints them. */
+/* Appends the statistics as valkey-check-rdb --stats prints them. */
 void check_stats_print(const struct check_stats *stats, enum check_format format,
                        struct buffer *into);
 /* Writes an array with an entry for each type that has keys. */

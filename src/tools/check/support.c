@@ -94,7 +94,7 @@ bool check_support_fails(const struct check_support *support)
     return support->is_of_redis && check_support_is_refused(support);
 }
 
-/* The reason that the server meets first. */
+/* Describes the first reason that the server would find to refuse the file. */
 static void describe_obstacle(const struct check_support *support, char text[SNAPSHOT_REASON_SIZE])
 {
     if (support->later_version == 0)

@@ -7,15 +7,15 @@
 #include "persist/aof/foreign.h"
 #include "persist/snapshot.h"
 
-/* Start with all zero, and set `is_aof`. */
+/* The unsupported data found in a file. Start with all zero, and set `is_aof`. */
 struct check_support {
     bool is_aof; /* a key may be met many times, so the names of unsupported ones are remembered */
-    bool is_of_redis;    /* Redis 7.4 or later has written it, or a part of it */
+    bool is_of_redis;    /* Redis 7.4 or later wrote the file, or a part of it */
     bool has_redis_json; /* its JSON writes are those of Redis, of any version */
     struct aof_foreign_keys keys;
     struct snapshot_losses losses;
     int later_version;        /* needs rdb-version-check relaxed; 0: none was met */
-    bool has_unknown_type;    /* of that version: not even the relaxed check loads it */
+    bool has_unknown_type;    /* a later type, which even the relaxed check refuses */
     struct keyspace *scratch; /* owned: for decoding payloads; NULL before the first */
 };
 
@@ -25,12 +25,12 @@ void check_support_add_key(struct check_support *support, const char *type, uint
 void check_support_add_command(struct check_support *support, uint32_t db, const struct bytes *argv,
                                uint32_t argc);
 bool check_support_is_refused(const struct check_support *support);
-/* Whether that makes the exit status 1. For files of Valkey and older Redis it says only whether
- * they are valid, as valkey-check-rdb's does. */
+/* Do unsupported data make the exit status 1? For files of Valkey and older Redis the status says
+ * only whether they are valid, as valkey-check-rdb's does. */
 bool check_support_fails(const struct check_support *support);
-/* Lines that begin with "[info] eir-server". */
+/* Prints what the server would drop or refuse, in lines that begin with "[info] eir-server". */
 void check_support_print(const struct check_support *support);
-/* Members of the open object. */
+/* Adds what the server would drop or refuse to the open JSON object. */
 void check_support_json(const struct check_support *support, struct json *json);
 
 #endif

@@ -43,7 +43,7 @@ static double latency_average(const struct latency *latency)
     return latency->count == 0 ? 0 : (double)latency->total_ms / (double)latency->count;
 }
 
-/* For a terminal: one line that is updated in place. */
+/* Shows the latency on a terminal, in one line that is updated in place. */
 static void show(const struct latency *latency)
 {
     printf("\x1b[0G\x1b[2Kmin: %llu, max: %llu, avg: %.2f (%llu samples)",
@@ -52,7 +52,7 @@ static void show(const struct latency *latency)
     fflush(stdout);
 }
 
-/* For scripts: one line per interval. */
+/* Prints the latency for scripts, in one line per interval. */
 static void print(const struct cli_options *options, const struct latency *latency)
 {
     const char *format = "%llu %llu %.2f %llu\n";

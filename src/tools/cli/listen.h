@@ -6,7 +6,7 @@
 
 /* Is this a command of the SUBSCRIBE family, which gets one reply per channel? */
 bool cli_listen_is_wanted(struct bytes name);
-/* The number of replies that such a command gets, unless it fails. Call this before sending it. */
+/* Returns how many replies a successful (un)subscribe command gets. Call this before sending it. */
 uint64_t cli_listen_answer_count(const struct cli_link *link, size_t argc,
                                  const struct bytes *argv);
 /* Is the value a published message, which RESP2 does not mark as a push? */

@@ -48,7 +48,7 @@ static void on_progress(const char *path, const struct sync_file *state)
                 (unsigned long long)state->received);
 }
 
-/* Older servers reject these options and send commands after the snapshot. That is harmless,
+/* Older servers reject the REPLCONF options and send commands after the snapshot. That is harmless,
  * because the snapshot's end is detected. */
 static enum err request_all(struct cli_link *link)
 {
@@ -57,7 +57,7 @@ static enum err request_all(struct cli_link *link)
     return err == ERR_UNSUPPORTED ? ERR_NONE : err;
 }
 
-/* Here a rejection is an error, because the file would contain the keys too. */
+/* A server that rejects the filter for functions is an error: the file would contain keys too. */
 static enum err request_functions(struct cli_link *link)
 {
     enum err err = request_all(link);

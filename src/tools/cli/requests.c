@@ -88,12 +88,13 @@ static size_t noise_size(struct bytes rest)
     return end >= 0 && text_is_comment(bytes_of(rest.data, (size_t)end)) ? (size_t)end + 1 : 0;
 }
 
-/* False: more input is needed. */
+/* Takes one request, or skips a comment or byte-order mark. Returns false if more input is
+ * needed. */
 static bool take_one(struct cli_requests *requests, struct bytes rest, struct buffer *into)
 {
     size_t size = requests->is_broken ? 0 : noise_size(rest);
     if (size > 0) {
-        /* The parser may have seen the beginning of it. */
+        /* The parser may have seen the beginning of the skipped bytes. */
         request_parser_fini(&requests->parser);
         request_parser_init(&requests->parser);
         requests->taken += size;

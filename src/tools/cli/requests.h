@@ -16,10 +16,10 @@ enum cli_barrier {
     CLI_BARRIER_EXEC,    /* the EXEC of a transaction with a SELECT or login */
 };
 
-/* Must not be moved after its init. */
+/* The splitter of the input must not be moved in memory after its init. */
 struct cli_requests {
     struct buffer input; /* the caller appends to it */
-    size_t taken;        /* bytes of it already processed */
+    size_t taken;        /* bytes of `input` already processed */
     struct request_parser parser;
     struct request request;
     uint64_t count; /* of requests handed out */
@@ -27,7 +27,7 @@ struct cli_requests {
     bool is_in_transaction;
     struct cli_queue queue;
     uint64_t selected; /* a bit for each low database that this user has selected successfully */
-    uint64_t existing; /* the same for those that have passed CLI_BARRIER_QUEUED */
+    uint64_t existing; /* a bit for each low database that has passed CLI_BARRIER_QUEUED */
     int64_t database;  /* of the barrier's SELECT; -1: none */
     bool is_uncounted; /* replies no longer correspond to requests: there are no more barriers */
     bool is_broken;    /* not RESP: the rest passes unchanged, and the server reports the error */

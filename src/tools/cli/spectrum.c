@@ -57,7 +57,7 @@ static void print_line(const uint64_t *counts, uint64_t total)
     fflush(stdout);
 }
 
-/* The ranges that have samples; the last one has no upper bound. */
+/* Prints the latency ranges that have samples. The highest range has no upper bound. */
 static void print_json(const uint64_t *counts)
 {
     struct json json = { 0 };

@@ -27,7 +27,7 @@ static void append_value(const struct resp_value *argument, struct buffer *into)
         buffer_append_text(into, *shown != '\0' ? shown : cli_syntax_text(argument, "name"));
 }
 
-/* An argument without its brackets. */
+/* Appends an argument without its brackets. */
 static void append_plain(const struct resp_value *argument, struct buffer *into)
 {
     const char *token = cli_syntax_text(argument, "token");

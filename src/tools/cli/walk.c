@@ -74,7 +74,7 @@ static void forget_page(struct cli_walk *walk)
     walk->keys = NULL;
 }
 
-/* [cursor, [key ...]] */
+/* A reply to SCAN is [cursor, [key ...]]. */
 static bool take_page(struct cli_walk *walk)
 {
     const struct resp_value *page = walk->page;

@@ -22,7 +22,8 @@ struct cli_walk {
 /* Connects, and reads DBSIZE if `wants_total`. On failure, prints an error and returns false. */
 bool cli_walk_start(struct cli_walk *walk, struct cli_link *link, bool wants_total);
 void cli_walk_end(struct cli_walk *walk);
-/* The next page, which may be empty; false at the end, after Ctrl-C and after a failure. */
+/* Fetches the next page of keys, which may be empty. Returns false at the end, after Ctrl-C and
+ * after a failure. */
 bool cli_walk_next(struct cli_walk *walk);
 /* Progress at the start of this page, from 0 to 100. */
 double cli_walk_percent(const struct cli_walk *walk);

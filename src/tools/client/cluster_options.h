@@ -47,14 +47,15 @@ struct cluster_options {
 };
 
 void cluster_options_init(struct cluster_options *options);
-/* That subcommand has options of its own, so all that follows it counts as its arguments. */
+/* The subcommand local has options of its own, so all that follows it counts as its arguments. */
 bool cluster_options_is_local(const struct cluster_options *options);
 /* Takes the subcommand's arguments, if it has none yet. Returns how many of `argv` it consumed. */
 size_t cluster_options_take_words(struct cluster_options *options, size_t argc, char **argv);
 /* Parses the option argv[0] with its values, and returns how many arguments it consumed. Returns 0
  * for an unknown option or a missing value, and -1 for an invalid value. */
 int cluster_options_take(struct cluster_options *options, size_t argc, char **argv);
-/* Offers all options; behind --cluster also for what was typed without that prefix. */
+/* Offers all options as corrections of a mistyped one. After --cluster, an option is also offered
+ * for what was typed without the prefix "--cluster-". */
 void cluster_options_offer(const struct cluster_options *options, struct guess *guess);
 
 #endif

@@ -37,7 +37,7 @@ bool cli_context_is_changed_by(size_t argc, const struct bytes *argv)
 
 bool cli_context_needs_no_password(const struct resp_value *reply)
 {
-    /* The second text is that of Redis before version 6. */
+    /* Redis before version 6 answers "Client sent AUTH". */
     return reply->type == RESP_ERROR &&
            (bytes_starts_with(reply->text, BYTES("ERR AUTH <password> called without any")) ||
             bytes_starts_with(reply->text, BYTES("ERR Client sent AUTH, but no password")));

@@ -47,7 +47,7 @@ static bool read_host(struct bytes text, char host[MEMBER_HOST_MAX])
     return bytes_to_text(text, host, MEMBER_HOST_MAX);
 }
 
-/* The node has other addresses, so a name that cannot be used is no error. */
+/* A node has other addresses too, so a hostname that cannot be used is no error. */
 static void read_hostname(struct bytes text, struct member *member)
 {
     ptrdiff_t comma = bytes_index_of(text, ',');
@@ -99,7 +99,7 @@ static void read_flags(struct bytes text, struct member *member)
     }
 }
 
-/* [93-<-id] or [93->-id] */
+/* Reads an open slot: [93-<-id] is importing, and [93->-id] is migrating. */
 static bool read_open(struct bytes text, struct member *member)
 {
     ptrdiff_t dash = bytes_index_of(text, '-');

@@ -28,7 +28,7 @@ struct member {
     bool is_replica;
     bool is_reachable; /* it has an address and is not in handshake */
     bool is_failed;    /* marked FAIL by the answering node */
-    bool is_heard;     /* connected to that node, and not suspected by it */
+    bool is_heard;     /* the answering node is connected to it, and does not suspect it */
     bool is_in_handshake;
     char primary_id[MEMBER_ID_SIZE + 1]; /* of a replica; empty otherwise */
     int64_t epoch;

@@ -24,11 +24,11 @@ struct slot_range {
  * + 1`. */
 bool slot_set_find_range(const struct slot_bitmap *set, size_t from, struct slot_range *range);
 
-/* "[0-5460],[7000]" */
+/* Appends the slots in the form "[0-5460],[7000]". */
 void slot_set_print(const struct slot_bitmap *set, struct buffer *into);
-/* "0-5460 7000-7000" */
+/* Appends the slots in the form "0-5460 7000-7000". */
 void slot_set_print_plan(const struct slot_bitmap *set, struct buffer *into);
-/* "1,5,6" */
+/* Appends the slots in the form "1,5,6". */
 void slot_set_print_list(const struct slot_bitmap *set, struct buffer *into);
 
 #endif

@@ -86,7 +86,7 @@ static enum err overwrite(struct file *to, struct file *from)
     return err ? err : file_sync(to);
 }
 
-/* If this fails, the temporary file is the only complete copy, so it is kept. */
+/* If overwriting the target fails, the temporary file is the only complete copy, so it is kept. */
 static enum err target_copy_in_place(struct sync_target *target)
 {
     enum err err = overwrite(target->foreign, target->file);

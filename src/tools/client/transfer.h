@@ -9,7 +9,7 @@
 struct cli_transfer {
     struct cli_link *link;
     struct buffer waiting;         /* received bytes, starting with the last piece returned */
-    size_t handed;                 /* size of that piece, plus the marker after it */
+    size_t handed;                 /* size of the last piece returned, plus any marker */
     bool has_mark;                 /* the snapshot ends with `mark`; otherwise `size` is known */
     char mark[TRANSFER_MARK_SIZE]; /* from the header "$EOF:..." */
     uint64_t size;                 /* from the header "$size" */

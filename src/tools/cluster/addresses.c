@@ -4,7 +4,7 @@
 #include "base/memory.h"
 #include <ctype.h>
 
-/* A name, an IPv4 address, or an IPv6 address in brackets. A number alone is rather a port. */
+/* A host is a name, an IPv4 address, or an IPv6 address in brackets, but not a number alone. */
 static bool is_host(const char *word)
 {
     size_t size = strlen(word);
@@ -21,7 +21,7 @@ static char *address_of(const char *host, uint16_t port)
     return buffer_take(&text, NULL);
 }
 
-/* Is the node to be that of -h and -p? A variable that is empty in a script must not send a change
+/* Should -h and -p supply the address? A variable that is empty in a script must not send a change
  * to whatever listens on the default port. */
 static bool lacks_address(const struct cli_options *options, struct address_rules rules)
 {

@@ -6,17 +6,17 @@
 
 struct address_rules {
     enum {
-        ADDRESSES_NONE,     /* or those of new nodes, which have no defaults */
+        ADDRESSES_NONE,     /* no addresses, or only new nodes', which have no defaults */
         ADDRESSES_ONLY_ONE, /* as "host:port" or "host port" */
         ADDRESSES_FIRST,    /* other arguments follow it */
     } kind;
-    size_t most;     /* arguments */
-    bool only_reads; /* so it may go to 127.0.0.1:6379 although nothing has named that server */
+    size_t most;     /* the maximum number of arguments */
+    bool only_reads; /* the subcommand changes nothing, so it may default to 127.0.0.1:6379 */
     bool needs_port; /* a host alone is no address */
 };
 
-/* The options of --cluster with arguments of their own, in which the addresses are complete. What
- * is no address stays as it is, for the subcommand to refuse. */
+/* Returns a copy of the options of --cluster, with owned arguments whose addresses are complete. An
+ * argument that is no address stays as it is, for the subcommand to refuse. */
 struct cluster_options addresses_complete(const struct cli_options *options,
                                           struct address_rules rules);
 void addresses_fini(struct cluster_options *completed);

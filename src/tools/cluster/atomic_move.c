@@ -20,7 +20,7 @@ struct move_ends {
     struct remote_node *to;
 };
 
-/* NULL: the connection was lost. */
+/* Returns the node's slot migration jobs, or NULL if the connection was lost. */
 static struct resp_value *list_jobs(struct remote_node *server)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("GETSLOTMIGRATIONS") };
@@ -44,7 +44,7 @@ static bool job_is_running(const struct resp_value *job)
            !job_has(job, "state", "cancelled");
 }
 
-/* The ranges are as in "0-5 9-9". */
+/* Removes ranges such as "0-5 9-9" from the set of slots. */
 static void remove_ranges(struct bytes ranges, struct slot_bitmap *slots)
 {
     for (struct bytes range, part; ranges.size > 0 && bytes_next_part(&ranges, ' ', &range);) {
@@ -89,7 +89,7 @@ static const struct resp_value *find_new_job(const struct resp_value *jobs,
     return NULL;
 }
 
-/* Returns the list once no job runs between the two. On failure, prints an error. */
+/* Returns the list of jobs once none runs between source and target. Prints an error on failure. */
 static struct resp_value *await_jobs(struct remote_node *server, const struct move_ends *ends,
                                      time_ms deadline)
 {
@@ -136,7 +136,8 @@ static size_t count_owned(const struct remote_node *server, const struct slot_bi
     return count;
 }
 
-/* For a job that has ended at the source. It is NULL if it is not listed any more. */
+/* Finds the result of a job that has ended at the source. `job` is NULL if it is no longer
+ * listed. */
 static enum atomic_result judge(const struct resp_value *job, const struct move_ends *ends,
                                 const struct slot_bitmap *slots, time_ms timeout_ms)
 {

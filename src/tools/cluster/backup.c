@@ -18,7 +18,7 @@
 #include "tools/common/info_reply.h"
 #include <stdio.h>
 
-/* The pauses double, and add up to 5 s: more than a failover takes by default. */
+/* The pauses between attempts double, and add up to 5 s: more than a failover takes by default. */
 #define ATTEMPTS_MAX   10
 #define FIRST_PAUSE_US 10000
 
@@ -124,7 +124,7 @@ static void add_snapshot(struct backup_manifest *manifest, const struct remote_n
     struct backup_part *part = backup_manifest_add_part(manifest, BACKUP_PART_SNAPSHOT);
     snprintf(part->name, sizeof(part->name), "valkey-node-%.180s-%u-%s.rdb", server->link.host,
              server->link.port, server->self.id);
-    /* The host is another node's word, and must not lead out of the directory. */
+    /* The host in the file name comes from a node, and must not lead out of the directory. */
     for (char *at = part->name; *at != '\0'; at++)
         if (*at != '.' && !backup_name_is_valid(bytes_of(at, 1))) *at = '_';
     memcpy(part->node_id, server->self.id, sizeof(part->node_id));
@@ -233,7 +233,7 @@ static bool save_parts(struct backup *backup)
     return is_good;
 }
 
-/* The count does not include a failed primary whose replica has taken over its slots. */
+/* A failed primary whose replica has taken over its slots does not count as unreachable. */
 static bool refuse_unreachable(const struct view *view)
 {
     console_print(view->console, CONSOLE_BAD, "[ERR] %zu %s with slots cannot be reached.\n",
@@ -242,8 +242,8 @@ static bool refuse_unreachable(const struct view *view)
     return false;
 }
 
-/* Keys that moved to a primary that had been read are missing. That is better than no backup, but
- * must not take the place of an earlier one. */
+/* Keys that moved to a primary that had been read are missing. Such a backup is better than no
+ * backup, but must not take the place of an earlier one. */
 static bool may_commit_without_cut(struct backup *backup)
 {
     static const char why[] = "slots moved while the shards were read, so keys may be missing";
@@ -299,7 +299,8 @@ static bool save(struct backup *backup)
 
 /* ---- afterwards ---- */
 
-/* A node that misses this, or does not know the command, keeps an older time. */
+/* Tells all nodes that a backup is done. A node that misses the command, or does not know it, keeps
+ * the time of an older backup. */
 static void tell_nodes(struct backup *backup)
 {
     struct view *view = backup->view;
@@ -381,8 +382,8 @@ static bool load_view_at(struct view *view, struct bytes address)
     return address_read(bytes_trim(address), host, &port) && view_load(view, host, port);
 }
 
-/* From the first node through which all slots are reached, and else the first that answers: one
- * that has come back empty answers too. */
+/* Loads the view from the first node through which all slots are reached, or else from the first
+ * that answers. An answer alone says little: a node that has come back empty answers too. */
 static bool load_view(struct view *view, const char *addresses)
 {
     struct bytes rest = bytes_text(addresses), address, first = BYTES_EMPTY;
@@ -420,7 +421,7 @@ static void backup_fini(struct backup *backup)
     memory_free(backup->primaries);
 }
 
-/* Returns false if it was interrupted. */
+/* Returns false if the wait was interrupted. */
 static bool wait_for_retry(int64_t seconds)
 {
     console_error("*** Trying again in %lld s.\n", (long long)seconds);

@@ -25,7 +25,7 @@ void backup_note_no_cut(struct backup_manifest *manifest, const char *format, ..
     manifest->has_cut = false;
 }
 
-/* A failure shows when the reply is read. */
+/* Sends a CLUSTER subcommand. A failure to send shows when the reply is read. */
 static void send_step(struct remote_node *server, const char *subcommand)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), bytes_text(subcommand) };
@@ -33,7 +33,7 @@ static void send_step(struct remote_node *server, const char *subcommand)
         cli_link_close(&server->link);
 }
 
-/* NULL: the connection is lost, and closed. */
+/* Returns the next reply. If the connection is lost, closes it and returns NULL. */
 static struct resp_value *read_reply(struct remote_node *server)
 {
     struct resp_value *reply;
@@ -135,7 +135,7 @@ enum cut_result backup_cut_take(struct remote_node **primaries, size_t count,
     uint64_t started_ns = clock_ticks();
     for (size_t i = 0; i < count; i++) send_step(primaries[i], "BACKUP-HOLD");
     for (size_t i = 0; i < count; i++) holds[i] = read_reply(primaries[i]);
-    /* Also after a refusal, so that the others do not hold until their timeout. */
+    /* Release also after a refusal, or the other primaries hold writes until their timeout. */
     for (size_t i = 0; i < count; i++) {
         judge_reply(&attempt, primaries[i], holds[i]);
         if (holds[i] != NULL && holds[i]->type != RESP_ERROR)

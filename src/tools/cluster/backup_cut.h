@@ -5,18 +5,19 @@
 #include "tools/cluster/backup_writer.h"
 #include "tools/cluster/server.h"
 
-/* From the best to the worst. */
+/* The results of an attempt at a cut, from the best to the worst. */
 enum cut_result {
     CUT_VALID,
     CUT_FAILED,     /* another attempt may succeed */
     CUT_IMPOSSIBLE, /* a node does not know the commands, or the user may not run them */
 };
 
-/* In both functions, part i of the manifest is the snapshot of primaries[i]. */
+/* In backup_cut_take and backup_cut_read, part i of the manifest is the snapshot of
+ * primaries[i]. */
 
-/* Prints nothing. A valid cut fills in those parts and the libraries; otherwise the manifest gets
- * the reason, and the connections must not be used for another attempt. `held_us` is the time from
- * the first request to the last reply. */
+/* Takes a cut, and prints nothing. A valid cut fills in the snapshot parts and the libraries;
+ * otherwise the manifest gets the reason, and the connections must not be used for another attempt.
+ * `held_us` is the time from the first request to the last reply. */
 enum cut_result backup_cut_take(struct remote_node **primaries, size_t count,
                                 struct backup_manifest *manifest, time_us *held_us);
 /* Copies the snapshots of a valid cut, side by side. On failure, prints an error. */

@@ -23,7 +23,7 @@ static void consider(void *context, const char *name)
 {
     struct backup_search *search = context;
     const struct backup_manifest *newest = search->writer->manifest;
-    /* A backup that was copied or renamed has two dates. It is older only by both. */
+    /* A copied or renamed backup counts as older only if both its name and its manifest say so. */
     if (!backup_name_is_date(bytes_text(name)) ||
         strcmp(name, strrchr(search->writer->path, '/') + 1) >= 0)
         return;
@@ -47,9 +47,9 @@ static int newest_first(const void *a, const void *b)
     return (left < right) - (left > right);
 }
 
-/* Moves those of this cluster to the front, and returns their number. Nodes that are replaced one
- * by one leave the oldest backup none in common with the newest, so each is also compared with the
- * next of this cluster, unless the ids decide. */
+/* Moves this cluster's backups to the front, and returns their number. If nodes are replaced one by
+ * one, the oldest backup shares none with the newest. So each backup is also compared with the next
+ * newer one of this cluster, unless the cluster ids decide. */
 static size_t select_own(const struct backup_writer *writer, struct older_backup *all, size_t count)
 {
     const struct backup_manifest *newest = writer->manifest;
@@ -143,8 +143,9 @@ static bool remove_backup(const struct backup_writer *writer, const char *name,
     return !err;
 }
 
-/* Every older backup counts. A comparison with the last one alone would pass on the second run
- * after a loss, and the good backups would then be removed one by one. */
+/* The new backup must have over half the keys of every older backup. A comparison with the last one
+ * alone would pass on the second run after a loss, and the good backups would then be removed one
+ * by one. */
 static bool has_kept_keys(const struct backup_writer *writer, const struct older_backup *all,
                           size_t count, uint64_t key_count)
 {

@@ -47,7 +47,7 @@ static bool exists(const char *directory, const char *name)
     return is_there;
 }
 
-/* False also for a link, which no backup writes. */
+/* Does the file have this checksum? Returns false for a link, which no backup writes. */
 static bool has_checksum(const char *directory, const char *name, uint64_t expected)
 {
     char *path = backup_path(directory, name), *slice = memory_alloc(SLICE_SIZE);
@@ -65,14 +65,14 @@ static bool has_checksum(const char *directory, const char *name, uint64_t expec
     return !err && checksum == expected;
 }
 
-/* The other parts are of no use outside their backup, so a change in them is damage. */
+/* Only users.acl is of use outside its backup, so a change in any other part is damage. */
 bool backup_part_is_replaced(const char *directory, const struct backup_part *part)
 {
     return part->kind == BACKUP_PART_USERS && exists(directory, part->name) &&
            !has_checksum(directory, part->name, part->checksum);
 }
 
-/* The text is only searched, since it may describe a broken cluster, which its parser refuses. */
+/* nodes.json is only searched, since it may describe a broken cluster, which its parser refuses. */
 static void find_node_ids(const char *text, struct buffer *ids)
 {
     for (const char *at = text; (at = strstr(at, "\"name\"")) != NULL;) {

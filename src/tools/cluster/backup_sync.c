@@ -20,7 +20,7 @@ static bool read_count(struct bytes text, uint64_t max, uint64_t *count)
     return number_parse_unsigned(text, count) && *count <= max;
 }
 
-/* "db0" and "keys=5,expires=0,..." */
+/* Reads a keyspace field of INFO, such as "db0" with the value "keys=5,expires=0,...". */
 static void read_database(struct backup_part *part, struct bytes name, struct bytes value)
 {
     uint64_t number, key_count;
@@ -36,7 +36,7 @@ static void read_database(struct backup_part *part, struct bytes name, struct by
 
 static void read_info_field(struct backup_part *part, struct bytes name, struct bytes value)
 {
-    /* A server has the fields of those before it too, and prints them first. */
+    /* INFO also has the versions of a server's predecessors, and prints the server's own last. */
     static const char *const products[] = { "redis", "valkey", "eir" };
     uint64_t bytes;
     for (size_t i = 0; i < COUNT_OF(products); i++) {
@@ -52,7 +52,7 @@ static void read_info_field(struct backup_part *part, struct bytes name, struct 
     read_database(part, name, value);
 }
 
-/* False: it is closed for a restore, and may have only some of its keys. */
+/* Describes a part from INFO. Returns false if the node is being restored, and so may lack keys. */
 static bool describe_data(struct remote_node *server, struct backup_part *part)
 {
     struct resp_value *info = server_ask(server, "INFO", NULL);
@@ -133,7 +133,7 @@ static bool copy(struct cli_transfer *transfer, size_t index, struct backup_writ
 static bool read_one(struct remote_node *server, size_t index, struct backup_writer *writer)
 {
     /* Without "capa eof", the size is known in advance, and the server does not wait some seconds
-     * for more replicas. One that rejects this option just sends commands after the snapshot. */
+     * for more replicas. A server that rejects rdb-only just sends commands after the snapshot. */
     struct bytes rdb_only[] = { BYTES("REPLCONF"), BYTES("rdb-only"), BYTES("1") };
     struct resp_value *reply = server_try(server, COUNT_OF(rdb_only), rdb_only);
     if (reply == NULL) return false;
@@ -149,7 +149,7 @@ static bool read_one(struct remote_node *server, size_t index, struct backup_wri
     return is_good;
 }
 
-/* Empty if it does not say. Prints nothing. */
+/* Reads the server's run_id, which is empty if INFO does not tell it. Prints nothing. */
 static void read_run_id(struct remote_node *server, char id[RUN_ID_MAX])
 {
     server->console->is_muted = true;
@@ -159,8 +159,8 @@ static void read_run_id(struct remote_node *server, char id[RUN_ID_MAX])
     resp_value_destroy(info);
 }
 
-/* Its connection was idle while the others were read, and may have timed out. A primary that has
- * restarted instead may have lost its keys. */
+/* A primary's connection was idle while the others were read, and may have timed out. A primary
+ * that has restarted instead may have lost its keys. */
 static bool reach_again(struct remote_node *server, const struct cli_options *options,
                         const char *run_id)
 {
@@ -196,7 +196,7 @@ bool backup_sync_read(struct remote_node **primaries, size_t count,
 
 /* ---- afterwards ---- */
 
-/* By its slots and not its id, since a failover moves no key. */
+/* A shard is recognized by its slots and not by its primary's id, since a failover moves no key. */
 static bool is_shard_unchanged(const struct backup_part *part, const struct view *view)
 {
     for (size_t i = 0; i < view->count; i++) {

@@ -7,17 +7,19 @@
 #include "tools/cluster/server.h"
 #include "tools/cluster/view.h"
 
-/* In both functions, part i of the manifest is the snapshot of primaries[i]. */
+/* In backup_sync_describe and backup_sync_read, part i of the manifest is the snapshot of
+ * primaries[i]. */
 
-/* Fills in those parts and the libraries, as far as the user may ask for them. If a primary
- * must not be saved, prints an error and returns false. */
+/* Fills in the manifest's snapshot parts and the libraries, as far as the user may ask for them. If
+ * a primary must not be saved, prints an error and returns false. */
 bool backup_sync_describe(struct remote_node **primaries, size_t count,
                           struct backup_manifest *manifest);
-/* Closes the connections. On failure, prints an error. */
+/* Copies each primary's snapshot, and closes its connection. On failure, prints an error. */
 bool backup_sync_read(struct remote_node **primaries, size_t count,
                       const struct cli_options *options, struct backup_writer *writer);
 
-/* Compares with a view from after the reading. If so, keys may be in none of the snapshots. */
+/* Compares the manifest's slots with a view from after the reading. If slots have moved, keys may
+ * be in none of the snapshots. */
 bool backup_sync_have_slots_moved(const struct backup_manifest *manifest, const struct view *view);
 
 #endif

@@ -40,7 +40,8 @@ static bool check(struct backup_writer *writer, enum err err, const char *path)
 
 /* ---- the staging directory ---- */
 
-/* A file that stays shows in the next step, which cannot create it. */
+/* A failure to remove a file is ignored here: it shows when the next step cannot create the
+ * file. */
 static void remove_file(struct disk *disk, const char *directory, const char *name)
 {
     char *path = backup_path(directory, name);
@@ -64,11 +65,11 @@ static void remove_staged(void *context, const char *name)
         remove_file(writer->disk, writer->staging, name);
 }
 
-/* The directory stays if it has files of others. */
+/* Removes the staged files. The staging directory stays if it also has files of others. */
 static enum err clear_staging(struct backup_writer *writer)
 {
     if (!directory_is_real(writer->staging)) return ERR_NONE;
-    /* First: it says that the others are there. */
+    /* The manifest is removed first, because it says that the other files are there. */
     char *manifest = backup_path(writer->staging, BACKUP_MANIFEST_NAME);
     enum err err = disk_remove(writer->disk, manifest);
     memory_free(manifest);

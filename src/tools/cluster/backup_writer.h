@@ -11,7 +11,7 @@ struct backup_writer {
     const char *root;        /* borrowed; NULL: a stream */
     bool is_dated;
     bool has_failed;
-    bool is_refused;   /* it has failed in order to spare what the directory holds */
+    bool is_refused;   /* the writer failed so as not to overwrite existing files */
     struct disk *disk; /* owned */
     int lock;
     char *staging; /* owned: the sub-directory that is written */

@@ -35,7 +35,7 @@ static void print_reply(struct view *view, const struct remote_node *server,
     buffer_fini(&text);
 }
 
-/* Must succeed on every node first, so that the command never runs in a database other than -n. */
+/* SELECT must succeed on every node first, so that the command only runs in the database of -n. */
 static bool select_database(struct cluster_run *run)
 {
     struct view *view = &run->view;

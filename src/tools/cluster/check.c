@@ -108,7 +108,8 @@ static struct slot_bitmap *find_orphans(struct view *view, bool *is_complete)
         /* Keys of a slot being imported are not orphaned: clients reach them through ASK. */
         for (size_t j = 0; j < server->self.open_count; ++j)
             slot_set_remove(&foreign, server->self.open[j].slot);
-        /* Nor are the copies of an atomic move, which may also end or begin during the search. */
+        /* Copies made by an atomic move are not orphaned. A move may end or begin during the
+         * search. */
         atomic_remove_moving_slots(server, &foreign);
         if (!server_find_keys(server, &foreign, &orphans[i])) *is_complete = false;
         if (orphans[i].count > 0) atomic_remove_moving_slots(server, &orphans[i]);
@@ -218,7 +219,7 @@ bool check_pinned(struct view *view)
 #define REFUSAL_WATCH_MS 2000
 #define REFUSAL_PAUSE_US 100000
 
-/* What one node says. */
+/* What one node says about whether the cluster serves. */
 struct opinion {
     struct remote_node *server;
     struct resp_value *health; /* owned; NULL: it has no CLUSTER HEALTH, or this user may not ask */
@@ -231,7 +232,7 @@ static struct resp_value *ask_cluster(struct remote_node *server, const char *su
     return server_try(server, COUNT_OF(argv), argv);
 }
 
-/* For Valkey and earlier releases, where only an owner knows whether it refuses its slots. */
+/* Asks an owner of slots whether it refuses them. In Valkey and earlier releases, only it knows. */
 static bool refuses_by_info(struct remote_node *server)
 {
     if (server->self.is_replica || server->self.slots.count == 0) return false;
@@ -254,8 +255,9 @@ static struct opinion ask_opinion(struct remote_node *server)
     return (struct opinion){ server, health, refuses };
 }
 
-/* The first that tells of a refusal, and else any; one with reasons is preferred. The owners
- * decide: another node may be cut off or still loading while all slots are served. */
+/* Returns the first answer that reports refused slots, or else any answer; one with reasons is
+ * preferred. The owners of slots decide: another node may be cut off or still loading while all
+ * slots are served. */
 static struct opinion find_worst_opinion(struct view *view)
 {
     bool has_owner = false;
@@ -271,7 +273,7 @@ static struct opinion find_worst_opinion(struct view *view)
     return worst;
 }
 
-/* A node's remedy leaves the address open, and this tool knows one that works. */
+/* A node's suggested remedy says HOST:PORT, which this tool replaces by an address that works. */
 static void print_remedy(const struct view *view, const char *remedy, struct buffer *into)
 {
     static const char any_address[] = "HOST:PORT";

@@ -28,7 +28,7 @@ bool check_pinned(struct view *view);
 
 /* Whether this problem of CLUSTER HEALTH says that the other nodes shut the node out. */
 bool check_is_exclusion(const struct resp_value *problem);
-/* Prints that problem with its remedy, if the node has it. */
+/* Prints a warning with its remedy, if the node says that the other nodes shut it out. */
 void check_warn_if_excluded(struct console *console, struct remote_node *server);
 
 /* Prints the problems in the nodes' health verdict. False while slots are refused. */

@@ -16,7 +16,7 @@ struct console {
     bool has_colour;
     /* JSON mode: warnings and errors go to standard error, and other messages are dropped. */
     bool is_json;
-    bool leaves_stdout;    /* it carries data, so all messages go to standard error */
+    bool leaves_stdout;    /* standard output carries data, so messages go to standard error */
     bool is_muted;         /* prints nothing: for attempts whose failure is expected */
     bool says_yes;         /* --cluster-yes */
     bool has_document;     /* JSON has been printed */
@@ -38,10 +38,11 @@ void console_print(struct console *console, enum console_style style, const char
 void console_write_key(struct buffer *into, struct bytes key);
 /* Prints to standard error in every mode. */
 void console_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
-/* The same for an error that ends the subcommand. */
+/* Prints an error that ends the subcommand to standard error, and records it for the JSON
+ * result. */
 void console_fail(struct console *console, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* For an error that has been printed in another way. */
+/* Records an error for the JSON result, when it has been printed in another way. */
 void console_note_failure(struct console *console, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Prints a document that a subcommand has made itself. */

@@ -8,7 +8,7 @@
 #include "base/number.h"
 #include <stdio.h>
 
-#define PRIMARIES_MIN 3 /* two can then elect a replica of the third */
+#define PRIMARIES_MIN 3 /* two primaries can elect a replica of the third */
 
 static bool add_nodes(struct cluster_run *run)
 {

@@ -17,8 +17,8 @@
 #define TRY_MS     2000 /* for each node, unless -t says otherwise: enough for one lost SYN */
 #define POLL_US    500000
 #define POLL_COUNT "16" /* events; if all of them are new, the rest is asked for */
-/* An attempt can hold up all others, so the pause after it is ten times as long as it took, within
- * these limits. The end of a FAIL ends the pause. */
+/* An attempt to reach a node holds up all others, so the pause after it is ten times as long as it
+ * took, up to a limit. The pause ends early when the node is no longer marked FAIL. */
 #define RETRY_RATIO     10
 #define RETRY_MAX_MS    5000
 #define RETRY_FAILED_MS 60000
@@ -28,8 +28,8 @@ struct event_source {
     struct member member; /* for its addresses; port 0: it has none */
     char address[ADDRESS_TEXT_MAX];
     bool is_listed;             /* by the last node that was asked for the members */
-    bool is_failed;             /* in that list */
-    bool is_heard;              /* by that node */
+    bool is_failed;             /* marked FAIL in the last list of members */
+    bool is_heard;              /* by the last node that was asked for the members */
     bool is_reached;            /* by the last attempt */
     struct remote_node *server; /* owned; NULL: not connected */
     struct resp_value *reply;   /* owned; of this round */
@@ -98,7 +98,7 @@ static void adopt_members(struct history *history, struct members *members)
     members_fini(members);
 }
 
-/* From another node in each round, since any one may be cut off. */
+/* Asks another node for the members in each round, since any one node may be cut off. */
 static void refresh_members(struct history *history)
 {
     for (size_t i = 0; i < history->count; ++i) {
@@ -214,7 +214,7 @@ static struct event_entry *merge(struct history *history, size_t *count)
 
 /* ---- showing ------------------------------------------------------------------------------- */
 
-/* 0 for a number that is no time of this era: printing it could overflow. */
+/* Returns a time field, or 0 if it is no time of this era: printing that could overflow. */
 static time_ms time_of(const struct resp_value *map, const char *field)
 {
     int64_t value = field_integer(map, field);
@@ -364,7 +364,8 @@ static bool read_filters(const struct cluster_options *options, struct history *
         return false;
     }
     history->since_ms = since.wall_ms;
-    /* Twice, because summer time may begin or end between the first guess and the moment. */
+    /* The zone's offset is looked up twice: summer time may begin or end between the first guess
+     * and the moment that is meant. */
     for (int i = 0; since.is_local && i < 2; ++i)
         history->since_ms = since.wall_ms - clock_zone_offset_ms(history->since_ms);
     return true;

@@ -19,10 +19,10 @@ struct import {
     struct remote_node **owners;     /* owned: indexed by slot */
     struct cli_options from_options; /* its strings are borrowed */
     char *asked_password;            /* owned */
-    bool is_source_here;             /* on the host of this tool */
+    bool is_source_here;             /* the source runs on the host of this tool */
     char database[NUMBER_TEXT_MAX];  /* of -n, at the source and in the cluster */
     size_t moved_count;
-    struct unsupported_keys unsupported; /* they stay at the source */
+    struct unsupported_keys unsupported; /* keys that stay at the source */
 };
 
 static void ask_password(struct import *import)
@@ -121,7 +121,8 @@ static bool import_key(struct import *import, struct bytes key)
     char port[NUMBER_TEXT_MAX];
     char timeout[NUMBER_TEXT_MAX];
     struct node_address to = address_for_source(import, owner);
-    /* Whatever listens at that port there would get the key, and the source would delete it. */
+    /* Whatever listens at a loopback address on the source's host would get the key, and the source
+     * would delete it. */
     if (!import->is_source_here && route_is_loopback(to.host)) {
         console_print(console, CONSOLE_BAD,
                       "[ERR] Node %s has only a loopback address, and the source is on another "
@@ -183,7 +184,8 @@ static bool scan(struct import *import, bool (*visit)(struct import *, const str
 
 /* --- what cannot be imported --- */
 
-/* From a reply to TYPE; NULL if Eir has the type. After an error reply, MIGRATE will tell. */
+/* Returns the type in a reply to TYPE if Eir lacks it, and otherwise NULL. After an error reply,
+ * MIGRATE will tell. */
 static const char *unsupported_type(const struct resp_value *reply)
 {
     static const char *const known[] = {
@@ -217,8 +219,9 @@ static bool count_unsupported(struct import *import, const struct resp_value *ke
     return !err;
 }
 
-/* Refuses before the first key moves, because a key that cannot would stop the import halfway, and
- * every repetition too. A node that lacks the option may be a Valkey with modules: it decides. */
+/* Refuses unsupported types before the first key moves: such a key would stop the import halfway,
+ * and every repetition too. A node without skip-unsupported-keys may be a Valkey with modules, and
+ * decides for itself. */
 static bool types_are_accepted(struct import *import)
 {
     struct view *view = &import->run->view;

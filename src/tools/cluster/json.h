@@ -5,7 +5,7 @@
 #include "tools/client/slots.h"
 #include "tools/common/json.h"
 
-/* [[first, last], ...] */
+/* Writes the slots as [[first, last], ...]. */
 void json_slots(struct json *json, const char *name, const struct slot_bitmap *slots);
 
 #endif

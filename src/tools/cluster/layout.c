@@ -14,7 +14,7 @@
 static size_t *interleave(const struct layout *layout)
 {
     size_t *order = memory_alloc(layout->count * sizeof(*order));
-    /* Among the nodes of its host. */
+    /* A node's rank is its position among the nodes of its host. */
     size_t *rank = memory_alloc_zero(layout->count * sizeof(*rank));
     size_t taken = 0;
     for (size_t i = 0; i < layout->count; ++i)

@@ -294,7 +294,8 @@ static bool moves_only_atomically(struct remote_node *from, struct remote_node *
 
 static bool open_slot(struct remote_node *from, struct remote_node *to, size_t slot)
 {
-    /* Such nodes refuse to open a slot, even one that was open before they got their port. */
+    /* Nodes with proxy-port refuse to open a slot, even one that was open before they got the
+     * port. */
     if (server_has_open_slot(from, slot) && server_has_open_slot(to, slot) &&
         moves_only_atomically(from, to))
         return true;
@@ -341,7 +342,7 @@ bool mover_move_slot(struct mover *mover, struct remote_node *from, struct remot
     return true;
 }
 
-/* --- Sets of slots. Both ways print the same progress, because scripts read it. --- */
+/* --- Sets of slots. Atomic moves print the same progress as MIGRATE: scripts read it. --- */
 
 static void print_slot_start(struct mover *mover, const struct remote_node *from,
                              const struct remote_node *to, size_t slot)

@@ -25,7 +25,7 @@ struct route reach_route(const struct remote_node *entry, const struct members *
 struct remote_node *reach_member(struct reachability reach, const struct member *member,
                                  struct members *others, enum reach_failure *failure);
 
-/* How to name a member that this tool is not connected to. */
+/* Writes the address by which to name a member that this tool is not connected to. */
 void reach_print_address(const struct route *route, const struct member *member,
                          char address[ADDRESS_TEXT_MAX]);
 /* Is the text one of the member's addresses, as "host:port"? */

@@ -10,8 +10,8 @@
 #include <stdio.h>
 
 #define PAUSE_US 250000
-/* A failover, an election of a leader or a rescue that is under way ends within this. It is also
- * the time that a step gets before it is repeated. */
+/* A failover, an election of a leader or a rescue that is under way ends within SETTLE_MS. It is
+ * also the time that a step gets before it is repeated. */
 #define SETTLE_MS 5000
 
 struct recover {
@@ -44,7 +44,8 @@ static void say_waiting(struct recover *recover, const struct recover_survey *su
 
 /* --- steps --- */
 
-/* A refusal is no failure yet: most end when the nodes have marked the absent ones as failed. */
+/* A refused step is no failure yet: most refusals end once the absent nodes are marked as
+ * failed. */
 static void send_step(struct recover *recover, const struct recover_node *node,
                       const char *const words[4])
 {
@@ -82,7 +83,7 @@ static void forget(struct recover *recover, const struct recover_survey *survey,
 }
 
 /* Without a quorum the absent nodes may know later config epochs, which only CLUSTER RECOVER
- * outbids. False if it is not needed, or the node is too old for it. */
+ * outbids. Returns false if that command is not needed, or the node is too old for it. */
 static bool outbid(struct recover *recover, const struct recover_node *node,
                    const struct recover_node *primary)
 {
@@ -123,7 +124,7 @@ static void promote(struct recover *recover, const struct recover_survey *survey
     const struct recover_plan *plan = &survey->plan;
     const struct recover_node *best = shard->best;
     if (shard->primary->answers && !shard->primary->is_waiting) {
-        /* After other steps its lease may just be on the way. */
+        /* Right after other steps, the primary's lease may still be on the way. */
         if (clock_now_ms() - recover->steps_ms >= SETTLE_MS)
             forget_absent_replicas(recover, survey, shard->primary);
         return;
@@ -153,7 +154,8 @@ static void add_slots(struct recover *recover, const struct recover_node *node,
     }
 }
 
-/* False if a primary has keys in them, which only --cluster fix would keep. */
+/* Assigns slots that have no owner. Fails if a primary has keys in them, which only --cluster fix
+ * would keep. */
 static bool assign(struct recover *recover, const struct recover_survey *survey,
                    const struct slot_bitmap *slots)
 {
@@ -186,14 +188,14 @@ static bool knows_slots_of(const struct recover_node *node, const struct recover
     return knows;
 }
 
-/* In classic mode its nodes stay known: forgotten ones would return as a second cluster. In
- * consensus mode they find no quorum, and CLUSTER RECOVER only records the loss. */
+/* In classic mode a removed shard's nodes stay known: forgotten ones would return as a second
+ * cluster. In consensus mode they find no quorum, and CLUSTER RECOVER only records the loss. */
 static void remove_shard(struct recover *recover, const struct recover_survey *survey,
                          const struct recover_node *primary)
 {
     const struct recover_node *taker = survey->plan.taker;
     if (!taker->position.is_offset_only) {
-        /* A node that has joined since has never heard that primary's claim. */
+        /* A node that joined after the primary was lost has never heard its claim to the slots. */
         bool is_unknown = !survey->plan.is_in_consensus && !knows_slots_of(taker, primary);
         if (is_unknown) add_slots(recover, taker, &primary->member.slots);
         STEP(recover, taker, "CLUSTER", "RECOVER", (is_unknown ? taker : primary)->member.id);
@@ -272,7 +274,7 @@ static bool may_be_torn(struct recover *recover, const struct recover_survey *su
     return is_worse && clock_now_ms() - recover->worse_ms < SETTLE_MS;
 }
 
-/* Loading has no bound that this tool could know, and does not count. */
+/* Time in which a node loads does not count towards the timeout: loading has no known bound. */
 static bool is_overdue(const struct recover *recover, const struct recover_survey *survey,
                        time_ms *began_ms)
 {
@@ -310,7 +312,8 @@ static bool carry_out(struct recover *recover)
     return is_done;
 }
 
-/* Until the cluster serves or has had the time to, and nothing passing stands in the way. */
+/* Repeats the survey until the cluster serves, or has had the time to and no temporary obstacle
+ * remains. */
 static bool observe(struct recover *recover)
 {
     struct recover_survey *survey = &recover->approved;
@@ -328,7 +331,7 @@ static bool observe(struct recover *recover)
     return false;
 }
 
-/* The outcome, for --json; NULL after a failure. */
+/* Shows the plan and carries it out. Returns the outcome for --json, or NULL after a failure. */
 static const char *decide_and_act(struct recover *recover)
 {
     const struct recover_survey *survey = &recover->approved;

@@ -28,7 +28,8 @@ static bool is_better(const struct data_position *a, const struct data_position 
     return a->offset > b->offset;
 }
 
-/* The primary that has this one's first slot in a later config epoch; else itself. */
+/* Returns the node that has this primary's first slot in the latest config epoch, which may be the
+ * primary itself. Returns NULL if it has no slots. */
 static const struct recover_node *find_owner(const struct node_span *cluster,
                                              const struct recover_node *primary)
 {
@@ -52,7 +53,7 @@ static void block(struct recover_plan *plan, enum recover_obstacle obstacle,
     plan->obstacle_node = node;
 }
 
-/* Of equal copies the primary's wins, which spares the clients a failover. */
+/* Of equal copies of a shard's data the primary's wins, which spares the clients a failover. */
 static void add_shard(struct recover_plan *plan, const struct node_span *cluster,
                       const struct recover_node *primary)
 {
@@ -88,7 +89,8 @@ static void find_quorum(struct recover_plan *plan, const struct node_span *clust
     if (owner_count == 0) block(plan, RECOVER_NO_CLUSTER, NULL);
 }
 
-/* Without a quorum the views cannot agree. They do so in classic mode, before any promotion. */
+/* Blocks the plan while a node has not heard of the last failover. Without a quorum in consensus
+ * mode the views cannot agree; they do so later in classic mode, before any promotion. */
 static void check_views(struct recover_plan *plan, const struct node_span *cluster,
                         const struct recover_node *former)
 {
@@ -100,8 +102,8 @@ static void check_views(struct recover_plan *plan, const struct node_span *clust
     }
 }
 
-/* In classic mode, who has voted for a replica renews no lease of its primary until that replica
- * has been heard again or forgotten. */
+/* In classic mode, a node that has voted for a replica renews no lease of its primary until that
+ * replica has been heard again or forgotten. */
 static bool may_await_candidate(const struct node_span *cluster, const struct recover_node *primary)
 {
     NODES_EACH(cluster, node)

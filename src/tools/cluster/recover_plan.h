@@ -15,16 +15,16 @@ struct data_position {
 };
 
 struct recover_node {
-    /* Its role in its own words; if it is absent, by the listing with the highest config epoch. */
+    /* The node as it lists itself or, if it is absent, as listed with the highest config epoch. */
     struct member member;
     char address[MEMBER_HOST_MAX + 8];
     bool answers;
     bool is_heard;      /* by a node that answers; or it runs, and refuses this tool */
-    bool is_missed;     /* by a node that answers */
-    bool is_stopped;    /* says the operator */
+    bool is_missed;     /* a node that answers does not hear this node */
+    bool is_stopped;    /* the operator has named it in --cluster-stopped */
     bool was_recovered; /* it was sent CLUSTER RECOVER for its own shard */
 
-    /* The rest holds only if it answers. */
+    /* The remaining fields are valid only if the node answers. */
     struct remote_node *server; /* owned */
     bool is_eir, is_witness, is_loading;
     bool is_ok; /* it knows of no slots that are refused */
@@ -33,7 +33,7 @@ struct recover_node {
     bool is_forked;   /* it has seen two different metadata, so no quorum counts */
     bool lacks_lease; /* in classic mode */
     bool is_waiting;  /* its shard waits for data */
-    time_ms wait_ms;  /* and serves by itself after so long; or TIME_NEVER */
+    time_ms wait_ms;  /* until its shard serves by itself; or TIME_NEVER */
     struct data_position position;
     int64_t key_count;
 };
@@ -49,24 +49,25 @@ enum recover_obstacle {
     RECOVER_POSSIBLE,
     RECOVER_NO_CLUSTER,
     RECOVER_NODE_LOADS,
-    RECOVER_NODE_RUNS,      /* it would be given up, but only this tool cannot reach it */
+    RECOVER_NODE_RUNS,      /* a node would be given up, but only this tool cannot reach it */
     RECOVER_NETWORK_CUT,    /* nodes that answer do not hear each other */
     RECOVER_NODES_DISAGREE, /* a node has not heard of the last failover */
     RECOVER_NO_STEP,        /* the cluster does not serve, and no node or data are missing */
 };
 
-/* It borrows the nodes. */
+/* A plan borrows the nodes from which it was made. */
 struct recover_plan {
     bool serves;
     bool is_in_consensus, has_quorum;
     enum recover_obstacle obstacle;
     const struct recover_node *obstacle_node;
-    /* No fence protects from the absent nodes, or they have a shard's only copies. */
+    /* The operator must confirm that the absent nodes are stopped: no fence protects from them, or
+     * they have a shard's only copies. */
     bool needs_stopped;
     struct recover_shard *shards; /* owned */
     size_t shard_count;
     struct slot_bitmap unassigned;
-    const struct recover_node *taker; /* of those, and of shards without a node; or NULL */
+    const struct recover_node *taker; /* gets unassigned slots, and those of lost shards; or NULL */
 };
 
 void recover_plan_init(struct recover_plan *plan, const struct recover_node *nodes, size_t count);

@@ -6,13 +6,13 @@
 #include "tools/cluster/recover_survey.h"
 
 void recover_print_plan(struct console *console, const struct recover_survey *survey);
-/* What is still refused, although the cluster serves. */
+/* Prints what is still refused, although the cluster serves. */
 void recover_print_warnings(struct console *console, const struct recover_survey *survey);
-/* The plan as fields of an open object. */
+/* Writes the plan as fields of an open JSON object. */
 void recover_write_plan(struct json *json, const struct recover_survey *survey);
 /* Appends a sentence about the plan's obstacle. */
 void recover_explain(const struct recover_survey *survey, struct buffer *into);
-/* The same about the absent nodes that the operator has yet to name. False if there is none. */
+/* Appends a request to name the absent nodes in --cluster-stopped. False if none needs naming. */
 bool recover_explain_stopped(const struct recover_survey *survey, struct buffer *into);
 
 #endif

@@ -10,7 +10,7 @@
 
 #define TIMEOUT_MS 2000 /* enough for one lost SYN */
 
-/* NULL unless it is an answer. The caller destroys it. */
+/* Returns the reply, which the caller destroys, or NULL for an error or a lost connection. */
 static struct resp_value *ask(struct remote_node *server, const char *command, const char *word)
 {
     struct bytes argv[] = { bytes_text(command), bytes_text(word) };
@@ -103,7 +103,7 @@ static void read_health(struct recover_survey *survey, struct recover_node *node
     resp_value_destroy(health);
 }
 
-/* --- all --- */
+/* --- all nodes --- */
 
 struct recover_node *recover_survey_find(const struct recover_survey *survey, const char *id)
 {
@@ -139,7 +139,8 @@ static void add_listing(struct recover_survey *survey, const struct member *memb
     node->is_missed |= !member->is_heard;
 }
 
-/* Takes the server and the list, which is that of the node with this index. */
+/* Records the answers of the node with this index. Takes over its connection and its member
+ * list. */
 static void add_answer(struct recover_survey *survey, size_t index, struct remote_node *server,
                        struct members *listed)
 {

@@ -16,7 +16,7 @@ struct recover_survey {
     struct console muted; /* for the connections: an absent node is no error */
 };
 
-/* Also asks the nodes that only others list. False, with an error printed, if the entry node does
+/* Asks every node that any other node lists. False, with an error printed, if the entry node does
  * not answer. The survey must not be moved, and needs recover_survey_fini in any case. */
 bool recover_survey_init(struct recover_survey *survey, const struct cluster_run *run);
 void recover_survey_fini(struct recover_survey *survey);

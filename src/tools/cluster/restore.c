@@ -22,12 +22,12 @@ struct cluster_restore {
     bool flushes;
     bool skips_bad_libraries;
     struct sent_keys keys;
-    uint64_t evicted_count; /* of those that were loaded */
+    uint64_t evicted_count; /* restored keys that the nodes have evicted */
 };
 
 /* ---- before anything is written ---- */
 
-/* A node would refuse such keys too, but only after the cluster has been closed and flushed. */
+/* A node would refuse unsupported keys too, but only after the cluster was closed and flushed. */
 static bool accepts_types(struct cluster_restore *restore)
 {
     const struct snapshot_survey *survey = restore->source.survey;
@@ -121,7 +121,7 @@ static bool has_database(struct cluster_restore *restore, uint64_t database)
     return true;
 }
 
-/* Numbers below a pinned database may be unused, so the highest does not vouch for the others. */
+/* Each database is checked: a node with a pinned database may lack those with lower numbers. */
 static bool has_databases(struct cluster_restore *restore)
 {
     const struct backup_manifest *manifest = restore->source.manifest;
@@ -163,15 +163,15 @@ static bool plan_pinned(struct cluster_restore *restore)
     return true;
 }
 
-/* Who has forbidden FLUSHALL wants no keys of clients deleted. A node of release 0.3 needs it to
- * get rid of an unfinished restore too. */
+/* Deleting clients' keys needs the permission for FLUSHALL. A node of release 0.3 also needs it to
+ * get rid of an unfinished restore. */
 static bool needs_flushall(const struct restore_target *target)
 {
     return !target->has_new_steps ||
            (target->state.has_keys && !restore_mark_is_closed(&target->state.mark));
 }
 
-/* Each of these requests is malformed, so a user who may send it gets a harmless error. */
+/* Permissions are tested with malformed requests, which get a harmless error if permitted. */
 static bool has_rights(struct cluster_restore *restore)
 {
     bool has_libraries =
@@ -228,7 +228,7 @@ static bool accepts_gaps(struct cluster_restore *restore)
 
 /* ---- closing and loading ---- */
 
-/* If one refuses, nothing has been deleted yet, and the others are opened again. */
+/* If a primary refuses to close, nothing has been deleted yet, and the others are opened again. */
 static bool close_all(struct cluster_restore *restore)
 {
     struct restore_targets *targets = &restore->targets;
@@ -305,7 +305,7 @@ static bool open_all(struct cluster_restore *restore, struct restore_mark mark)
     mark.stage = RESTORE_OPEN;
     TARGETS_EACH(targets, target)
     {
-        /* If the first refuses, it may not be too late to start over. */
+        /* If the first primary refuses to open, it may not be too late to start over. */
         if (!is_open && target == targets->items + 1) break;
         is_open &= target_step(targets, target, "OPEN", mark.run);
     }
@@ -325,7 +325,8 @@ static bool has_opened(const struct restore_targets *targets, int64_t run)
     return false;
 }
 
-/* All are flushed before any is opened, so that an interruption leaves no half to be seen. */
+/* All closed primaries are flushed before any is opened, so that clients never see half a restore,
+ * even after an interruption. */
 static bool empty_and_open(struct restore_targets *targets)
 {
     TARGETS_EACH(targets, target)
@@ -374,7 +375,7 @@ static bool abort_restore(struct cluster_restore *restore)
 
 /* ---- after a failure ---- */
 
-/* With new connections and roles, since a failover may have been the cause. */
+/* Connects again and rereads the roles, since a failover may have happened. */
 static bool reload_targets(struct cluster_restore *restore)
 {
     struct cluster_run *run = restore->run;
@@ -385,7 +386,8 @@ static bool reload_targets(struct cluster_restore *restore)
     return restore_targets_load(&restore->targets, run);
 }
 
-/* A replica that took over before it had this run's mark shows that of an earlier one. */
+/* Has another restore taken over? An earlier run's mark does not count: a replica shows it if it
+ * was promoted before it had this run's mark. */
 static bool is_displaced(const struct restore_targets *before, const struct restore_targets *now)
 {
     TARGETS_EACH(now, target)
@@ -449,13 +451,13 @@ static bool run_restore(struct cluster_restore *restore)
     if (!source_open_all(source, restore->console, options->words + 1, options->word_count - 1))
         return false;
     source->survey->skips_unsupported = true; /* accepts_types decides */
-    source->survey->is_relaxed = true;        /* likewise */
+    source->survey->is_relaxed = true;        /* accepts_types checks the version too */
     if (source->is_pipe && options->flush != NULL) {
         console_print(restore->console, CONSOLE_BAD,
                       "[ERR] --cluster-flush takes no pipe, which cannot be checked first.\n");
         return false;
     }
-    /* The check may take long, so the cluster is looked at after it. */
+    /* Checking the backup may take long, so the cluster's state is read afterwards. */
     if (!source->is_pipe && (!source_read(source, NULL, NULL) || !accepts_gaps(restore)))
         return false;
     if (!restore_targets_load(&restore->targets, restore->run)) return false;

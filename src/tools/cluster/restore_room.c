@@ -29,8 +29,9 @@ static bool refuse(struct restore_targets *targets, const struct restore_target 
 
 /* ---- nodes of release 0.3, which have no dry run ---- */
 
-/* The larger of the encoded size, which is too low for most collections, and of what the manifest
- * says that the keys took on their nodes. Of a pipe, only the latter is known. */
+/* Estimates the keys' memory as the larger of the encoded size, which is too low for most
+ * collections, and of what the manifest says that the keys took on their nodes. Of a pipe, only the
+ * latter is known. */
 static uint64_t estimate_bytes(const struct backup_source *source, const struct slot_bitmap *slots)
 {
     uint64_t encoded = 0, former = 0;
@@ -62,7 +63,7 @@ static bool seems_to_fit(struct restore_targets *targets, const struct restore_t
 
 /* The load fills the backlog, which counts against maxmemory. The node leaves it out of its
  * verdict, since it may have been emptier when the backup was taken. So this only warns, unless no
- * key would be left. `all` and `least` are those of FITS. */
+ * key would be left. `all` and `least` come from LOADBACKUP FITS. */
 static bool fits_beside_backlog(struct restore_targets *targets,
                                 const struct restore_target *target, uint64_t all, uint64_t least)
 {
@@ -111,7 +112,8 @@ static bool fits(struct restore_targets *targets, struct restore_target *target)
                               : "let maxmemory-policy evict keys");
 }
 
-/* Nodes without a limit begin and end one too, which keeps their connections from timing out. */
+/* Nodes without maxmemory begin and end a dry run too, so that their connections do not time
+ * out. */
 static bool measure(struct restore_targets *targets, struct backup_source *source)
 {
     struct sent_keys keys;
@@ -129,7 +131,8 @@ static bool measure(struct restore_targets *targets, struct backup_source *sourc
     return true;
 }
 
-/* A pipe cannot be read twice. It replaces no keys, and its nodes measure it while they load. */
+/* A backup from a pipe cannot be read twice, and gets no dry run. It replaces no keys, and the
+ * nodes measure it while they load. */
 bool restore_room_check(struct restore_targets *targets, struct backup_source *source)
 {
     bool needs_dry_run = false;

@@ -7,7 +7,8 @@
 
 /* Before anything is closed: does the backup fit into every target? */
 bool restore_room_check(struct restore_targets *targets, struct backup_source *source);
-/* Between the flush and the first part. */
+/* Allows eviction, and waits until flushed keys are freed. Call it before sending the first
+ * part. */
 bool restore_room_prepare(struct restore_targets *targets);
 /* After the last part: warns of nodes that have evicted keys or are too full, and counts those
  * keys. */

@@ -12,8 +12,7 @@ struct sending {
     bool is_dry_run;
 };
 
-/* Of the slots that keys had in the backup, those whose keys may belong to the target: a byte of
- * the bitmap. */
+/* Returns one byte of a bitmap: the slots of the backup whose keys may belong to the target. */
 static uint8_t wanted_by(const struct sending *sending, const struct restore_target *target,
                          size_t at)
 {

@@ -19,8 +19,8 @@ struct scale_watch {
     struct contact contact;
     int64_t shards, replicas;      /* scale; replicas is -1 if they stay */
     char node[MEMBER_ID_SIZE + 1]; /* drain; empty for scale */
-    struct resp_value *plan;       /* owned: the last one; NULL before the first */
-    struct buffer status;          /* owned: the last line of progress, or why there is none */
+    struct resp_value *plan; /* owned: the last reply to CLUSTER PLAN; NULL before the first */
+    struct buffer status;    /* owned: the last line of progress, or why there is none */
 };
 
 enum progress { PROGRESS_NONE, PROGRESS_MADE, PROGRESS_DONE };
@@ -43,7 +43,7 @@ static bool is_transient(const struct resp_value *error)
     return false;
 }
 
-/* Both orders are idempotent, so one whose outcome is unknown is sent again. */
+/* The commands of scale and drain are idempotent, so one whose outcome is unknown is sent again. */
 static bool give_order(struct scale_watch *watch, size_t argc, const struct bytes *argv)
 {
     time_ms deadline = clock_now_ms() + watch->run->options->timeout_ms;
@@ -244,7 +244,7 @@ int subcommand_drain(struct cluster_run *run)
     struct console *console = run->view.console;
     struct scale_watch watch = { .run = run };
     if (!contact_init(&watch.contact, &run->view, run->host, run->port)) return 1;
-    /* The order always names the node, because it may be repeated at another one. */
+    /* CLUSTER DRAIN always names the node, because it may be repeated at another node. */
     const char *id =
         run->options->word_count > 1 ? run->options->words[1] : watch.contact.server->self.id;
     const struct member *member = find_member(&watch.contact.members, id);

@@ -99,7 +99,7 @@ bool server_connect(struct remote_node *server, const struct cli_options *option
     server->is_identified = false;
     server->link.is_quiet = server->console->is_muted;
     enum err err = cli_link_open(&server->link);
-    /* The link has printed that. */
+    /* cli_link_open has printed the error, so it is only recorded here. */
     if (err)
         console_note_failure(server->console, "Could not connect to %s: %s\n", server->address,
                              cli_link_reason(&server->link, err));
@@ -268,7 +268,8 @@ bool server_has_proxy_port(struct remote_node *server)
     return has_it;
 }
 
-/* Of the selected database. DBSIZE of a pinned one is redirected to the owner of its slot. */
+/* Counts the selected database's keys. DBSIZE of a pinned database would be redirected to the owner
+ * of its slot. */
 static int64_t database_size(struct remote_node *server, int64_t database)
 {
     if (database_set_contains(server_pinned(server), (uint64_t)database)) {
@@ -303,7 +304,7 @@ int64_t field_integer(const struct resp_value *map, const char *field)
     return value != NULL && value->type == RESP_INTEGER ? value->integer : 0;
 }
 
-/* Later on the same connection the id may change, by CLUSTER RESET HARD. */
+/* A node's id is checked only once on a connection, because CLUSTER RESET HARD may change it. */
 static bool identify(struct remote_node *server, const char *id)
 {
     bool is_expected = server->self.id[0] == '\0' || strcmp(server->self.id, id) == 0;
@@ -357,8 +358,8 @@ bool server_reconnect(struct remote_node *server, const struct cli_options *opti
     return is_same;
 }
 
-/* Valkey and earlier releases answer with an error, and so does a node to a user without the
- * permission. They are not asked again. */
+/* Valkey and earlier releases answer CLUSTER ADDRESSES with an error, and so does a node to a user
+ * without the permission. They are not asked again. */
 static void add_inner_addresses(struct remote_node *server, struct member *members, size_t count)
 {
     if (server->hides_inner) return;
@@ -406,7 +407,7 @@ struct node_address server_inner_address(struct remote_node *server)
     if (inner.host[0] != '\0') return inner;
     if (server->self.host[0] != '\0' && server->self.port > 0)
         return (struct node_address){ server->self.host, server->self.port };
-    /* It does not know its own address. */
+    /* The node does not know its own address. */
     return (struct node_address){ server->link.host, server->link.port };
 }
 
@@ -479,7 +480,7 @@ static size_t write_select_next(struct buffer *requests, int64_t database, int64
     return 1;
 }
 
-/* The keys of the slot's pinned database, if that is above those that every slot has. */
+/* Counts the keys of the slot's pinned database, if its number is beyond cluster-databases. */
 static int64_t count_pinned_above(struct remote_node *server, size_t slot)
 {
     uint32_t database = pinned_database_of((uint32_t)slot);

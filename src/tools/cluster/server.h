@@ -43,7 +43,7 @@ bool server_connect(struct remote_node *server, const struct cli_options *option
 /* Connects and authenticates anew, with the options that it was created with. Fails if another
  * node has taken the address. */
 bool server_reconnect(struct remote_node *server, const struct cli_options *options);
-/* In place of -t; 0: the default. */
+/* Sets this server's timeout in place of -t; 0 means the default. */
 void server_set_timeout(struct remote_node *server, time_ms timeout_ms);
 void server_destroy(struct remote_node *server); /* NULL is allowed */
 /* Updates the server from its CLUSTER NODES. On failure, prints an error and returns false. If
@@ -51,8 +51,9 @@ void server_destroy(struct remote_node *server); /* NULL is allowed */
  * members_fini. The first refresh on a connection fails if `self` has another node's id. */
 bool server_refresh(struct remote_node *server, struct members *others);
 
-/* These send one request, given as a NULL-terminated list of strings. On an error reply or a lost
- * connection they print an error and return NULL, false or -1. The caller owns a returned reply. */
+/* server_ask, server_command and server_count send one request, given as a NULL-terminated list of
+ * strings. On an error reply or a lost connection they print an error and return NULL, false or -1.
+ * The caller owns a returned reply. */
 struct resp_value *server_ask(struct remote_node *server, ...) __attribute__((sentinel));
 bool server_command(struct remote_node *server, ...) __attribute__((sentinel));
 int64_t server_count(struct remote_node *server, ...) __attribute__((sentinel));
@@ -74,28 +75,29 @@ void server_print_error(struct remote_node *server, const struct resp_value *err
 const char *field_text(const struct resp_value *map, const char *field);
 int64_t field_integer(const struct resp_value *map, const char *field);
 
-/* The address at which other nodes reach it. This tool's address for it may be "localhost", which
- * means a different machine to them, or one that only clients can use. */
+/* Returns the address at which other nodes reach this node. This tool's address for it may be
+ * "localhost", which means a different machine to them, or one that only clients can use. */
 struct node_address server_inner_address(struct remote_node *server);
-/* The same, but with an empty host unless the node itself tells it. */
+/* Asks the node at which address other nodes reach it. The host is empty if it does not say. */
 struct node_address server_ask_inner_address(struct remote_node *server);
 
-/* CLUSTER SETSLOT slot state [id] */
+/* Sends CLUSTER SETSLOT slot state [id]. */
 bool server_set_slot(struct remote_node *server, size_t slot, const char *state, const char *id);
-/* Its pinned databases. `hides_pinned` is set if it would not say, or keeps no slots. */
+/* Returns the node's pinned databases. Sets `hides_pinned` if it does not say, or keeps no
+ * slots. */
 const struct database_set *server_pinned(struct remote_node *server);
 /* Is a pinned database of this server in the slot? */
 bool server_pins_slot(struct remote_node *server, size_t slot);
-/* Was it migrating or importing the slot when it was last asked? */
+/* Was the node migrating or importing the slot when it was last asked? */
 bool server_has_open_slot(const struct remote_node *server, size_t slot);
-/* Such a node refuses to migrate slots key by key. False also if it would not say. */
+/* A node with proxy-port refuses to migrate slots key by key. False also if it does not say. */
 bool server_has_proxy_port(struct remote_node *server);
 /* The number of databases in which any slot can have keys; pinned ones may be above it. */
 int64_t server_database_count(struct remote_node *server);
 /* DBSIZE of database 0, also where synchronous commands are the default and cannot run. On failure,
  * prints an error and returns -1. */
 int64_t server_database_size(struct remote_node *server);
-/* Can it own slots: is it a primary, and no witness (cluster-voter-only)? A witness appears as a
+/* Only a primary that is no witness (cluster-voter-only) can own slots. A witness appears as a
  * primary without slots, so such a node is asked. */
 bool server_can_own_slots(struct remote_node *server);
 /* Counts the slot's keys in all databases. On failure, prints an error and returns -1. */

@@ -23,7 +23,7 @@ static bool fail(struct backup_source *source, const char *name, const char *why
     return false;
 }
 
-/* Prints what the reader has to say after a call with this result, and returns that. */
+/* Prints the reader's warnings, and its error unless `is_good`. Returns `is_good`. */
 static bool report(struct backup_source *source, bool is_good)
 {
     struct backup_reader *reader = &source->reader;
@@ -90,7 +90,7 @@ static bool take_bytes(void *context, size_t index, struct bytes bytes)
     source->progress.total = source->reader.total;
     progress_advance(&source->progress, source->reader.done);
     if (reading->survey != NULL && !survey_feed(reading->survey, index, bytes)) {
-        /* The survey would advise this very tool. */
+        /* For a tar archive, the survey's message would advise running this very tool. */
         bool is_tar = source->reader.parts[index].size == bytes.size &&
                       other_format_detect(bytes) == OTHER_FORMAT_TAR;
         return fail(source, source->manifest->parts[index].name,
@@ -153,7 +153,7 @@ static void see_key(void *context, size_t index, const struct snapshot_sighting 
     struct bytes key = sighting->record->key;
     time_ms expiry_ms = sighting->record->expiry_ms;
     slot_set_add(&part->slots, sighting->record->slot);
-    /* No node would keep these. */
+    /* No node would keep an expired key, or one of an unsupported type. */
     if (sighting->record->unsupported_type != NULL ||
         (expiry_ms != EXPIRY_NONE && expiry_ms <= search->source->survey->wall_ms))
         return;
@@ -166,7 +166,7 @@ static void see_key(void *context, size_t index, const struct snapshot_sighting 
     }
 }
 
-/* Only its fingerprint is known, so one of its files is read again. */
+/* Only a duplicate key's fingerprint is known, so a file that has it is read again for its name. */
 static bool name_duplicate(struct key_search *search)
 {
     struct backup_source *source = search->source;
@@ -222,7 +222,8 @@ static bool has_no_duplicates(struct key_search *search)
 {
     enum err err = duplicates_find(search->duplicates, &search->found);
     if (search->found.count > 0) return report_duplicates(search);
-    /* The files of a cluster's shards cannot share a key, so they need no place to write to. */
+    /* Files that share no slot cannot share a key, so a failure of the temporary file is
+     * harmless. */
     if (!err || !share_a_slot(search)) return true;
     console_print(search->source->console, CONSOLE_BAD,
                   "[ERR] The search for duplicate keys cannot write to %s: %s. Set TMPDIR to a "
@@ -246,7 +247,7 @@ static bool check_files(struct source_reading reading)
     source->survey->observe = NULL;
     source->survey->observer = NULL;
     is_good = is_good && has_no_duplicates(&search);
-    /* A restore then sends each file only to the primaries that need it. */
+    /* With the slots of each file known, a restore sends it only to the primaries that need it. */
     for (size_t i = 0; is_good && source->index == SOURCE_FILES && i < manifest->part_count; i++)
         manifest->parts[i].slots = search.parts[i].slots;
     duplicates_destroy(search.duplicates);

@@ -11,7 +11,7 @@ struct backup_source {
     struct console *console; /* borrowed */
     const char *path;        /* borrowed; empty for several files */
     struct disk *disk;       /* owned */
-    bool is_pipe;            /* it can be read only once */
+    bool is_pipe;            /* the backup can be read only once */
     enum source_index index;
     /* The manifest, a stream's header, or what stands in for them. Of several RDB files without
      * an index, each names all slots before source_read, and after it those of its keys. */
@@ -25,11 +25,11 @@ struct backup_source {
 /* Gets the bytes of the snapshot parts, which are interleaved. False ends the reading. */
 typedef bool (*source_consumer)(void *context, size_t part_index, struct bytes bytes);
 
-/* These print what is wrong, and return false. */
+/* The functions that open and read a backup print what is wrong, and return false. */
 
 /* Reads which parts there are. `path` is "-" for standard input. Call source_fini in any case. */
 bool source_open(struct backup_source *source, struct console *console, const char *path);
-/* The same, or several RDB files. */
+/* Like source_open, but also takes the paths of several RDB files. */
 bool source_open_all(struct backup_source *source, struct console *console, char *const *paths,
                      size_t count);
 /* Reads and checks everything, also that no key is there twice. What the consumer (or NULL) gets is
@@ -37,11 +37,11 @@ bool source_open_all(struct backup_source *source, struct console *console, char
 bool source_read(struct backup_source *source, source_consumer consume, void *context);
 void source_fini(struct backup_source *source);
 
-/* Of a checked source: identifies its snapshots. Not negative. */
+/* Returns a number that identifies the snapshots of a checked source. It is not negative. */
 int64_t source_digest(const struct backup_source *source);
-/* It is one snapshot, under the name that a backup of a cluster has given it. */
+/* Is the source a single snapshot, under the name that a backup of a cluster has given it? */
 bool source_is_one_shard(const struct backup_source *source);
-/* How many slots no part names. */
+/* Returns the number of slots that no part of the backup has. */
 size_t source_missing_slot_count(const struct backup_source *source);
 
 #endif

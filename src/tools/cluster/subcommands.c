@@ -10,7 +10,7 @@
 struct subcommand_row {
     const char *name;
     int (*run)(struct cluster_run *run); /* NULL: the help */
-    size_t least, most;                  /* arguments */
+    size_t least, most;                  /* the number of arguments */
     bool takes_port;                     /* also accepts "host port" as two arguments */
     const char *words;                   /* for the help */
     const char *options;                 /* one per line */
@@ -88,13 +88,13 @@ static const struct subcommand_row rows[] = {
       "--cluster-flush <id of the cluster whose keys are to be deleted>\n"
       "--cluster-abort\n"
       "--cluster-timeout <milliseconds to wait for replicas and AOFs>\n" },
-    /* Only for the help: tools/local runs it. */
+    /* The row of local is only for the help: tools/local runs that subcommand. */
     { "local", NULL, 0, ANY, false, "up|status|kill|start|pause|logs|down|help ...", "" },
     { "help", NULL, 0, ANY, false, "", "" },
 };
 /* clang-format on */
 
-/* Of one subcommand, or of all. */
+/* Prints the help of one subcommand, or of all if `only` is NULL. */
 static void print_help(const struct subcommand_row *only)
 {
     printf(only == NULL ? "Subcommands of --cluster:\n" : "Usage: eir-cli [OPTIONS] --cluster\n");
@@ -207,7 +207,7 @@ static int run_row(const struct subcommand_row *row, const struct cli_options *o
     return status;
 }
 
-/* NULL after an error was printed. */
+/* Finds a subcommand by name. If there is none, prints an error and returns NULL. */
 static const struct subcommand_row *row_find(const char *name)
 {
     struct guess guess = { .typed = bytes_text(name) };

@@ -63,9 +63,10 @@ static bool refuse(struct restore_targets *targets, const struct remote_node *se
     return false;
 }
 
-/* ---- finding them ---- */
+/* ---- finding the targets ---- */
 
-/* Any other error shows again at the first step. */
+/* Release 0.3 answers LOADBACKUP VERSION with a syntax error. Any other error shows again at the
+ * first step of the restore. */
 static bool ask_version(struct restore_target *target)
 {
     struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("VERSION") };
@@ -173,7 +174,7 @@ enum restore_outlook targets_judge(const struct restore_targets *targets)
 
 /* ---- requests ---- */
 
-/* Replies that were still due would be taken for those of later requests. */
+/* Closes a failed connection: replies still due would be taken for those of later requests. */
 static bool lose(struct restore_targets *targets, struct restore_target *target, enum err err)
 {
     console_print(targets->console, CONSOLE_BAD, "[ERR] Lost the connection to node %s: %s\n",
@@ -344,7 +345,7 @@ bool targets_await(struct restore_targets *targets, const struct restore_mark *m
             return false;
     }
     if (!restore_mark_is_closed(mark)) return true;
-    /* That took time, in which a primary may have been replaced or have lost a slot. */
+    /* While the replicas were waited for, a primary may have been replaced or have lost a slot. */
     TARGETS_EACH(targets, target)
     {
         struct remote_node *server = target->server;

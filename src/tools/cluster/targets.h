@@ -14,10 +14,10 @@ struct target_state {
     struct restore_mark mark;
     char waits_for[16];
     uint64_t replica_count, evicted_count;
-    uint64_t memory_max, memory_at_start, memory_counted; /* the last one against the first */
+    uint64_t memory_max, memory_at_start, memory_counted; /* memory_counted counts for maxmemory */
     uint64_t backlog_held, backlog_max; /* 0 if the backlog does not count against maxmemory */
-    bool can_evict;                     /* its policy allows that for a key that it may have */
-    bool is_freeing;                    /* deleted keys, in the background */
+    bool can_evict;  /* maxmemory-policy lets the node evict some key that it may have */
+    bool is_freeing; /* deleted keys are being freed in the background */
 };
 
 struct restore_target {
@@ -27,7 +27,7 @@ struct restore_target {
     bool has_new_steps;   /* it is newer than release 0.3: MEASURE, FITS, FLUSH and EVICT */
     bool needs_flush;     /* it had keys when this run closed it */
     bool is_displaced;    /* it has ended this run's restore or dry run */
-    size_t awaited_count; /* replies to targets_send */
+    size_t awaited_count; /* replies to target_send that are still due */
     uint64_t unconfirmed; /* bytes sent since its replicas were last waited for */
 };
 
@@ -38,7 +38,7 @@ struct restore_targets {
     size_t count;
     bool is_cluster;
     bool hides_cluster;          /* cluster-client-mode standalone */
-    bool changes_slots;          /* of keys, since the backup may pin other databases */
+    bool changes_slots;          /* keys may change slots: the backup may pin other databases */
     char name[ADDRESS_TEXT_MAX]; /* for --cluster-flush: the cluster's id, or the given address */
     int64_t run_id;
 };
@@ -65,10 +65,10 @@ bool target_send(struct restore_targets *targets, struct restore_target *target,
  * no error; NULL on failure. */
 struct resp_value *target_ask(struct restore_targets *targets, struct restore_target *target,
                               size_t argc, const struct bytes *argv);
-/* Sends these two words and "-", to see whether the ACL or rename-command stands in the way. The
+/* Sends `command`, `word` and "-", to see whether the ACL or rename-command stands in the way. The
  * request must be one that the command itself refuses. */
 bool target_may_run(struct restore_target *target, const char *command, const char *word);
-/* LOADBACKUP step [number] */
+/* Sends LOADBACKUP step [number]. A negative number is left out. */
 bool target_step(struct restore_targets *targets, struct restore_target *target, const char *step,
                  int64_t number);
 bool target_close(struct restore_targets *targets, struct restore_target *target, bool is_forced);
@@ -76,7 +76,7 @@ bool target_flush(struct restore_targets *targets, struct restore_target *target
 /* Waits until the mark is on all primaries and their replicas, and in their AOFs. Fails if one of
  * the primaries has lost its role or a slot. */
 bool targets_await(struct restore_targets *targets, const struct restore_mark *mark);
-/* Those that were never reached, or were lost since. */
+/* Counts the replicas that were never reached, or whose connection was lost since. */
 size_t targets_count_missed_replicas(const struct restore_targets *targets);
 
 #endif

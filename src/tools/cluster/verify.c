@@ -46,7 +46,7 @@ static bool warn_of_excess(const struct backup_source *source)
     return is_harmless;
 }
 
-/* Returns false if there is such a part. */
+/* Warns and returns false if a snapshot was taken during a restore. */
 static bool warn_of_restores(const struct backup_source *source)
 {
     for (size_t i = 0; i < source->survey->part_count; i++) {
@@ -65,7 +65,8 @@ bool backup_warn_of_gaps(const struct backup_source *source)
     struct console *console = source->console;
     const struct snapshot_survey *survey = source->survey;
     size_t missing = source_missing_slot_count(source);
-    /* At a cut no slot is open: other keys are copies, such as those of an unfinished import. */
+    /* At a cut no slot is open, so keys outside a part's slots are copies, as of an unfinished
+     * import. */
     bool loses_strays = survey->stray_count > 0 && !source->manifest->has_cut;
     if (missing > 0)
         console_print(console, CONSOLE_WARNING,

@@ -4,7 +4,7 @@
 
 #include "tools/cluster/source.h"
 
-/* Reads all of it. If it is damaged or incomplete, says so and returns false. */
+/* Reads the whole backup. If it is damaged or incomplete, says so and returns false. */
 bool backup_verify_directory(struct console *console, const char *path, uint64_t *key_count);
 /* Warns of what a checked source lacks. Returns false if keys of its cluster would not come
  * back. */

@@ -13,7 +13,7 @@ struct view {
     size_t count;
     struct members absent;        /* owned: unreachable nodes, as the entry node lists them */
     size_t unreachable_primaries; /* that own slots */
-    struct slot_bitmap unchecked; /* the slots of those that run, but refuse the login */
+    struct slot_bitmap unchecked; /* the slots of nodes that run, but refuse the login */
 };
 
 void view_init(struct view *view, const struct cli_options *options, struct console *console);
@@ -28,12 +28,12 @@ struct remote_node *view_add(struct view *view, const char *host, uint16_t port,
 bool view_load(struct view *view, const char *host, uint16_t port);
 /* Which absent nodes a subcommand should have reached. An owner of slots always counts. */
 enum view_need {
-    NEEDS_HEARD,      /* those that the entry node hears: the others are known to be in trouble */
-    NEEDS_NOT_FAILED, /* also those that it does not hear, until the cluster has given them up */
+    NEEDS_HEARD,      /* nodes that the entry node hears: the others are known to be in trouble */
+    NEEDS_NOT_FAILED, /* all nodes that are not marked FAIL, heard or not */
 };
 /* Prints an error and returns true if the subcommand should have reached this absent node. */
 bool view_reports_missed(const struct view *view, const struct member *absent, enum view_need need);
-/* The same for all absent nodes. */
+/* Prints an error for each absent node that should have been reached. True if there is any. */
 bool view_reports_any_missed(const struct view *view, enum view_need need);
 /* Queries every node again. Returns false if one does not answer. */
 bool view_refresh(struct view *view);

@@ -22,6 +22,6 @@ void advice_print(const struct guess *guess, const char *word)
     bool is_joined = word[1] != '-' && word[1] != '\0' && word[2] >= '0' && word[2] <= '9';
     if (is_joined || (is_known && word[guess->typed.size] == '='))
         fprintf(stderr, "A space stands between an option and its value.\n");
-    else if (guess->name != NULL && !is_known) /* else the error says that the value is missing */
+    else if (guess->name != NULL && !is_known) /* a known option only lacks its value */
         fprintf(stderr, "Did you mean %s?\n", guess->name);
 }

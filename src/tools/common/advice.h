@@ -4,9 +4,10 @@
 
 #include "base/spelling.h"
 
-/* A guess for the word, without any "=value", that knows the long names of -h, -p and the like. */
+/* Begins to guess which option a word means, ignoring any "=value". The guess knows the long names
+ * of -h, -p and the like. */
 struct guess advice_begin(const char *word);
-/* Once all options have been offered: a line about the refused word, if there is any advice. */
+/* Prints advice about the refused word, if there is any. Offer all options to the guess first. */
 void advice_print(const struct guess *guess, const char *word);
 
 #endif

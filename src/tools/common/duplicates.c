@@ -84,7 +84,7 @@ void duplicates_add(struct duplicates *duplicates, size_t part_index, uint64_t d
 struct duplicates_round {
     struct note *table; /* borrowed */
     size_t size, used;
-    uint64_t number, count; /* it takes the notes that leave this remainder */
+    uint64_t number, count; /* the round takes the hashes that are `number` modulo `count` */
     struct duplicates_found *found;
 };
 

@@ -12,8 +12,8 @@ struct duplicates;
 
 struct duplicates_found {
     uint64_t count;          /* of copies beyond the first of each key */
-    size_t parts[2];         /* that have one such key; they may be the same */
-    uint64_t fingerprint[2]; /* of that key */
+    size_t parts[2];         /* the parts that have one duplicate key; they may be equal */
+    uint64_t fingerprint[2]; /* of one duplicate key */
 };
 
 /* `table_size` is how many fingerprints are compared at once: a power of two, or 0 for the usual
@@ -22,9 +22,9 @@ struct duplicates *duplicates_create(size_t table_size);
 void duplicates_destroy(struct duplicates *duplicates); /* NULL is allowed */
 void duplicates_add(struct duplicates *duplicates, size_t part_index, uint64_t db,
                     struct bytes key);
-/* After the last key. An error is one of the temporary file. */
+/* Searches for duplicates after the last key was added. An error comes from the temporary file. */
 NODISCARD enum err duplicates_find(struct duplicates *duplicates, struct duplicates_found *found);
-/* Is this the key that was found? */
+/* Is this the duplicate key whose fingerprint is in `found`? */
 bool duplicates_is_key(const struct duplicates *duplicates, const struct duplicates_found *found,
                        uint64_t db, struct bytes key);
 

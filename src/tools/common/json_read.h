@@ -5,11 +5,11 @@
 #include "base/buffer.h"
 
 void json_skip_blanks(struct bytes *rest);
-/* False, and nothing but blanks is consumed, if something else comes next. */
+/* Consumes the character `c`. If another comes next, consumes only blanks and returns false. */
 bool json_take_char(struct bytes *rest, char c);
-/* What stands between the quotes, with its escapes. */
+/* Reads a JSON string. `text` is what stands between the quotes, with its escapes. */
 bool json_take_string(struct bytes *rest, struct bytes *text);
-/* A number, null, true or false. */
+/* Reads a number, null, true or false. */
 struct bytes json_take_word(struct bytes *rest);
 bool json_skip_value(struct bytes *rest);
 /* Appends the bytes that a string means. \udc80 to \udcff are bytes that were no UTF-8, as Python

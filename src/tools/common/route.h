@@ -9,7 +9,7 @@
 
 enum address_kind {
     ADDRESS_LISTED,   /* the IP address and port that clients are told */
-    ADDRESS_HOSTNAME, /* cluster-announce-hostname, with that port */
+    ADDRESS_HOSTNAME, /* cluster-announce-hostname, with the listed port */
     ADDRESS_INNER,    /* where the other nodes reach it */
     ADDRESS_KIND_COUNT,
 };

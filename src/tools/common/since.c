@@ -30,7 +30,7 @@ static size_t count_digits(struct bytes text)
     return count;
 }
 
-/* Of exactly so many digits. It is within the bounds also if the reader fails. */
+/* Reads a number of exactly `size` digits. The result is within the bounds even after a failure. */
 static int64_t take_field(struct time_reader *reader, size_t size, int64_t min, int64_t max)
 {
     int64_t value = -1;
@@ -85,7 +85,7 @@ static time_ms take_hours_and_minutes(struct time_reader *reader)
     return hours_ms + take_field(reader, 2, 0, 59) * MINUTE_MS;
 }
 
-/* +01:00, or +0100 as `date +%z` prints it. */
+/* Reads a time zone's offset: +01:00, or +0100 as `date +%z` prints it. */
 static time_ms take_zone_offset(struct time_reader *reader)
 {
     if (count_digits(reader->left) != 4) return take_hours_and_minutes(reader);

@@ -10,8 +10,9 @@ struct since {
     bool is_local; /* it names no zone, and `wall_ms` reads it as UTC */
 };
 
-/* "90s", "15m", "1h30m", "2d" before `wall_ms`; or "2026-03-01", which "T16:50" or " 16:50", ":07",
- * ".250", and "Z" or "+01:00" may follow. False for anything else. */
+/* Reads an age before `wall_ms`, such as "90s", "15m", "1h30m" or "2d", or a date such as
+ * "2026-03-01". A date may go on with "T16:50" or " 16:50", then ":07", ".250", and "Z" or
+ * "+01:00". Returns false for anything else. */
 bool since_read(struct bytes text, time_ms wall_ms, struct since *since);
 
 #endif

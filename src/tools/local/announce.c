@@ -137,7 +137,7 @@ static bool check_all_present(struct local *local)
     return true;
 }
 
-/* It is no error: many tests do not verify the name. */
+/* A host that the certificate does not name is no error: many tests do not verify the name. */
 static void warn_of_certificate(const struct local_state *state, const char *host)
 {
     bool is_same = state->mapping.host != NULL && strcmp(state->mapping.host, host) == 0;
@@ -165,7 +165,8 @@ bool local_announce(struct local *local)
     if (!announce_check_ports(local, 0, state->node_count) || !check_proxy(local) ||
         !ask_prepare(local))
         return false;
-    /* It is saved last: a node must not be restarted with options that its server refuses. */
+    /* The state is saved last: a node must not be restarted with options that its server
+     * refuses. */
     for (struct local_node *node = all.first; node != all.end; node++) {
         if (!check_family(local, node) || !tell(local, node, was_for_proxy)) return false;
         local_note_change(local, node);

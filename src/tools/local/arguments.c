@@ -17,7 +17,7 @@ void arguments_add_addresses(const struct local_state *state, const struct local
     const struct mapping *mapping = &state->mapping;
     if (mapping->host == NULL) return;
     enum host_kind kind = mapping_host_kind(mapping->host);
-    /* All of them, so that nothing remains of an earlier `announce`. */
+    /* All address options are set, so that nothing remains of an earlier `announce`. */
     words_add(pairs, "cluster-announce-client-ipv4", kind == HOST_IPV4 ? mapping->host : "",
               "cluster-announce-client-ipv6", kind == HOST_IPV6 ? mapping->host : "",
               "cluster-announce-hostname", kind == HOST_NAME ? mapping->host : "",
@@ -111,14 +111,14 @@ struct word_list arguments_list(const struct local *local, const struct local_st
     if (state->has_tls)
         certificates_add_options(local, "--tls-ca-cert-file", "--tls-cert-file", "--tls-key-file",
                                  &argv);
-    /* CONFIG REWRITE has put these into the file, with the changes that the user wants to keep. */
+    /* After CONFIG REWRITE the file has the options, with changes that the user wants to keep. */
     if (!place->is_rewritten) {
         add_defaults(state, node, &argv);
         for (size_t i = 0; i < state->options.count; i++)
             add_user_option(&argv, state->options.items[i]);
     }
     arguments_add_addresses(state, node, &pairs);
-    /* Other servers do not know that option. */
+    /* Servers other than Eir do not know debug-unreachable-ports. */
     if (local_state_has_isolated(state)) arguments_add_isolation(state, node, &pairs);
     for (size_t i = 0; i < pairs.count; i++)
         words_adopt(&argv, word_format("%s%s", i % 2 == 0 ? "--" : "", pairs.items[i]));

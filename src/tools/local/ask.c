@@ -37,7 +37,8 @@ void ask_link_init(struct local *local, const struct local_node *node, struct cl
     link->is_quiet = true;
 }
 
-/* With the password that `up` has set, or with that of the command line or the environment. */
+/* Logs in with the password that `up` has set if `with_own`, and otherwise with that of the command
+ * line or the environment. */
 static bool log_in(struct local *local, struct cli_link *link, bool with_own)
 {
     const char *user = with_own ? NULL : local->cli->user;
@@ -176,7 +177,7 @@ struct role_reply ask_role(struct local *local, const struct local_node *node)
                                     .offset = items[4].integer,
                                     .primary_port = items[2].integer };
         for (size_t i = 0; i < MIN(items[3].text.size, sizeof(role.link) - 1); i++) {
-            char c = items[3].text.data[i]; /* it is printed as it is, also in JSON */
+            char c = items[3].text.data[i]; /* the link state is printed unescaped, also in JSON */
             role.link[i] = (char)(c >= 'a' && c <= 'z' ? c : '-');
         }
     }

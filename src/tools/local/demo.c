@@ -151,7 +151,7 @@ static bool is_replica_in_sync(struct local *local, const struct local_node *nod
     return ask_role(local, node).role == ROLE_REPLICA && ask_is_ready(local, node);
 }
 
-/* The wanted ports, or the next hundred where all are free. */
+/* Chooses the wanted ports or, in steps of a hundred, the next that are all free. */
 static bool choose_port(struct local *local)
 {
     struct local_options *options = &local->options;

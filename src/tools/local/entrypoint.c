@@ -14,7 +14,7 @@
 
 #define STATUS_NOT_RUN 127
 
-/* NULL if it is empty, too: that is how a CI system passes a variable which it lacks. */
+/* An empty variable counts as unset: that is how a CI system passes a variable which it lacks. */
 static const char *variable(const char *name)
 {
     const char *value = getenv(name);

@@ -20,7 +20,7 @@ struct local {
     struct local_options options;
     const struct cli_options *cli; /* borrowed: what stood before --cluster */
     const char *command;           /* how the user runs this tool, for hints */
-    bool is_wrapped;               /* by tools/cluster */
+    bool is_wrapped;               /* the tool was started by tools/cluster */
     char *directory;               /* owned; absolute */
     int lock;                      /* -1: not held */
     struct local_state state;      /* no nodes: there is no cluster */
@@ -32,14 +32,14 @@ struct local {
     int *reservations;             /* owned: see ports.c */
     size_t reservation_count;
 
-    /* For --json. */
+    /* The remaining fields collect the result for --json. */
     struct number_list changed; /* the indexes of the nodes that the verb has acted on */
     struct json result;         /* more fields, which only this verb has */
     char *failure;              /* owned: the first message of local_fail; may be NULL */
-    bool has_result;            /* it has been printed */
+    bool has_result;            /* the result has been printed */
 };
 
-/* Consecutive nodes: every name means one node or all. */
+/* A range of consecutive nodes. A name on the command line means either one node or all. */
 struct node_range {
     struct local_node *first, *end;
 };
@@ -56,7 +56,7 @@ static inline bool local_is_running(const struct local_node *node)
     return program_state(node->process) != PROGRAM_ENDED;
 }
 
-/* Can it take part in the cluster? */
+/* Can the node take part in the cluster: does it run, neither paused nor isolated? */
 static inline bool local_is_present(const struct local_node *node)
 {
     return !node->is_isolated && program_state(node->process) == PROGRAM_RUNNING;
@@ -90,12 +90,12 @@ char *store_absolute(const char *path);
 char *store_path(const struct local *local, const char *name);
 char *store_node_path(const struct local *local, int index);
 bool store_node_has(const struct local *local, int index, const char *name);
-/* Waits for other runs, for at most `timeout_ms`; prints nothing. */
+/* Locks the directory, waiting at most `timeout_ms` for other runs of the tool. Prints nothing. */
 NODISCARD enum err store_try_lock(struct local *local, time_ms timeout_ms);
-/* Succeeds without a lock if there is no directory. */
+/* Locks the cluster's directory. Succeeds without a lock if there is no directory. */
 bool store_lock(struct local *local);
 void store_unlock(struct local *local);
-/* Succeeds also if there is no cluster. Pointers to nodes become invalid. */
+/* Reads cluster.json. Succeeds also if there is no cluster. Pointers to nodes become invalid. */
 bool store_load(struct local *local);
 bool store_save(struct local *local);
 /* Fails if something is where a directory of these nodes, or of certificates, would be made. */
@@ -106,20 +106,20 @@ bool store_add_nodes(struct local *local, size_t count);
 bool store_remove_nodes(struct local *local);
 /* Removes what the state records, and the state. */
 bool store_remove(struct local *local);
-/* Only if it is empty. */
+/* Removes the cluster's directory, but only if it is empty. */
 void store_remove_directory(const struct local *local);
 /* Appends the last lines of a node's log: all for 0, and all but the first ones if negative. */
 void store_read_log(const struct local *local, int index, int64_t lines, struct buffer *into);
-/* From the node's nodes.conf; empty if that cannot be read. */
+/* Reads a node's id from its nodes.conf. The id is empty if that file cannot be read. */
 void store_read_id(const struct local *local, int index, char id[MEMBER_ID_SIZE + 1]);
 /* Creates the empty configuration file of a node, unless it exists. */
 bool store_prepare_config(struct local *local, const char *path, bool *has_content);
 
 /* --- ports.c --- */
 
-/* A port of such nodes that is in use, or 0. */
+/* Returns a port that is in use and that one of `count` nodes from `first` on needs, or 0. */
 int ports_find_taken(const struct local_state *state, size_t first, size_t count);
-/* The same, but it waits for ports that a node which has just ended may still have. */
+/* Like ports_find_taken, but waits for ports that a node which has just ended may still have. */
 int ports_await(const struct local_state *state, size_t first, size_t count);
 /* Sets the plan's first port. No other run chooses these ports until ports_release. */
 bool ports_choose(struct local *local, struct local_state *plan, size_t count);
@@ -131,7 +131,7 @@ bool certificates_create(struct local *local);
 /* Adds the paths of the CA's certificate, the common certificate and its key, after these names. */
 void certificates_add_options(const struct local *local, const char *ca, const char *certificate,
                               const char *key, struct word_list *words);
-/* What eir-cli and valkey-cli need to connect, if anything. */
+/* Adds the TLS options that eir-cli and valkey-cli need to connect, if any. */
 void certificates_add_cli_options(const struct local *local, struct word_list *words);
 
 /* --- arguments.c --- */
@@ -139,12 +139,12 @@ void certificates_add_cli_options(const struct local *local, struct word_list *w
 struct node_place {
     const char *directory;
     const char *config_file; /* may be NULL */
-    bool is_rewritten;       /* CONFIG REWRITE has filled that file */
+    bool is_rewritten;       /* CONFIG REWRITE has filled config_file */
 };
 
 struct word_list arguments_list(const struct local *local, const struct local_state *state,
                                 const struct local_node *node, const struct node_place *place);
-/* These add names and values, as CONFIG SET takes them. */
+/* The arguments_add functions add names and values of options, as CONFIG SET takes them. */
 void arguments_add_addresses(const struct local_state *state, const struct local_node *node,
                              struct word_list *pairs);
 void arguments_add_isolation(const struct local_state *state, const struct local_node *node,
@@ -163,18 +163,20 @@ struct role_reply {
     char link[16];
 };
 
-/* Must come first, once the state is known. */
+/* Prepares connections to nodes. Call it once the state is known, before any node is asked. */
 bool ask_prepare(struct local *local);
 void ask_link_init(struct local *local, const struct local_node *node, struct cli_link *link);
-/* The reply, which may be an error, or NULL. Connects and logs in if it must. */
+/* Sends a request, connecting and logging in if needed. Returns any reply, even an error, or
+ * NULL. */
 struct resp_value *ask_link(struct local *local, struct cli_link *link, const char *request);
-/* The reply to words that are separated by spaces. NULL: an error, or no answer. */
+/* Sends a request of space-separated words. Returns the reply, or NULL for an error or no
+ * answer. */
 struct resp_value *ask_node(struct local *local, const struct local_node *node, const char *format,
                             ...) __attribute__((format(printf, 3, 4)));
-/* The reply, which may be an error, or NULL. */
+/* Sends a list of words as a request. Returns any reply, even an error, or NULL. */
 struct resp_value *ask_words(struct local *local, const struct local_node *node,
                              const struct word_list *request);
-/* False: no answer, and nothing needs to be freed. Else the node itself is among them. */
+/* Reads the members that a node lists, itself included. After false, nothing needs to be freed. */
 bool ask_members(struct local *local, const struct local_node *node, struct members *members);
 const struct member *ask_find_member(const struct members *members, const char *id);
 /* Fails if a node has refused the login or a command, which no wait would change. */
@@ -189,32 +191,33 @@ bool ask_is_spare(struct local *local, const struct local_node *node, struct rol
 bool ask_answers(struct local *local, const struct local_node *node);
 /* Does this reply to CLUSTER INFO, which may be NULL, show all slots served? */
 bool ask_info_is_ok(const struct local *local, const struct resp_value *info);
-/* Does the node see that, and is it in sync with its primary, or does it have all its replicas? */
+/* Does the node see all slots served, and is it in sync with its primary or has all its
+ * replicas? */
 bool ask_is_ready(struct local *local, const struct local_node *node);
 
 /* --- nodes.c: the processes --- */
 
 typedef bool node_condition(struct local *local, const struct local_node *node);
 
-/* By number, port, primary:N, replica:N or all. */
+/* Finds the nodes that a name means: a number, a port, primary:N, replica:N or all. */
 bool nodes_find(struct local *local, const char *name, struct node_range *range);
 size_t nodes_count_running(const struct local *local);
 /* Has the server check the options of the plan, if it can do that without starting. */
 bool nodes_check_options(struct local *local, const struct local_state *plan);
-/* Needs the lock. */
+/* Starts a node's process. The caller must hold the lock of the cluster's directory. */
 bool nodes_start(struct local *local, struct local_node *node);
-/* The name is without "SIG". Succeeds also if the node has ended. */
+/* Sends a signal, named without "SIG", to a node. Succeeds also if the node has ended. */
 bool nodes_signal(struct local *local, const struct local_node *node, const char *name);
 /* Waits until the nodes have ended; prints nothing. */
 bool nodes_await_end(struct node_range range, time_ms timeout_ms);
-/* SIGTERM, and SIGKILL after `grace_ms`; with 0 only that. Returns when they have ended. */
+/* Sends SIGTERM, and SIGKILL after `grace_ms`; with 0 only SIGKILL. Waits for the nodes to end. */
 bool nodes_end(struct local *local, struct node_range range, time_ms grace_ms);
-/* Fails with the end of its log if one of them has ended. */
+/* Fails if one of the nodes has ended, with the end of its log if it ended by itself. */
 bool nodes_check_running(struct local *local, struct node_range range);
 /* Repeats the request until the node has accepted it. A node that is down or paused is skipped. */
 bool nodes_order(struct local *local, const struct local_node *node,
                  const struct word_list *request);
-/* The same for CONFIG SET. */
+/* Repeats CONFIG SET until the node has accepted it. A node that is down or paused is skipped. */
 bool nodes_configure(struct local *local, const struct local_node *node,
                      const struct word_list *pairs);
 /* Waits until each node has met the condition; fails if one of them ends. */
@@ -226,7 +229,7 @@ bool nodes_await(struct local *local, const struct local_step *step, struct node
 enum obstacle_kind {
     OBSTACLE_NONE,
     OBSTACLE_DATA,      /* a node is loading or copying its data, which may take long */
-    OBSTACLE_SUCCESSOR, /* nothing but that a replica could not take over */
+    OBSTACLE_SUCCESSOR, /* the only problem is that a replica could not take over */
     OBSTACLE_SHARD,     /* all nodes of a shard are missing; only settled_judge_node tells */
     OBSTACLE_OTHER,
 };
@@ -240,12 +243,12 @@ struct obstacle {
 void settled_judge(struct local *local, struct obstacle *obstacle);
 void settled_judge_node(struct local *local, const struct local_node *node,
                         struct obstacle *obstacle);
-/* These three load the state anew, so pointers to nodes become invalid. The first takes the lock,
- * and succeeds also if no cluster appears. */
+/* The three wait functions load the state anew, so pointers to nodes become invalid.
+ * wait_for_formation takes the lock, and succeeds also if no cluster appears. */
 bool wait_for_formation(struct local *local);
 bool wait_until_settled(struct local *local, const struct local_step *step);
 /* Waits until each node of the range is in sync, or needs others that are missing. Ends the step,
- * and says there which it was. */
+ * with a line that says whether all are in sync. */
 bool wait_for_sync(struct local *local, const struct local_step *step, struct node_range range);
 
 /* --- isolate.c and verbs.c. These need the lock. --- */
@@ -254,7 +257,7 @@ bool wait_for_sync(struct local *local, const struct local_step *step, struct no
 bool isolation_tell(struct local *local, const struct local_node *node);
 bool isolation_tell_all(struct local *local);
 bool isolation_heal(struct local *local);
-/* Starts or resumes those that do not run, and notes them as changed. */
+/* Starts or resumes the nodes of the range that do not run, and notes them as changed. */
 bool verbs_launch(struct local *local, struct node_range range);
 
 /* --- The verbs --- */
@@ -263,12 +266,12 @@ bool verbs_launch(struct local *local, struct node_range range);
 bool form_cluster(struct local *local);
 /* Fails if clients would not be told the ports of these nodes. */
 bool announce_check_ports(struct local *local, size_t first, size_t count);
-/* The JSON document of every verb but `status`. */
+/* Prints the JSON document of every verb but `status`. */
 void status_print_result(struct local *local, bool is_good);
 bool local_status(struct local *local);
-/* Returns after SIGTERM or `down`, when the nodes have ended. */
+/* Restarts nodes that crash. Returns after SIGTERM or `down`, when the nodes have ended. */
 bool local_supervise(struct local *local);
-/* The caller owns the line. */
+/* Returns the eir-cli command that connects to the cluster. The caller owns the line. */
 char *local_connect_line(const struct local *local);
 /* Starts the recorded nodes, which are new, and waits until their cluster has settled. */
 bool up_start_and_form(struct local *local);

@@ -26,7 +26,8 @@ static bool tell(struct local *local, const struct local_node *node)
 
 bool isolation_tell(struct local *local, const struct local_node *node)
 {
-    /* Another server, or one without debug commands, refuses the option but has no cut to end. */
+    /* A server other than Eir, or without debug commands, refuses debug-unreachable-ports. But it
+     * has no isolation to end either. */
     bool is_needless = !local_state_has_isolated(&local->state) && !may_be_cut(local, node);
     return is_needless || tell(local, node);
 }
@@ -83,7 +84,7 @@ bool isolation_heal(struct local *local)
         if (node->is_isolated) local_note_change(local, node);
         node->is_isolated = false;
     }
-    /* All are told in any case: a test may have set the option itself. */
+    /* All nodes are told in any case: a test may have set debug-unreachable-ports itself. */
     return isolation_tell_all(local) && store_save(local);
 }
 

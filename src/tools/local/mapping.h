@@ -19,7 +19,7 @@ void mapping_fini(struct mapping *mapping);
 enum host_kind mapping_host_kind(const char *host);
 /* The functions that read return NULL, or what is wrong; the caller owns that text. */
 char *mapping_read_host(struct mapping *mapping, const char *host);
-/* "7000=32771" */
+/* Reads an inner port and its published port, such as "7000=32771". */
 char *mapping_read_pair(struct mapping *mapping, struct bytes pair);
 /* The output of `docker port`, with lines like "7000/tcp -> 0.0.0.0:32771". Needs the host. */
 char *mapping_read_listing(struct mapping *mapping, struct bytes text);

@@ -64,7 +64,7 @@ size_t nodes_count_running(const struct local *local)
     return count;
 }
 
-/* Another server would take that option for a mistake. */
+/* Does the server know --check-config? Any other would take that option for a mistake. */
 static bool can_check(const char *server)
 {
     struct word_list argv = { 0 };
@@ -106,7 +106,8 @@ bool nodes_check_options(struct local *local, const struct local_state *plan)
     return !err;
 }
 
-/* A server takes its file only as the first argument, and a wrapper may put others there. */
+/* A server takes its configuration file only as the first argument, and a wrapper script may put
+ * other arguments there. */
 static bool is_script(const char *program)
 {
     struct file *file = NULL;
@@ -124,7 +125,7 @@ static bool is_script(const char *program)
 struct launch {
     struct local *local;
     struct local_node *node;
-    bool has_failed; /* and that was said */
+    bool has_failed; /* saving the state failed, and the error was printed */
 };
 
 static bool record(struct program process, void *context)
@@ -143,7 +144,7 @@ static bool launch(struct local *local, struct local_node *node, const char *dir
     /* Whoever has the port would answer in the node's place. */
     int taken = ports_await(&local->state, (size_t)node->index, 1);
     if (taken != 0) return local_fail(local, "port %d is in use", taken);
-    /* The file is there for CONFIG REWRITE. */
+    /* A node gets a configuration file so that CONFIG REWRITE works. */
     char *config_file = word_format("%s/eir.conf", directory);
     struct node_place place = { .directory = directory,
                                 .config_file =

@@ -260,7 +260,7 @@ char *local_options_read(struct local_options *options, size_t argc, char **argv
 {
     bool given[COUNT_OF(rows)] = { false };
     char *fault = NULL;
-    /* A mistake before it is reported as JSON too. */
+    /* --json is looked for first, so that a mistake before it is reported as JSON too. */
     for (size_t at = 0; at < argc && strcmp(argv[at], "--") != 0; at++)
         options->is_json |= strcmp(argv[at], "--json") == 0;
     for (size_t at = 0; at < argc && fault == NULL; at++) {

@@ -63,7 +63,7 @@ void ports_release(struct local *local)
     local->reservation_count = 0;
 }
 
-/* Keeps other runs of this tool away until the nodes listen. */
+/* Reserves ports against other runs of this tool, until the nodes listen. */
 static bool reserve(struct local *local, int64_t port, size_t block_count)
 {
     local->reservations = memory_alloc(block_count * sizeof(int));

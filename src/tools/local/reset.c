@@ -7,7 +7,7 @@
 
 #include "base/memory.h"
 
-/* Longer than the return of a node takes, and than forming a new cluster. */
+/* `reset` waits longer than a node takes to return, and than a new cluster takes to form. */
 #define PATIENCE_MS 5000
 
 static bool empty(struct local *local, const struct local_node *node, bool is_primary)
@@ -64,14 +64,14 @@ static bool empty_all(struct local *local, const struct local_step *step)
     /* What an earlier test has lost is no concern of the next. Other servers lack the command. */
     resp_value_destroy(ask_node(local, &local->state.nodes[0], "CLUSTER ACKNOWLEDGE-LOSS"));
     local->denial[0] = '\0';
-    /* Only then are the replicas empty too. */
+    /* The replicas are empty only once the cluster has settled again. */
     if (!wait_until_settled(local, step)) return false;
     for (size_t i = 0; i < local->state.node_count; i++)
         if (!empty_files(local, &local->state.nodes[i])) return false;
     return nodes_count_running(local) == local->state.node_count;
 }
 
-/* As `up` has made them, so without those of `add`. */
+/* Replaces the nodes by new ones as `up` made them, so without those of `add`. */
 static bool replace_all(struct local *local)
 {
     struct local_state *state = &local->state;
@@ -84,7 +84,7 @@ static bool replace_all(struct local *local)
            up_start_and_form(local);
 }
 
-/* New nodes would refuse the same login. */
+/* If the options define users, new nodes would refuse a login that the old ones refuse. */
 static bool has_own_users(const struct local_state *state)
 {
     for (size_t i = 0; i < state->options.count; i++) {

@@ -4,7 +4,7 @@
 
 #include "tools/client/options.h"
 
-/* Returns the exit status. */
+/* Runs the verb on the command line, and returns the exit status. */
 int local_run(const struct cli_options *cli);
 
 #endif

@@ -23,7 +23,7 @@ struct cluster_survey {
     struct obstacle *obstacle;
 };
 
-/* Returns false. */
+/* Records what keeps the cluster from settling, and returns false. */
 static bool note_obstacle(struct cluster_survey *survey, enum obstacle_kind kind,
                           const char *format, ...) __attribute__((format(printf, 3, 4)));
 
@@ -79,7 +79,7 @@ static int index_of(const struct cluster_survey *survey, const char *id)
     return -1;
 }
 
-/* It is alone, as after CLUSTER RESET or `--cluster del-node`. */
+/* Is the node alone, as after CLUSTER RESET or `--cluster del-node`? */
 static bool is_outside(const struct cluster_survey *survey, int index)
 {
     const struct node_view *view = &survey->views[index];
@@ -87,7 +87,7 @@ static bool is_outside(const struct cluster_survey *survey, int index)
            !has_slots(view->self);
 }
 
-/* Do the others know that it has left? After CLUSTER RESET HARD they list it by its former id. */
+/* Do the others know that the node has left? After CLUSTER RESET HARD they list its former id. */
 static bool was_removed(const struct cluster_survey *survey, int index)
 {
     bool has_cluster = false;
@@ -168,7 +168,7 @@ static bool feeds_replicas(struct cluster_survey *survey, int primary)
     return true;
 }
 
-/* Of a shard whose replicas have its data: could each of them take over? */
+/* Could each replica of this primary take over? The caller has checked that they have its data. */
 static bool has_successors(struct cluster_survey *survey, int primary)
 {
     const struct node_view *view = &survey->views[primary];
@@ -231,7 +231,7 @@ void settled_judge_node(struct local *local, const struct local_node *node,
     survey_fini(&survey);
 }
 
-/* No present node sends clients to this one any more. */
+/* Have all present nodes stopped sending clients to this absent node? */
 static bool is_given_up(struct cluster_survey *survey, const struct local_node *node)
 {
     struct local *local = survey->local;
@@ -247,7 +247,8 @@ static bool is_given_up(struct cluster_survey *survey, const struct local_node *
                 survey, OBSTACLE_OTHER,
                 "no replica has taken over from node %d, which needs one, and most voters",
                 node->index);
-        /* A node that has joined since knows no address of it, and names it to no client. */
+        /* A node that joined later knows no address of the absent one, and sends no client
+         * there. */
         if (seen != NULL && seen->is_reachable && !seen->is_failed)
             return note_obstacle(survey, OBSTACLE_OTHER,
                                  "node %zu has not marked node %d as failed", i, node->index);

@@ -7,7 +7,7 @@
 #include "tools/local/words.h"
 
 #define LOCAL_STATE_SIZE_MAX (16 * MIB)
-/* From a node's port to its others. */
+/* The offsets from a node's client port to its other ports. */
 #define LOCAL_PLAIN_OFFSET    100 /* primary-port or proxy-port, unless it is named */
 #define LOCAL_SENTINEL_OFFSET 200
 #define LOCAL_BUS_OFFSET      10000
@@ -27,8 +27,8 @@ struct local_node {
 struct local_state {
     int64_t shards, replicas;
     int64_t port;       /* of node 0; the others follow */
-    int64_t http_port;  /* likewise; 0: none */
-    int64_t plain_port; /* likewise: primary-port or proxy-port, if the nodes have one */
+    int64_t http_port;  /* of node 0; the others follow. 0: none */
+    int64_t plain_port; /* primary-port or proxy-port of node 0, if the nodes have one */
     int64_t boot_id;    /* of the boot that the start times count from; 0: not known */
     char *server;       /* owned */
     char *first_node;   /* owned: the directory of node 0 when the file was written; may be NULL */
@@ -50,13 +50,13 @@ static inline bool local_state_has_plain_port(const struct local_state *state)
     return state->is_standalone || state->has_proxy;
 }
 
-/* FORM_COUNT for an unknown name. */
+/* Finds a value of --form by its name. Returns FORM_COUNT for an unknown name. */
 enum local_form local_form_find(struct bytes name);
 bool local_state_has_isolated(const struct local_state *state);
 void local_state_fini(struct local_state *state);
-/* Pointers to nodes become invalid. */
+/* Appends a node to the state. Pointers to nodes become invalid. */
 void local_state_add_node(struct local_state *state);
-/* False if it is no file of this tool; nothing needs to be freed then. */
+/* Parses cluster.json. Returns false if it is no file of this tool; nothing needs freeing then. */
 bool local_state_parse(struct bytes text, struct local_state *state);
 void local_state_print(const struct local_state *state, const char *directory, struct buffer *into);
 

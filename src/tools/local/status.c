@@ -183,7 +183,7 @@ static void print_row(const struct local *local, const struct status_row *rows, 
     add_flag(&fields, "is_isolated", node->is_isolated);
 }
 
-/* With a field on each line, which scripts may rely on. */
+/* Prints the nodes as a JSON array with one field on each line, which scripts may rely on. */
 static void print_array(const struct local *local, const struct status_row *rows,
                         struct buffer *into)
 {

@@ -83,7 +83,8 @@ bool store_load(struct local *local)
     struct buffer text = { 0 };
     char *path = store_path(local, STATE_NAME);
     local_state_fini(&local->state);
-    /* The file names a program to run. And `docker exec` comes as root to another user's nodes. */
+    /* The owner of cluster.json matters: the file names a program to run, and `docker exec` comes
+     * as root to another user's nodes. */
     enum err err = owner_read_as(path, LOCAL_STATE_SIZE_MAX, &text);
     if (!err && !local_state_parse(buffer_bytes(&text), &local->state)) err = ERR_INVALID;
     if (!err)
@@ -105,7 +106,7 @@ bool store_save(struct local *local)
     struct disk *disk = os_disk_create();
     char *path = store_path(local, STATE_NAME);
     local_state_print(&local->state, local->directory, &text);
-    /* Private, because an option may be a password. */
+    /* cluster.json is private, because an option in it may be a password. */
     enum err err = text.size > LOCAL_STATE_SIZE_MAX
                        ? ERR_TOO_LARGE
                        : disk_replace_private(disk, path, buffer_bytes(&text));
@@ -160,8 +161,8 @@ bool store_add_nodes(struct local *local, size_t count)
     return is_good;
 }
 
-/* A link in place of a directory stays, but not one in place of the last path, if that is a file.
- */
+/* Removes the paths, but leaves a link that stands in place of a directory. With `ends_with_file`
+ * the last path is removed in any case. */
 static bool remove_paths(struct local *local, struct word_list paths, bool ends_with_file)
 {
     enum err err = ERR_NONE;
@@ -197,7 +198,7 @@ bool store_remove(struct local *local)
 void store_remove_directory(const struct local *local)
 {
     enum err err = directory_remove(local->directory);
-    (void)err; /* it holds other things, or is a link or a mount point */
+    (void)err; /* the directory holds other things, or is a link or a mount point */
 }
 
 /* Appends at most the last `size_max` bytes. Returns whether they are the whole file. */

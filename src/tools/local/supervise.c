@@ -10,9 +10,10 @@
 #include "os/terminal.h"
 
 #define ROUND_US 200000
-/* Long enough for a replica to take over first, as it would from a real crash. */
+/* A restart waits long enough for a replica to take over first, as after a real crash. */
 #define RESTART_DELAY_MS 1000
-/* A node that has ended so often, each time within STABLE_MS of its start, is given up. */
+/* A node that has ended again after RESTARTS_MAX restarts, each time within STABLE_MS of its start,
+ * is given up. */
 #define RESTARTS_MAX 3
 #define STABLE_MS    10000
 /* Container runtimes send SIGKILL 10 s after SIGTERM. */

@@ -61,7 +61,7 @@ static int64_t count_possible_nodes(const struct local_state *state)
     return MIN(LOCAL_PORT_MAX - state->port, UINT16_MAX - highest_other) + 1;
 }
 
-/* All that can be refused before anything is changed. */
+/* Plans the new cluster, and makes the checks that can refuse it before anything is changed. */
 static bool make_plan(struct local *local, size_t count, struct local_state *plan)
 {
     const struct local_options *options = &local->options;
@@ -180,7 +180,7 @@ bool local_up(struct local *local)
         return false;
     }
     if (!up_start_and_form(local)) {
-        /* Their logs stay until `down` or the next `up`. */
+        /* The failed nodes' logs stay until `down` or the next `up`. */
         (void)nodes_end(local, local_nodes_from(local, 0), 0);
         return false;
     }
@@ -207,7 +207,7 @@ bool local_up(struct local *local)
     return local_supervise(local);
 }
 
-/* One that `del-node` has removed runs too, so one that serves is preferred. */
+/* Finds a running node, preferably one that serves: a node that `del-node` has removed runs too. */
 static const struct local_node *find_member(struct local *local, size_t count)
 {
     const struct local_node *any = NULL;

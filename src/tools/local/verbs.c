@@ -53,7 +53,7 @@ static bool send_signal(struct local *local, const char *name, bool is_pause)
         local_say(local, "SIG%s sent to node %d (port %d, process %lld)\n", name, node->index,
                   node->port, (long long)node->process.pid);
     }
-    /* So that the next command finds it gone. */
+    /* Wait for a killed node to end, so that the next command finds it gone. */
     if (strcmp(name, "KILL") == 0) (void)nodes_await_end(range, KILL_TIMEOUT_MS);
     if (is_pause) await_pause(range);
     if (!store_save(local)) return false;
@@ -79,7 +79,7 @@ bool local_pause(struct local *local)
     return send_signal(local, "STOP", true);
 }
 
-/* One after the other, so that each primary can fail over first. */
+/* Stops the nodes one after the other, so that each primary can fail over first. */
 static bool stop_nodes(struct local *local, struct node_range range)
 {
     for (struct local_node *node = range.first; node != range.end; node++) {

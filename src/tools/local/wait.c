@@ -5,7 +5,7 @@
 #include "os/clock.h"
 #include "os/terminal.h"
 
-/* From the start of a container until `up` has written cluster.json. */
+/* The time allowed from the start of a container until `up` has written cluster.json. */
 #define APPEARANCE_MS 5000
 /* A replica is counted as a successor within a few messages, unless an option forbids it to take
  * over; then no wait helps. */
@@ -43,7 +43,7 @@ bool wait_for_formation(struct local *local)
     return false;
 }
 
-/* How long the obstacle has been of its kind. */
+/* The obstacle that is waited out, and since when it has been of this kind. */
 struct wait_state {
     struct obstacle obstacle;
     enum obstacle_kind last_kind;

@@ -17,7 +17,7 @@ void words_adopt(struct word_list *words, char *word);
 void words_add(struct word_list *words, ...) __attribute__((sentinel));
 /* The line that a shell reads as these words; the caller owns it. */
 char *words_quote(const struct word_list *words);
-/* The caller owns the result. */
+/* Formats a text as printf does. The caller owns the result. */
 char *word_format(const char *format, ...) __attribute__((format(printf, 1, 2)));
 char *word_format_list(const char *format, va_list arguments) __attribute__((format(printf, 1, 0)));
 
