@@ -6,6 +6,7 @@
 #include "base/number.h"
 #include "tools/client/transfer.h"
 #include "tools/cluster/progress.h"
+#include "tools/common/info_reply.h"
 #include <stdio.h>
 
 /* While a primary prepares its snapshot, it sends a newline every second, except during a fork. */
@@ -19,7 +20,7 @@ static bool read_count(struct bytes text, uint64_t max, uint64_t *count)
     return number_parse_unsigned(text, count) && *count <= max;
 }
 
-/* "db0" and "keys=5,expires=0,..." */
+/* Reads a keyspace field of INFO, such as "db0" with the value "keys=5,expires=0,...". */
 static void read_database(struct backup_part *part, struct bytes name, struct bytes value)
 {
     uint64_t number, key_count;
@@ -35,7 +36,7 @@ static void read_database(struct backup_part *part, struct bytes name, struct by
 
 static void read_info_field(struct backup_part *part, struct bytes name, struct bytes value)
 {
-    /* A server has the fields of those before it too, and prints them first. */
+    /* INFO also has the versions of a server's predecessors, and prints the server's own last. */
     static const char *const products[] = { "redis", "valkey", "eir" };
     uint64_t bytes;
     for (size_t i = 0; i < COUNT_OF(products); i++) {
@@ -51,16 +52,14 @@ static void read_info_field(struct backup_part *part, struct bytes name, struct 
     read_database(part, name, value);
 }
 
-/* False: it is closed for a restore, and may have only some of its keys. */
+/* Describes a part from INFO. Returns false if the node is being restored, and so may lack keys. */
 static bool describe_data(struct remote_node *server, struct backup_part *part)
 {
     struct resp_value *info = server_ask(server, "INFO", NULL);
     if (info == NULL) return true;
-    bool is_restoring = info->type == RESP_BULK && strstr(info->text.data, "\neir_restoring:1");
-    struct bytes rest = info->text, line, name;
-    while (rest.size > 0 && bytes_next_part(&rest, '\n', &line))
-        if (bytes_index_of(line, ':') > 0 && bytes_next_part(&line, ':', &name))
-            read_info_field(part, name, bytes_trim(line));
+    bool is_restoring = info_reply_equals(info, "eir_restoring", "1");
+    struct bytes rest = info->text, name, value;
+    while (info_reply_next(&rest, &name, &value)) read_info_field(part, name, value);
     resp_value_destroy(info);
     return !is_restoring;
 }
@@ -134,7 +133,7 @@ static bool copy(struct cli_transfer *transfer, size_t index, struct backup_writ
 static bool read_one(struct remote_node *server, size_t index, struct backup_writer *writer)
 {
     /* Without "capa eof", the size is known in advance, and the server does not wait some seconds
-     * for more replicas. One that rejects this option just sends commands after the snapshot. */
+     * for more replicas. A server that rejects rdb-only just sends commands after the snapshot. */
     struct bytes rdb_only[] = { BYTES("REPLCONF"), BYTES("rdb-only"), BYTES("1") };
     struct resp_value *reply = server_try(server, COUNT_OF(rdb_only), rdb_only);
     if (reply == NULL) return false;
@@ -150,22 +149,18 @@ static bool read_one(struct remote_node *server, size_t index, struct backup_wri
     return is_good;
 }
 
-/* Empty if it does not say. Prints nothing. */
+/* Reads the server's run_id, which is empty if INFO does not tell it. Prints nothing. */
 static void read_run_id(struct remote_node *server, char id[RUN_ID_MAX])
 {
-    static const char field[] = "\nrun_id:";
     server->console->is_muted = true;
     struct resp_value *info = server_ask(server, "INFO", "server", NULL);
     server->console->is_muted = false;
-    const char *at =
-        info != NULL && info->type == RESP_BULK ? strstr(info->text.data, field) : NULL;
-    at = at != NULL ? at + strlen(field) : "";
-    snprintf(id, RUN_ID_MAX, "%.*s", (int)strcspn(at, "\r"), at);
+    (void)bytes_to_text(info_reply_find(info, "run_id"), id, RUN_ID_MAX);
     resp_value_destroy(info);
 }
 
-/* Its connection was idle while the others were read, and may have timed out. A primary that has
- * restarted instead may have lost its keys. */
+/* A primary's connection was idle while the others were read, and may have timed out. A primary
+ * that has restarted instead may have lost its keys. */
 static bool reach_again(struct remote_node *server, const struct cli_options *options,
                         const char *run_id)
 {
@@ -201,7 +196,7 @@ bool backup_sync_read(struct remote_node **primaries, size_t count,
 
 /* ---- afterwards ---- */
 
-/* By its slots and not its id, since a failover moves no key. */
+/* A shard is recognized by its slots and not by its primary's id, since a failover moves no key. */
 static bool is_shard_unchanged(const struct backup_part *part, const struct view *view)
 {
     for (size_t i = 0; i < view->count; i++) {

@@ -5,7 +5,7 @@
 #include "tools/local/internal.h"
 
 #include "base/memory.h"
-#include "base/number.h"
+#include "tools/common/info_reply.h"
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -23,7 +23,7 @@ struct cluster_survey {
     struct obstacle *obstacle;
 };
 
-/* Returns false. */
+/* Records what keeps the cluster from settling, and returns false. */
 static bool note_obstacle(struct cluster_survey *survey, enum obstacle_kind kind,
                           const char *format, ...) __attribute__((format(printf, 3, 4)));
 
@@ -66,17 +66,6 @@ static void survey_fini(struct cluster_survey *survey)
     memory_free(survey->views);
 }
 
-/* -1 if there is no such field, as with Valkey. */
-static int64_t number_in(const struct node_view *view, const char *field)
-{
-    struct bytes rest = view->info != NULL ? view->info->text : BYTES_EMPTY, line, name;
-    int64_t number;
-    while (bytes_next_part(&rest, '\n', &line))
-        if (bytes_next_part(&line, ':', &name) && bytes_equal(name, bytes_text(field)))
-            return number_parse(bytes_trim(line), &number) ? number : -1;
-    return -1;
-}
-
 static bool has_slots(const struct member *member)
 {
     struct slot_range range;
@@ -90,7 +79,7 @@ static int index_of(const struct cluster_survey *survey, const char *id)
     return -1;
 }
 
-/* It is alone, as after CLUSTER RESET or `--cluster del-node`. */
+/* Is the node alone, as after CLUSTER RESET or `--cluster del-node`? */
 static bool is_outside(const struct cluster_survey *survey, int index)
 {
     const struct node_view *view = &survey->views[index];
@@ -98,7 +87,7 @@ static bool is_outside(const struct cluster_survey *survey, int index)
            !has_slots(view->self);
 }
 
-/* Do the others know that it has left? After CLUSTER RESET HARD they list it by its former id. */
+/* Do the others know that the node has left? After CLUSTER RESET HARD they list its former id. */
 static bool was_removed(const struct cluster_survey *survey, int index)
 {
     bool has_cluster = false;
@@ -179,14 +168,14 @@ static bool feeds_replicas(struct cluster_survey *survey, int primary)
     return true;
 }
 
-/* Of a shard whose replicas have its data: could each of them take over? */
+/* Could each replica of this primary take over? The caller has checked that they have its data. */
 static bool has_successors(struct cluster_survey *survey, int primary)
 {
     const struct node_view *view = &survey->views[primary];
     int64_t count = count_replicas(survey, primary);
-    int64_t successors = number_in(view, "eir_successors");
-    bool is_set_short =
-        number_in(view, "eir_sync_copies") > 0 && number_in(view, "eir_in_sync_copies") <= count;
+    int64_t successors = info_reply_integer(view->info, "eir_successors", -1);
+    bool is_set_short = info_reply_integer(view->info, "eir_sync_copies", -1) > 0 &&
+                        info_reply_integer(view->info, "eir_in_sync_copies", -1) <= count;
     if (!has_slots(view->self) || ((successors < 0 || successors >= count) && !is_set_short))
         return true;
     return note_obstacle(survey, OBSTACLE_SUCCESSOR, "a replica of node %d cannot take over",
@@ -218,7 +207,7 @@ static bool serves(struct cluster_survey *survey, int index)
     if (!ask_answers(local, &local->state.nodes[index]))
         return note_obstacle(survey, OBSTACLE_DATA, "node %d is loading its data, or busy", index);
     if (view->self->is_replica && !follows_primary(survey, index)) return false;
-    if (!ask_info_is_ok(local, view->info) || number_in(view, "eir_serves") == 0)
+    if (!ask_info_is_ok(local, view->info) || info_reply_integer(view->info, "eir_serves", -1) == 0)
         return note_obstacle(survey, OBSTACLE_OTHER, "node %d does not see all slots served",
                              index);
     return is_seen_by_all(survey, index);
@@ -242,7 +231,7 @@ void settled_judge_node(struct local *local, const struct local_node *node,
     survey_fini(&survey);
 }
 
-/* No present node sends clients to this one any more. */
+/* Have all present nodes stopped sending clients to this absent node? */
 static bool is_given_up(struct cluster_survey *survey, const struct local_node *node)
 {
     struct local *local = survey->local;
@@ -258,7 +247,8 @@ static bool is_given_up(struct cluster_survey *survey, const struct local_node *
                 survey, OBSTACLE_OTHER,
                 "no replica has taken over from node %d, which needs one, and most voters",
                 node->index);
-        /* A node that has joined since knows no address of it, and names it to no client. */
+        /* A node that joined later knows no address of the absent one, and sends no client
+         * there. */
         if (seen != NULL && seen->is_reachable && !seen->is_failed)
             return note_obstacle(survey, OBSTACLE_OTHER,
                                  "node %zu has not marked node %d as failed", i, node->index);
@@ -269,7 +259,8 @@ static bool is_given_up(struct cluster_survey *survey, const struct local_node *
 static bool moves_nothing(struct cluster_survey *survey, int index)
 {
     const struct node_view *view = &survey->views[index];
-    bool is_moving = view->self->open_count > 0 || number_in(view, "eir_slots_to_move") > 0 ||
+    bool is_moving = view->self->open_count > 0 ||
+                     info_reply_integer(view->info, "eir_slots_to_move", -1) > 0 ||
                      strstr(view->info->text.data, "eir_shape_state:changing") != NULL;
     return !is_moving || note_obstacle(survey, OBSTACLE_OTHER,
                                        "node %d sees slots or replicas being moved", index);
@@ -290,10 +281,10 @@ static bool has_no_place_to_take(struct cluster_survey *survey, int index)
     const struct local_state *state = &survey->local->state;
     const struct node_view *view = &survey->views[index];
     if (state->form != FORM_SEEDS || view->self->is_replica || has_slots(view->self)) return true;
-    if (number_in(view, "eir_spares") == 0 ||
+    if (info_reply_integer(view->info, "eir_spares", -1) == 0 ||
         strstr(view->info->text.data, "eir_shape_state:paused") != NULL)
         return true;
-    int64_t wanted = number_in(view, "eir_replicas_wanted");
+    int64_t wanted = info_reply_integer(view->info, "eir_replicas_wanted", -1);
     if (wanted < 0) wanted = state->replicas;
     for (int i = 0; i < (int)state->node_count; i++) {
         const struct member *other = survey->views[i].self;
