@@ -1,8 +1,9 @@
-/* Fuzzes the tools' local input: a URI, a time, lines of text, and the input of --pipe, whose
+/* Fuzzes the tools' input: a URI, a time, lines of text, INFO, and the input of --pipe, whose
  * result must not depend on how it is split. */
 #include "base/ensure.h"
 #include "base/text.h"
 #include "tools/cli/requests.h"
+#include "tools/common/info_reply.h"
 #include "tools/common/since.h"
 #include "tools/common/uri.h"
 
@@ -39,6 +40,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct bytes rest = input;
     for (struct bytes line; text_next_line(&rest, &line);)
         ensure(text_character_size(text_skip_bom(line)) <= line.size);
+    rest = input;
+    for (struct bytes name, value; info_reply_next(&rest, &name, &value);)
+        ensure(name.size > 0 && name.size + value.size < size);
 
     struct buffer whole = { 0 };
     struct buffer pieces = { 0 };
