@@ -148,6 +148,9 @@ class Views(eirtest.TestCase):
                 return True
             return False
 
+        # With equal epochs, the save of the collision could leave nothing for a background save.
+        other.call("CLUSTER", "SET-CONFIG-EPOCH", 1)
+        node.call("CLUSTER", "SET-CONFIG-EPOCH", 2)
         wait_until(fill_disk)
         other.call("CLUSTER", "MEET", "127.0.0.1", node.port)
         wait_until(lambda: "Can't save nodes.conf: " in node.log())
