@@ -61,10 +61,10 @@ enum consensus_effect_type {
 
 struct consensus_effect {
     enum consensus_effect_type type;
-    struct buffer file; /* owned by the list */
+    struct buffer file; /* owned by the list of effects */
     struct node_id receiver;
-    struct consensus_message message; /* owned by the list */
-    struct consensus_value *value;    /* owned by the list */
+    struct consensus_message message; /* owned by the list of effects */
+    struct consensus_value *value;    /* owned by the list of effects */
 };
 
 /* All zero is an empty list. */

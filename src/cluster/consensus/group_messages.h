@@ -16,8 +16,10 @@ enum group_message_type {
     GROUP_FENCE,       /* a voter confirms: shard.id, its tenure in shard.revision, token */
     GROUP_LEASE_ASK,   /* token, asked_ms */
     GROUP_LEASE_GRANT, /* token, asked_ms, length_ms (0: refused) */
-    GROUP_OFFER,       /* shard: its primary holds `slots`; if there are none, all, at `offset` */
-    GROUP_RELEASE,     /* shard, slots, node: an operator wants them to go to that node */
+    /* For a slot move or planned failover: the primary of `shard` has paused `slots`, or all its
+     * writes at `offset` if `slots` is empty. */
+    GROUP_OFFER,
+    GROUP_RELEASE,         /* shard, slots, node: an operator wants them to go to that node */
     GROUP_RELEASE_REFUSED, /* slots: their owner has keys in them */
     GROUP_RESCUE_ASK,      /* token: the ballot; stamp: of the sender's accepted value */
     GROUP_RESCUE_VOTE,     /* token: the highest ballot voted for; node: that ballot's candidate */
@@ -25,7 +27,8 @@ enum group_message_type {
     GROUP_REPORT,          /* body: a member's report (planner/messages.h) */
     GROUP_STEP,            /* body: a step of the planner, for the node that carries it out */
     GROUP_RESCUE_REFUSAL,  /* token: the version of a commit that the candidate lacks */
-    GROUP_COPY,            /* shard; body: the sender's position; token: group/recovery.c */
+    /* What data the sender has of `shard`: its position in the body, and flags in the token. */
+    GROUP_COPY,
     /* The messages about tenures pass only between nodes with EIR_CAN_AGE
      * (group/voter_answers.c). */
     GROUP_TENURE_ASK,    /* shard.id, the version of its last tenure in shard.revision */

@@ -49,7 +49,7 @@ struct saving {
     uint64_t vote_change;      /* the last change that was a vote */
     struct stamp saving_stamp; /* of the accepted value in the save that is under way */
     struct stamp saved_stamp;
-    bool is_needed; /* the file differs from the store, if only in the committed value */
+    bool is_needed; /* the store has changes that its file lacks, if only a new commit */
     /* When the running save began, or the first of a series of failed saves. TIME_NEVER: no save
      * runs or has to be repeated. */
     time_ms began_ms;
@@ -65,7 +65,7 @@ struct consensus {
     struct consensus_options options;
     struct prng prng;
     time_ms now_ms;
-    struct consensus_effects *effects; /* borrowed; of the step that runs */
+    struct consensus_effects *effects; /* borrowed; where the current step adds its effects */
 
     struct consensus_store store;
     struct saving saving;
@@ -80,7 +80,7 @@ struct consensus {
 
     /* The following fields track elections. */
     time_ms election_ms; /* of the next attempt; TIME_NEVER while the leader is trusted */
-    unsigned attempts;   /* since a leader was last trusted */
+    unsigned attempts;   /* election attempts since a leader was last trusted */
     unsigned prevotes;   /* of this attempt: a bit for each voter of the accepted value */
     unsigned votes;      /* of this term: a bit for each voter of the accepted value */
 

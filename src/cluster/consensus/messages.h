@@ -25,7 +25,8 @@ struct consensus_message {
     struct stamp committed; /* the sender's */
     uint64_t asked_term;
     bool is_handover; /* PREVOTE: the leader has asked for this election */
-    /* PROPOSAL: what the store with this id has acknowledged to the leader. */
+    /* In a proposal: the last value that the leader saw the receiver acknowledge, and the id of the
+     * store that the receiver had then. */
     uint64_t acknowledged_store_id;
     struct stamp acknowledged;
     struct consensus_value *value; /* owned; NULL except in PROPOSAL and RELAY */
@@ -33,7 +34,7 @@ struct consensus_message {
 
 void consensus_message_fini(struct consensus_message *message);
 void consensus_message_write(const struct consensus_message *message, struct buffer *into);
-/* On an error there is nothing to free. */
+/* Decodes a consensus message. After an error, `message` has nothing to free. */
 NODISCARD enum err consensus_message_read(struct bytes bytes, struct consensus_message *message);
 
 #endif

@@ -98,7 +98,8 @@ static bool apply_promote(const struct metadata_change *change)
     if (request->promotion == PROMOTION_FAILURE) {
         if (!position_reaches(request->position, shard->minimum)) return false;
     } else if (!is_planned) {
-        shard->minimum = (struct shard_position){ 0 }; /* no better data are left */
+        /* No node has better data than the promoted one, so the minimum position is dropped. */
+        shard->minimum = (struct shard_position){ 0 };
     }
     bool needs_fence = shard->state != SHARD_VACANT && !is_planned;
     shard->state = SHARD_FENCING;

@@ -29,15 +29,15 @@ static inline bool shape_size_equal(struct shape_size a, struct shape_size b)
 struct metadata_shape {
     /* If zero shards are wanted, no shape is declared, and the planner does nothing. */
     struct shape_size wanted;
-    /* Members' options that ask for up to this many shards and replicas have had their effect, and
-     * do not undo a later CLUSTER SCALE. */
+    /* The highest cluster-shards and cluster-replicas-per-shard that have had their effect. Options
+     * up to these values do not undo a later CLUSTER SCALE. */
     struct shape_size spent_options;
     bool rebalances; /* most members have cluster-rebalance yes */
     /* Clocks differ, so each node measures the planner's pause, and the rest of moved slots, from
      * when it first saw the version that began the period. */
     uint32_t pause_s; /* CLUSTER PAUSE-PLAN; 0: not paused */
     uint64_t pause_version;
-    uint64_t resting_version; /* that last added to `resting` */
+    uint64_t resting_version; /* the metadata version that last added slots to `resting` */
     struct slot_set resting;  /* recently moved, and not moved again for balance */
     struct slot_set pinned;   /* never moved by the planner */
 };

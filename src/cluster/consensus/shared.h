@@ -35,7 +35,7 @@
 struct shared_guarantee {
     const char *name;
     const char *preset; /* the value for a file that does not name the option */
-    const char *absent; /* the value in force while the metadata have none */
+    const char *absent; /* the option's value while the metadata do not contain it */
     bool omits_absent;  /* `absent` is never stored, because an earlier release refuses it */
     bool ignores_files; /* the option is in the first metadata, and only a command changes it */
 };
@@ -55,7 +55,7 @@ enum shared_outcome {
     SHARED_OPEN,
     SHARED_APPLIED,
     SHARED_OVERTAKEN, /* another change came first, so this change can never be applied */
-    SHARED_UNKNOWN,   /* too many changes have followed */
+    SHARED_UNKNOWN,   /* too many later changes hide whether this change was applied */
 };
 
 struct metadata;

@@ -20,7 +20,9 @@
 struct note_entry {
     struct bytes setting; /* up to 255 bytes */
     uint32_t digest;      /* shared_digest of the value */
-    bool is_written; /* CONFIG REWRITE or ACL SAVE wrote the shared value; nobody asks for it */
+    /* CONFIG REWRITE or ACL SAVE put the shared value into the file, so the entry is no request to
+     * change the setting. */
+    bool is_written;
 };
 
 uint32_t shared_digest(struct bytes value); /* 0 for an empty value */

@@ -7,9 +7,9 @@
 
 /* The numbers of these kinds are stored in the metadata. */
 enum shared_kind {
-    SHARED_OPTION,  /* its value as CONFIG GET prints it */
-    SHARED_USER,    /* its line of ACL LIST, which has digests in place of passwords */
-    SHARED_LIBRARY, /* its code */
+    SHARED_OPTION,  /* an option; the value is what CONFIG GET prints */
+    SHARED_USER,    /* an ACL user; the value is its line of ACL LIST, with hashed passwords */
+    SHARED_LIBRARY, /* a function library; the value is its code */
     SHARED_AGREED,  /* shared_files.h: what most files say of a setting */
     SHARED_NOTE,    /* shared_files.h: what one member's files say */
     SHARED_KIND_COUNT

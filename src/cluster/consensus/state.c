@@ -67,7 +67,8 @@ bool consensus_suspects(const struct consensus *consensus, const struct voter_id
 #define FROM_ANY (1u << ROLE_FOLLOWER | 1u << ROLE_STOPPED)
 
 static const unsigned role_may_become[ROLE_COUNT] = {
-    [ROLE_FOLLOWER] = FROM_ANY | 1u << ROLE_PRECANDIDATE | 1u << ROLE_LEADER, /* as founder */
+    /* A follower becomes the leader without an election when it founds a group. */
+    [ROLE_FOLLOWER] = FROM_ANY | 1u << ROLE_PRECANDIDATE | 1u << ROLE_LEADER,
     [ROLE_PRECANDIDATE] = FROM_ANY | 1u << ROLE_PRECANDIDATE | 1u << ROLE_CANDIDATE,
     [ROLE_CANDIDATE] = FROM_ANY | 1u << ROLE_LEADER,
     [ROLE_LEADER] = FROM_ANY,
@@ -135,7 +136,7 @@ void consensus_learn(struct consensus *consensus, struct consensus_value *value)
     ensure(stamp_compare(value->stamp, consensus_value_stamp(store->accepted)) <= 0);
     if (stamp_compare(value->stamp, consensus_value_stamp(store->committed)) <= 0) return;
     consensus_value_assign(&store->committed, value);
-    consensus->saving.is_needed = true; /* no message waits for this */
+    consensus->saving.is_needed = true; /* no message has to wait for this save */
     add_effect(consensus, CONSENSUS_COMMITTED)->value = consensus_value_share(value);
 }
 

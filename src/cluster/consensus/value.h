@@ -9,7 +9,7 @@
 
 /* The metadata of 16,000 nodes, each in a shard of its own, take less than half of this. */
 #define CONSENSUS_DATA_MAX (16u << 20)
-/* Terms and versions stay below this, so that adding to one never overflows. */
+/* The limit for terms and versions, low enough that incrementing them never overflows. */
 #define STAMP_NUMBER_MAX ((uint64_t)1 << 62)
 
 /* Orders values: by the term of the leader that proposed it, then by version. All zero: none. */
@@ -63,7 +63,7 @@ struct consensus_value *consensus_value_create(struct stamp stamp,
                                                struct bytes data);
 struct consensus_value *consensus_value_share(struct consensus_value *value); /* NULL is allowed */
 void consensus_value_destroy(struct consensus_value *value);                  /* NULL is allowed */
-/* Makes `*place` share `value` in place of the one that it has. */
+/* Releases the value in `*place`, and stores a new reference to `value` there. */
 void consensus_value_assign(struct consensus_value **place, struct consensus_value *value);
 struct stamp consensus_value_stamp(const struct consensus_value *value); /* zero for NULL */
 bool consensus_value_equal(const struct consensus_value *a, const struct consensus_value *b);
@@ -73,7 +73,8 @@ static inline struct bytes consensus_value_bytes(const struct consensus_value *v
     return bytes_of(value->data, value->size);
 }
 
-/* Parts of messages and of the store. What is malformed fails the cursor. A value may be NULL. */
+/* These functions encode and decode parts of messages and of the store. Malformed input marks the
+ * cursor as failed. A consensus value may be NULL. */
 void put_stamp(struct buffer *into, struct stamp stamp);
 void put_voter_identity(struct buffer *into, const struct voter_identity *voter);
 void put_consensus_value(struct buffer *into, const struct consensus_value *value);

@@ -17,10 +17,12 @@ enum cost_part {
     COST_SPARES,
     COST_ZONE,
     COST_HOST,
-    COST_SPREAD_END, /* what follows is worth a change only after a wait */
+    /* The criteria from here on justify a change of voters only after a waiting period. */
+    COST_SPREAD_END,
     COST_NO_WITNESS = COST_SPREAD_END,
     COST_ROLE,
-    COST_QUALITY_END, /* what follows only breaks ties, in favour of changing nothing */
+    /* The criteria from here on only break ties, in favour of keeping the present voters. */
+    COST_QUALITY_END,
     COST_NEW = COST_QUALITY_END,
     COST_NOT_LEADER,
     COST_COUNT
@@ -179,7 +181,7 @@ static struct voter_step change_to(const struct voter_choice *choice,
     return step;
 }
 
-/* `remaining` are voters that stay. */
+/* Returns the step that removes `voter`. A leader first hands over to a voter of `remaining`. */
 static struct voter_step remove_voter(const struct voter_choice *choice,
                                       const struct voter_identity *voter,
                                       const struct selection *remaining)
@@ -284,8 +286,8 @@ struct voter_step voter_choice_next(const struct voter_choice *choice)
     if (keeps_floor(choice)) wanted = MAX(wanted, VOTERS_FLOOR);
     if (config->count > 2) return next_single_change(choice, current, available, wanted);
 
-    /* With one or two voters, the leader alone commits any change. Three voters are enough for the
-     * first step. */
+    /* With one or two voters, the leader alone commits any change of voters. This first change goes
+     * to at most three; later changes add the rest. */
     struct selection chosen = { 0 };
     wanted = MIN(wanted, VOTERS_FLOOR);
     while (chosen.count < wanted) add_best(choice, &chosen, wanted);

@@ -7,7 +7,7 @@
 
 /* Voters follow a change of roles only after so long, so that a rolling restart moves no vote. */
 #define VOTER_IMPROVEMENT_WAIT_MS 60000
-/* The fewest voters of which none is indispensable. */
+/* The smallest number of voters that keeps a quorum when any one of them fails. */
 #define VOTERS_FLOOR 3u
 
 /* The states of health are ordered from the best voter to the worst. */

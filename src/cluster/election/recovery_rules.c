@@ -53,10 +53,12 @@ static void keep_best(const struct recovery_case *shard, const struct copy **bes
     if (order > 0) *best = copy;
 }
 
-/* Each is NULL if there is none such. All but the first three are the best of their kind. */
+/* The copies of a shard's data that matter to its recovery; each is NULL if there is none.
+ * `standing` and `eligible` are the best copies with `may_stand` and `is_eligible`. */
 struct copy_census {
     const struct copy *primary;
-    const struct copy *absent;   /* one that loads, or else the primary, or else any */
+    /* An absent node: preferably one that is loading, then the primary, then any other. */
+    const struct copy *absent;
     const struct copy *complete; /* the complete copy with the lowest position */
     const struct copy *best, *standing, *eligible;
     bool has_data; /* a copy reaches the minimum position */
@@ -102,7 +104,8 @@ static struct recovery_verdict await(enum recovery_row row, const struct copy *n
                                       node, left_ms };
 }
 
-/* A last resort waits until the absent nodes are a minute away. */
+/* Returns the time left before a recovery may give up the absent nodes' data. Those nodes must have
+ * been away for a minute, and a node that is loading is never given up. */
 static time_ms left_of_minute_ms(const struct recovery_case *shard, const struct copy *absent)
 {
     if (absent->presence == COPY_LOADING) return TIME_NEVER;
@@ -131,8 +134,9 @@ static enum recovery_row find_row(const struct recovery_case *shard,
     return !has_data && !shard->keeps_files && !is_silent ? ROW_OLD_COPY : ROW_OTHER;
 }
 
-/* A clean exit looks like a crash, so a failure needs a voter that was there and heard no word of a
- * stop. Where the voters went down with the primary, their own crashes show that. */
+/* Whether the absent primary has failed, rather than been stopped. A clean exit looks like a crash,
+ * so this needs a voter that was running and heard of no stop, or a majority of voters that crashed
+ * together with the primary. */
 static bool has_failed(const struct recovery_case *shard, const struct copy *primary)
 {
     if (primary->has_crashed_load) return true;
@@ -147,11 +151,13 @@ static bool has_failed(const struct recovery_case *shard, const struct copy *pri
         if (report->state == TENURE_FAILED) failed_ms = MAX(failed_ms, report->asked_ms);
         asked_ms = MAX(asked_ms, report->asked_ms);
     }
-    /* A primary that has asked another voter since was only cut off from the first. */
+    /* If the primary asked another voter for a lease after one voter saw it fail, the primary was
+     * only cut off from that voter. */
     bool has_asked_since = asked_ms - failed_ms > shard->silence_ms;
     COVERAGE_MARK("primary-has-asked-since-silence", failed > 0 && has_asked_since);
     if (failed > 0 && !has_asked_since) return true;
-    /* One crash shows nothing, even if stops have since left that node as the sole voter. */
+    /* The crash of a single voter is no evidence that the primary crashed too, even if that node
+     * has since become the sole voter. */
     COVERAGE_MARK("crashed-voter-is-left-alone", crashed == 1 && voters->majority == 1);
     return crashed > 1 && crashed >= voters->majority;
 }
@@ -169,8 +175,9 @@ static bool has_last_resort(const struct recovery_case *shard, const struct copy
 static time_ms find_left_ms(const struct recovery_case *shard, const struct copy_census *census,
                             enum recovery_row row)
 {
-    /* The voters have applied rows 4 and 5 before they marked the primary as failed. They do not
-     * know of a replica that loads, and may have what the one that lags is missing. */
+    /* The voters have already waited for the primary (rows 4 and 5 above) before they marked it as
+     * failed. But they do not know of a replica that is loading, which may have writes that the
+     * eligible replica lacks. */
     if (census->primary->presence != COPY_HEARD && census->eligible != NULL) {
         bool holds = row == ROW_RECENT_COPY && census->absent->presence == COPY_LOADING &&
                      shard->can_hold_election && shard->policy != LOSS_YES;
@@ -182,7 +189,8 @@ static time_ms find_left_ms(const struct recovery_case *shard, const struct copy
                                               : TIME_NEVER;
     if (row == ROW_RECENT_COPY || row == ROW_OLD_COPY) {
         if (census->absent->presence == COPY_LOADING) return TIME_NEVER;
-        /* The best copy has no less than a replica that would replace an absent primary. */
+        /* With an eligible replica, even cluster-accept-loss no does not wait for ever: the best
+         * copy has no less data than an ordinary failover would keep. */
         COVERAGE_MARK("restarted-primary-equals-running-replica", shard->policy == LOSS_NO &&
                                                                       census->eligible != NULL &&
                                                                       census->best->is_primary);
@@ -208,8 +216,9 @@ static bool awaits_volume(const struct recovery_case *shard, const struct copy_c
     return shard->policy == LOSS_NO || (shard->policy == LOSS_AUTO && shard->keeps_files);
 }
 
-/* The best copy cannot be promoted by itself. It is a Valkey node, which the voters must elect. Or
- * it has been asked in vain, and no other replica has more than the primary. */
+/* Decides how long to wait for the node with the most data when a recovery cannot promote it.
+ * Either that is a Valkey node, which the voters must elect, or it was asked in vain to take over
+ * and no other replica has more than the primary. */
 static struct recovery_verdict defer_to_best(const struct recovery_case *shard,
                                              const struct copy_census *census,
                                              struct recovery_verdict verdict)
@@ -237,13 +246,15 @@ static struct recovery_verdict decide_by_table(const struct recovery_case *shard
     struct recovery_verdict verdict = verdict_of(row, RECOVERY_PROMOTES, winner);
     verdict.gives_up = row >= ROW_RECENT_COPY;
     if (winner == census->best) return verdict;
-    /* Not by rank: there a replica that is not attached shows the offset 0, whatever it has. */
+    /* Offsets are compared here because election ranks would mislead: for its rank, a replica that
+     * is not attached shows the offset 0, whatever data it has. */
     bool is_valkey_ahead = winner != NULL && census->best->needs_election &&
                            census->best->position.offset > winner->position.offset;
     COVERAGE_MARK("valkey-replica-is-ahead-of-sibling",
                   is_valkey_ahead && winner != census->primary);
     if (winner == census->primary || is_valkey_ahead) return defer_to_best(shard, census, verdict);
-    /* Even a replica that will not stand keeps its data from being replaced by none. */
+    /* A node without data is not promoted over a replica with data, even if that replica will not
+     * stand for election. */
     bool has_nothing = winner == NULL || !winner->position.exists || winner->is_below_minimum;
     if (has_nothing && (winner == NULL || compare(shard, census->best, winner) > 0))
         return verdict_of(row, RECOVERY_NO_FAILOVER, census->best);
@@ -263,11 +274,13 @@ static bool has_forked(const struct copy *copy, const struct copy *complete)
 }
 
 struct set_census {
-    const struct copy *newest;    /* the best copy of the set's history, */
-    const struct copy *successor; /* that may also stand, */
-    const struct copy *process;   /* and is a running process of the set */
-    const struct copy *absent;    /* a node of the set */
-    const struct copy *late;      /* a process of the set that runs, and has not told yet */
+    const struct copy *newest; /* the best copy that continues the in-sync set's history */
+    /* The best copy that continues the in-sync set's history and may be promoted. */
+    const struct copy *successor;
+    /* The best running process of the in-sync set that may be promoted. */
+    const struct copy *process;
+    const struct copy *absent; /* a node of the in-sync set that is not heard */
+    const struct copy *late;   /* a running in-sync process that has not reported its data */
 };
 
 static struct set_census take_set_census(const struct recovery_case *shard,
@@ -291,7 +304,8 @@ static struct set_census take_set_census(const struct recovery_case *shard,
     return set;
 }
 
-/* No process of the set can take over, and a copy is complete. */
+/* Chooses the new primary when no process of the in-sync set can take over, but some node is known
+ * to have every synchronous write. */
 static struct recovery_verdict choose_complete(const struct recovery_case *shard,
                                                const struct copy_census *census,
                                                const struct set_census *set)
@@ -307,8 +321,8 @@ static struct recovery_verdict choose_complete(const struct recovery_case *shard
         if (!lacks_writes) return verdict_of(ROW_SET_COMPLETE, RECOVERY_NO_FAILOVER, set->newest);
         winner = set->newest;
     }
-    /* After a power cut the nodes find the voters at different times. One that is or may be a
-     * better choice, by asynchronous writes, gets a heartbeat timeout to do so. */
+    /* After a power cut the nodes find the voters at different times. A node that may have more
+     * asynchronous writes than the winner gets a heartbeat timeout to find them. */
     bool is_first_choice = winner->may_stand && compare(shard, set->newest, winner) <= 0;
     const struct copy *better = is_first_choice ? census->absent : set->newest;
     time_ms left_ms = shard->silence_ms - MIN(shard->waited_ms, shard->quiet_ms);
@@ -320,9 +334,9 @@ static struct recovery_verdict choose_complete(const struct recovery_case *shard
     return verdict_of(ROW_SET_COMPLETE, RECOVERY_PROMOTES, winner);
 }
 
-/* A running process of the set has every synchronous write. So has a copy that is beyond it in the
- * same history, and that has more of the other writes. Only the restarted primary is trusted for
- * that: beside any other outsider, the old primary may still be confirming writes. */
+/* Whether the restarted primary is ahead of a running in-sync process in the same history. It then
+ * has every synchronous write too, and more asynchronous ones. No other node outside the in-sync
+ * set is trusted like this, because the old primary might still be confirming writes. */
 static bool is_beyond(const struct recovery_case *shard, const struct copy *primary,
                       const struct copy *process)
 {
@@ -334,8 +348,9 @@ static bool is_beyond(const struct recovery_case *shard, const struct copy *prim
     return (primary->is_complete || is_same_history) && compare(shard, primary, process) > 0;
 }
 
-/* The replicas hold an election. One that is behind a stopped primary stays out of it, as in row 7:
- * being in the set says nothing of the other writes. */
+/* The in-sync replicas of an absent primary hold an ordinary election. But a replica that lags
+ * behind a stopped primary waits for it: being in the in-sync set says nothing of asynchronous
+ * writes. */
 static struct recovery_verdict replace_absent(const struct recovery_case *shard,
                                               const struct copy *primary,
                                               const struct copy *process)
@@ -364,7 +379,8 @@ static struct recovery_verdict choose_beside_process(const struct recovery_case 
     COVERAGE_MARK("stopped-primary-has-more", primary->is_complete && primary->may_stand);
     COVERAGE_MARK("crashed-primary-has-more", !primary->is_complete && primary->may_stand);
     if (primary->may_stand) return verdict_of(ROW_SET_COMPLETE, RECOVERY_PROMOTES, primary);
-    /* It has not found the voters yet. It gets the wait of any primary that may have more. */
+    /* The restarted primary has not found the voters yet. Since it may have more data, it is
+     * awaited for a node timeout. */
     left_ms = shard->node_timeout_ms - shard->waited_ms;
     if (left_ms > 0) return await(ROW_SET_PROCESS, primary, left_ms);
     return verdict_of(ROW_SET_PROCESS, RECOVERY_PROMOTES, set->process);
@@ -390,7 +406,8 @@ static struct recovery_verdict choose_without_process(const struct recovery_case
     return verdict;
 }
 
-/* The set protects synchronous writes. The others can be lost as without one, and that is said. */
+/* Decides the recovery of a shard with an in-sync set. The set protects only synchronous writes, so
+ * the verdict still says whether other writes may be lost. */
 static struct recovery_verdict decide_with_set(const struct recovery_case *shard,
                                                const struct copy_census *census)
 {
@@ -400,7 +417,8 @@ static struct recovery_verdict decide_with_set(const struct recovery_case *shard
                                           : choose_without_process(shard, census, &set);
     if (verdict.reason == RECOVERY_PROMOTES)
         verdict.gives_up |= compare(shard, census->best, verdict.node) > 0;
-    if (verdict.reason == RECOVERY_NONE) /* as in row 5 */
+    /* An ordinary election may lose writes too, if the replica is not up to date. */
+    if (verdict.reason == RECOVERY_NONE)
         verdict.gives_up = census->primary->presence != COPY_GONE && !set.process->is_up_to_date;
     return verdict;
 }
@@ -410,8 +428,9 @@ struct recovery_verdict recovery_decide(const struct recovery_case *shard)
     struct copy_census census = take_census(shard);
     struct recovery_verdict verdict =
         shard->has_in_sync_set ? decide_with_set(shard, &census) : decide_by_table(shard, &census);
-    /* Without a quorum this node may not know the policy, and nodes that return together with the
-     * voters must still be heard. Neither matters to a primary that hears its whole shard. */
+    /* A recovery needs a quorum: without one this node may not know cluster-accept-loss, and nodes
+     * that return with the voters must still be heard. Neither matters to a primary that hears its
+     * whole shard. */
     bool is_final = verdict.row <= ROW_NO_DATA && verdict.reason == RECOVERY_PROMOTES &&
                     verdict.node->is_primary && !shard->misses_volume;
     if (shard->has_quorum || is_final) return verdict;

@@ -9,9 +9,10 @@
 #include "cluster/state/recovery_wait.h"
 #include "cluster/state/tenure_report.h"
 
-/* Running nodes connect and answer within this. The first to answer need not have the most. */
+/* The time within which running nodes connect and answer. A recovery waits this long, because the
+ * first node to answer need not have the most data. */
 #define RECOVERY_GRACE_MS 1000
-/* A machine reboots within this, so it is the wait for a node that may have much more data. */
+/* How long a recovery waits for a node that may have much more data: enough for a reboot. */
 #define LOSS_PATIENCE_MS 60000
 
 enum presence { COPY_UNHEARD, COPY_LOADING, COPY_HEARD, COPY_GONE };
@@ -21,42 +22,49 @@ struct copy {
     struct node_id id;
     enum presence presence;
     bool is_primary;
-    bool has_left_address; /* it refuses connections, or another node answers there */
-    bool has_crashed_load; /* so it is unheard, even while it answers */
-    bool is_in_set;        /* some process of it is in the in-sync set, */
-    bool is_set_process;   /* and it is the one that runs now */
-    /* The rest holds only if it is heard. */
+    bool has_left_address; /* the node refuses connections, or another has its address */
+    /* The node crashed while loading its files, so it counts as unheard even while it answers. */
+    bool has_crashed_load;
+    bool is_in_set;      /* the node's current or an earlier process is in the in-sync set */
+    bool is_set_process; /* the node's current process is in the in-sync set */
+    /* The following fields are valid only for a node that answers (COPY_HEARD). */
     struct position position;
-    bool is_below_minimum; /* it lacks the keys of slots that were moved to the shard */
-    bool is_complete;      /* it has all that it acknowledged, as the primary or in the set */
-    bool is_eligible;      /* a replica that may stand in an ordinary election */
-    bool is_up_to_date;    /* as for a fast failover */
-    bool is_recent;        /* the voters have counted an age within the limit */
-    bool has_aof;          /* the primary has loaded its AOF */
-    bool may_stand;        /* it can be promoted by itself */
-    bool needs_election;   /* a Valkey replica, for which its restarted primary has to fail */
+    bool is_below_minimum; /* the node lacks the keys of slots moved to its shard */
+    /* The node still has every write that it acknowledged as a primary or in the in-sync set. */
+    bool is_complete;
+    bool is_eligible;    /* a replica that may stand in an ordinary election */
+    bool is_up_to_date;  /* the replica is current enough for a fast failover */
+    bool is_recent;      /* by the voters' count, the node's data are within the age limit */
+    bool has_aof;        /* the primary has loaded its AOF */
+    bool may_stand;      /* the node can be promoted automatically */
+    bool needs_election; /* a Valkey replica, which takes over only from a failed primary */
 };
 
-/* The answers of all heard voters. There are none unless they are a majority. */
+/* What the reachable voters remember of a shard whose primary is absent. The struct is empty unless
+ * those voters are a majority. */
 struct voter_answers {
     unsigned count, majority;
     struct tenure_report reports[VOTERS_MAX]; /* on the absent primary */
-    time_ms age_ms;                           /* the highest count for one copy */
+    /* The age of one node's data: the highest that any voter has counted. */
+    time_ms age_ms;
 };
 
 struct recovery_case {
-    const struct copy *copies; /* borrowed; one is the primary, and at least one is heard */
+    /* The shard's nodes; borrowed. One of them is the primary, and at least one is heard. */
+    const struct copy *copies;
     size_t count;
     struct voter_answers voters;
     enum loss_policy policy;
     bool can_hold_election; /* an eligible replica obeys a wait; in classic mode it does not */
     bool has_in_sync_set;
-    bool has_quorum;     /* and it has marked a primary that is not heard as failed */
+    /* A quorum of voters is reachable, and has marked the primary as failed if that is absent. */
+    bool has_quorum;
     bool keeps_files;    /* some node of the shard has an AOF or save points */
     bool misses_volume;  /* the primary is a named member that has lost its files */
     bool is_behind_stop; /* the primary was stopped before this replica had caught up with it */
-    time_ms waited_ms;   /* with a quorum, under a bound */
-    time_ms deferred_ms; /* the part of that in which the best copy was to take over */
+    /* How long the recovery has waited, counting only time with a quorum in a limited wait. */
+    time_ms waited_ms;
+    time_ms deferred_ms; /* time spent waiting for the node with most data to take over */
     time_ms quiet_ms;    /* since the number of heard nodes last rose */
     time_ms absent_ms;   /* the shortest time for which a node has been unheard */
     time_ms node_timeout_ms, silence_ms;
@@ -72,17 +80,18 @@ enum recovery_row {
     ROW_RECENT_COPY,
     ROW_OLD_COPY,
     ROW_OTHER,
-    ROW_SET_PROCESS,  /* a process of the set takes over, and the set stays */
-    ROW_SET_COMPLETE, /* a copy lacks no synchronous write, and becomes the set alone */
-    ROW_SET_LOST,     /* none is known to have them all */
+    ROW_SET_PROCESS,  /* a process of the in-sync set takes over, and the set stays */
+    ROW_SET_COMPLETE, /* a node with every synchronous write starts a new in-sync set */
+    ROW_SET_LOST,     /* no node is known to have every synchronous write */
 };
 
 struct recovery_verdict {
     enum recovery_row row;
-    enum recovery_reason reason; /* RECOVERY_PROMOTES: `node` serves */
-    const struct copy *node;     /* the one that the reason is about, or NULL */
+    enum recovery_reason reason; /* with RECOVERY_PROMOTES, `node` becomes the primary */
+    const struct copy *node;     /* the node to promote or to wait for, or NULL */
     time_ms left_ms;             /* until this verdict ends by itself; or TIME_NEVER */
-    bool gives_up;               /* `node` serves without nodes that may have more */
+    /* Promoting `node` may lose writes, because other nodes may have more data. */
+    bool gives_up;
 };
 
 struct recovery_verdict recovery_decide(const struct recovery_case *shard);

@@ -117,7 +117,9 @@ static void ask_voters(struct cluster *cluster)
     struct eir_ballot ballot = question_to_voters(cluster);
     enum ballot_verdict own = judge_own(cluster, &ballot);
     transfer->is_overtaken = own == BALLOT_OVERTAKEN;
-    if (own != BALLOT_AGREED) return; /* no epoch is used up, and no election disturbed */
+    /* If this node would refuse its own ballot, it asks no voter. So no epoch is used up, and no
+     * election disturbed. */
+    if (own != BALLOT_AGREED) return;
     if (transfer->round == 0) {
         ballot.round = transfer->round = (uint32_t)prng_next(&cluster->prng) | 1;
         cluster->current_epoch = MAX(cluster->current_epoch, transfer->epoch);
@@ -201,9 +203,10 @@ static enum transfer_phase phase_of_replica(const struct cluster *cluster,
     return owner == NULL || owner == partner ? TRANSFER_INQUIRING : TRANSFER_IDLE;
 }
 
-/* The successor of a transfer's source takes the slots back, but a primary without slots gets no
- * successor. So its replica assigns the slots to that primary again, once the claimer is replaced
- * without them. The voters judge the assignment in the election. */
+/* When a transfer of a primary's last slots fails, only that primary or its successor can take them
+ * back, but a primary without slots gets no successor. So once the target is replaced without the
+ * slots, the source's replica assigns them to its primary again. The voters judge that assignment
+ * in the election. */
 static void return_last_slots(struct cluster *cluster)
 {
     const struct transfer *transfer = &cluster->transfer;
@@ -332,8 +335,9 @@ static void on_settled(struct cluster *cluster, struct peer *sender,
     const struct transfer *transfer = &cluster->transfer;
     if (!transfer->is_in_doubt || !node_id_equal(&transfer->partner, &sender->id)) return;
     if (memcmp(&transfer->slots, &ballot->slots, sizeof(ballot->slots)) != 0) return;
-    /* A move that was requested in an abandoned group has no claim to outbid. The source has kept
-     * its epoch, and answers only when it has left the group too. */
+    /* If a slot move was requested in a group that was then abandoned, the source needs no higher
+     * epoch to keep the slots. So its answer has its old epoch, and comes only when it has left the
+     * group too. */
     bool is_abandoned =
         transfer->role == TRANSFER_TARGET && ballot->epoch == transfer->source_epoch;
     /* Unless the move was abandoned, an answer whose epoch is not above the source's is about an
@@ -387,7 +391,8 @@ void transfer_on_order(struct cluster *cluster, const struct cluster_order *orde
     ensure(transfer->role == TRANSFER_NONE);
     ensure(peer_is_primary(cluster->me) && !slot_set_is_empty(order->slots));
     bool is_source = order->type == ORDER_GRANT_SLOTS;
-    transfer_forget(cluster); /* an epoch for a collision would claim the slots back */
+    /* End any ballot for a collision of config epochs: its new epoch would claim the slots back. */
+    transfer_forget(cluster);
     transfer->role = is_source ? TRANSFER_SOURCE : TRANSFER_TARGET;
     transfer->partner = order->id;
     transfer->source_epoch = is_source ? cluster->me->config_epoch : order->epoch;
@@ -408,7 +413,8 @@ void transfer_on_role_changed(struct cluster *cluster)
      * Without that it would yield to its predecessor. */
     if (peer_is_primary(cluster->me)) cluster->transfer.promoted_epoch = cluster->me->config_epoch;
     if (!peer_has_slots(cluster->me)) return;
-    cluster->transfer.ballot_floor = cluster->me->config_epoch; /* its predecessor's votes */
+    /* The former primary may have voted in ballots up to this epoch. */
+    cluster->transfer.ballot_floor = cluster->me->config_epoch;
 }
 
 /* ---- the view ---- */

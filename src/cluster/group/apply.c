@@ -44,9 +44,9 @@ static void apply_members(struct cluster *cluster, const struct metadata *metada
     }
 }
 
-/* The metadata do not say why a member was removed. If an operator has forgotten a dead member, the
- * node that took the command makes the tombstone. Testing for only half the removal timeout allows
- * for a node that has restarted. */
+/* Returns why the cluster has removed the peer automatically, or NULL. The metadata do not say why,
+ * so this is inferred; half the removal timeout suffices, since this node may have restarted. After
+ * CLUSTER FORGET of a dead member, the node that took the command makes the tombstone. */
 static const char *why_removed_by_itself(const struct cluster *cluster, const struct peer *peer)
 {
     if (tombstone_exists(cluster, &peer->id)) return NULL;
@@ -198,7 +198,7 @@ static void apply_my_role(struct cluster *cluster, const struct application *app
 {
     struct peer *me = cluster->me;
     const struct metadata *metadata = application->metadata;
-    /* A node that was removed and has been met again applies with its old shard. */
+    /* A node that was removed and has been met again asks to join its old shard. */
     const struct metadata_shard *shard =
         me->is_member ? application->mine : metadata_find_shard(metadata, &me->shard_id);
     struct peer *primary = shard != NULL ? application->primaries[shard - metadata->shards] : NULL;
@@ -282,7 +282,8 @@ void apply_metadata(struct cluster *cluster)
     forget_former_members(cluster, metadata);
     memory_free(application.primaries);
 
-    /* Slots have come to an earlier process of this node, whose data may be lost. */
+    /* The slots were committed to an earlier process of this node, so their keys may have been lost
+     * in the restart. */
     if (!had_slots && peer_has_slots(cluster->me) &&
         !group_tenure_is_mine(cluster, &application.mine->primary))
         lineage_on_slots_committed(cluster);

@@ -29,7 +29,8 @@ bool copies_is_gone(const struct cluster *cluster, const struct peer *peer)
     COVERAGE_MARK("absent-replica-is-no-member", member == NULL && peer->primary == cluster->me);
     /* A replica that was down when the group was founded is no member either. */
     if (member == NULL) return peer == cluster->me->primary;
-    /* A takeover without data is forced, so this node's own view of the primary is not enough. */
+    /* If the primary counts as gone, even a replica without data takes over by force. So the
+     * metadata must say that it is gone; this node's own view is not enough. */
     if (peer == cluster->me->primary && !peer_needs_in_sync(cluster->me))
         return member->is_succeeded;
     return names_member_has_vanished(cluster, member);
@@ -117,8 +118,8 @@ static void describe_in_set(const struct cluster *cluster, const struct peer *pe
 
 /* --- without an in-sync set --- */
 
-/* The voters are asked too, for the offset that makes a replica up to date. A primary that plays
- * dead for a Valkey replica must not be heard by them. */
+/* The voters are asked too, for the offset that makes a replica up to date. But they must not hear
+ * a primary that stays silent so that a Valkey replica takes over. */
 static void ask_for_positions(struct cluster *cluster)
 {
     const struct recovery *recovery = &cluster->group->recovery;
@@ -142,7 +143,8 @@ static void ask_for_positions(struct cluster *cluster)
 void copies_exchange(struct cluster *cluster, const struct copy *mine)
 {
     struct recovery *recovery = &cluster->group->recovery;
-    /* Links come up within the first milliseconds, and each pause then delays a plain restart. */
+    /* Messages are repeated faster at first: links come up within milliseconds, and a long pause
+     * would delay every ordinary restart. */
     time_ms pause_ms = cluster->now_ms - recovery->since_ms < TICK_MS ? REPEAT_MS / 2 : TICK_MS;
     if (cluster->now_ms - recovery->told_ms >= pause_ms) {
         recovery->told_ms = cluster->now_ms;
@@ -166,11 +168,11 @@ void group_on_position(struct cluster *cluster, struct peer *sender,
     if (is_of_shard) group_review_at(cluster, cluster->now_ms);
     if (told->purpose == POSITION_QUESTION) {
         bool is_my_primary = is_of_shard && sender == cluster->me->primary;
-        /* A draining replica does not answer, or its primary would serve without the writes that
-         * are about to be applied here. The primary asks again. */
+        /* A replica that is still applying received writes does not report its position, or its
+         * restarted primary would serve without those writes. The primary asks again. */
         COVERAGE_MARK("draining-replica-is-asked", is_my_primary && election_is_draining(cluster));
         if (is_my_primary && election_is_draining(cluster)) return;
-        /* An earlier release takes no answer to mean that this node is loading. */
+        /* To a primary of an earlier release, a missing answer means that this node is loading. */
         if (told->is_extended || (is_my_primary && cluster->positions.has_facts))
             position_send(cluster, sender, POSITION_ANSWER, cluster->facts.link_active_ms > 0);
     }
@@ -205,8 +207,9 @@ static bool may_sibling_have_more(const struct cluster *cluster, const struct pe
     return false;
 }
 
-/* A quick verdict shows only that some replica was up to date. The voters keep a replica that lags
- * waiting for the node timeout, so a long wait beside a sibling that may have more means a lag. */
+/* Whether the voters seem to delay this replica's promotion because it lags. They delay such a
+ * replica for the node timeout, so the sign is a long wait while another replica may have more
+ * data. */
 static bool is_kept_waiting(const struct cluster *cluster, const struct peer *primary)
 {
     if (!peer_is_failed(primary)) return false;
@@ -226,8 +229,8 @@ static bool is_up_to_date(const struct cluster *cluster, const struct position *
     uint64_t needed = cluster->group->recovery.needed_offset;
     if (primary == NULL) return needed > 0 && position->is_attached && position->offset >= needed;
     if (primary->crashed_load_ms != 0 && !primary->failed_hard) return false;
-    /* A stopped primary's last header has its last offset, and no voter has judged this replica
-     * yet. */
+    /* The voters have not judged this replica yet, but a stopped primary's last bus message has its
+     * final offset, which shows whether the replica is up to date. */
     if (copies_is_stopped(primary) && !peer_is_failed(primary))
         return position->offset >= primary->offset;
     time_ms timeout_ms = cluster->options.node_timeout_ms;
@@ -243,7 +246,8 @@ static bool is_up_to_date(const struct cluster *cluster, const struct position *
         return !is_kept_waiting(cluster, primary);
     bool is_fast = cluster->terms.silence_ms > 0 && 2 * cluster->terms.silence_ms < timeout_ms;
     if (is_fast || position->offset < primary->offset) return false;
-    return !may_sibling_have_more(cluster, primary); /* the last header may be seconds old */
+    /* The primary's last known offset may be seconds old, so check the other replicas too. */
+    return !may_sibling_have_more(cluster, primary);
 }
 
 /* Keys that this shard never wrote were put here by an operator, who restores a backup. */
@@ -254,7 +258,8 @@ static bool replaces_by_backup(const struct position *mine, const struct positio
            !theirs->has_keys;
 }
 
-/* A replica that lags would win in the moment between two processes of a sibling that loads. */
+/* Whether the peer was loading its files recently, and may be restarting. If it were not awaited, a
+ * replica with less data would be promoted before the peer is back. */
 static bool may_load_again(const struct cluster *cluster, const struct peer *peer)
 {
     time_ms loading_ms = peer->loading_ms;
@@ -262,8 +267,9 @@ static bool may_load_again(const struct cluster *cluster, const struct peer *pee
            cluster->now_ms - loading_ms < cluster->options.node_timeout_ms;
 }
 
-/* A node of the shard that has another primary, or none, either follows in a moment or has left.
- * It learns from the voters whom to follow, so that moment begins only with a quorum. */
+/* Whether a node that does not follow the shard's primary has left the shard for good. The node
+ * gets a short time to follow, which begins only with a quorum, because the voters tell it whom to
+ * follow. */
 static bool has_left_shard(const struct cluster *cluster, const struct peer *peer,
                            const struct copy *mine)
 {
@@ -289,8 +295,8 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
     if (may_load_again(cluster, peer)) copy->presence = COPY_LOADING;
     if (!peer_is_heard(peer)) return;
     const struct position_report *report = position_report_find(cluster, peer);
-    /* A new link may lead to a new process with less data, which would take over when asked. The
-     * first answer on the link reveals a restart, and removes the old report. */
+    /* A replica's reported position does not count until the replica has answered on the current
+     * link: it may have restarted with less data, and would still take over when asked. */
     bool may_be_stale =
         mine->is_primary && report != NULL && peer->answered_ms < peer->outbound->created_ms;
     COVERAGE_MARK("report-is-older-than-link", may_be_stale);
@@ -308,7 +314,7 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
         if (mine->is_primary && replaces_by_backup(&mine->position, &copy->position))
             copy->position = (struct position){ 0 };
         copy->needs_election = mine->is_primary && !peer->is_eir;
-        /* Without a report nothing tells whether the replica has restarted, from old files. */
+        /* A replica that has not reported its position may have restarted from old files. */
         bool seems_running = mine->is_primary && !lineage_is_ahead_of(cluster, &copy->position);
         copy->is_eligible =
             copy->position.exists && (report != NULL ? report->is_eligible : seems_running);
@@ -374,10 +380,9 @@ static struct copy describe(const struct cluster *cluster, const struct peer *pe
     return copy;
 }
 
-/* Files of Valkey record no epoch. Such a copy can beat another of its own history by offset, and
- * lose to a third by epoch, so that each node finds another winner. But a copy that is beyond
- * another in one history has passed the other's epoch too, and with this the order is the same
- * everywhere. */
+/* Raises each node's data epoch to that of any node which it is ahead of in the same replication
+ * history. Files of Valkey record no epoch, so their data could otherwise beat a second node by
+ * offset and lose to a third by epoch, and the nodes would disagree on the winner. */
 static void complete_epochs(struct copy *copies, size_t count)
 {
     for (struct copy *copy = copies; copy < copies + count; copy++) {

@@ -54,7 +54,8 @@ void core_destroy(struct cluster *cluster)
 static void save(struct cluster *cluster, struct buffer *file)
 {
     struct cluster_effect *effect = effects_add(cluster, CLUSTER_SAVE_METADATA);
-    effect->needs_save = false; /* the save is answered whatever becomes of nodes.conf */
+    /* The metadata file is saved even if saving nodes.conf fails. */
+    effect->needs_save = false;
     effect->file = *file;
     *file = (struct buffer){ 0 };
     cluster->group->saves_running++;
@@ -157,9 +158,9 @@ static bool removes_me(const struct cluster *cluster, const struct consensus_val
     return !is_member;
 }
 
-/* A node that learns of its removal drops its slots and follows another, also after a restart. So
- * it learns nothing until its data are set aside; the value is fetched again. A replica that has
- * its primary's stream has nothing of its own. */
+/* A node that learns of its removal drops its slots and follows another primary, which erases its
+ * data. So it ignores such metadata until its data are set aside, and then fetches them again. A
+ * replica that is connected to its primary has no data of its own to keep. */
 static bool awaits_setting_aside(struct cluster *cluster, const struct consensus_value *value)
 {
     struct group *group = cluster->group;
@@ -168,8 +169,8 @@ static bool awaits_setting_aside(struct cluster *cluster, const struct consensus
     if ((cluster->positions.has_facts && !may_have_own) || !removes_me(cluster, value))
         return false;
     if (!cluster->positions.has_facts) return true;
-    /* A recorded loss is already setting the data aside, and that attempt counts even if it
-     * fails. */
+    /* The data are already being set aside because of a data loss. That attempt is enough, even if
+     * it fails. */
     if (cluster->losses.set_aside_awaited != 0) return true;
     if (group->set_aside_awaited == 0) {
         group->set_aside_awaited = facts->set_aside_count + 1;

@@ -44,7 +44,8 @@ static void review_primary(struct cluster *cluster, struct peer *primary)
     const struct metadata_shard *shard =
         metadata != NULL ? metadata_shard_of(metadata, &primary->id) : NULL;
     if (shard == NULL || primary->group.status_ms == 0) return;
-    /* The primary serves already, and its newer status is held up on a link. */
+    /* If the metadata name the primary's current process, its load has finished, and the status
+     * message that says so is only delayed. */
     if (shard->primary.incarnation == primary->incarnation) set_crashed(cluster, primary, false);
     if (primary->crashed_load_ms == 0 || group_peer_is_silent(cluster, primary)) return;
     time_ms due_ms = primary->crashed_load_ms + cluster->options.node_timeout_ms;

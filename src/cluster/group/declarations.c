@@ -8,7 +8,8 @@
 /* The version of a group's first value. */
 #define FIRST_VERSION 1
 
-/* The next founding may be cancelled, so `last_value` alone would not last long enough. */
+/* An abandoned group's metadata are kept apart from `last_value`, which a cancelled attempt to
+ * found the next group would replace. */
 void declarations_keep(struct cluster *cluster, enum group_standing standing)
 {
     struct group *group = cluster->group;
@@ -37,8 +38,8 @@ static uint16_t count_shards_with_slots(const struct metadata *metadata)
     return count;
 }
 
-/* A shard that was lost is still wanted. A shard that was added by hand since must not be
- * emptied. */
+/* A new group inherits the wanted number of shards, even if a shard was lost. The number rises for
+ * shards that were added by hand since, so that the planner does not empty them. */
 static void inherit_shape(const struct metadata *old, struct metadata *metadata)
 {
     struct metadata_shape *shape = &metadata->shape;
@@ -66,7 +67,8 @@ void declarations_inherit(const struct cluster *cluster, struct metadata *metada
         struct metadata_member *member = metadata_find_member(metadata, &former->identity.node);
         if (member != NULL) member->is_draining = former->is_draining;
     }
-    /* Without its mark, a shard that is half filled would count as complete. */
+    /* Shards stay marked as filling or leaving. Otherwise a new shard with half of its slots would
+     * count as complete. */
     for (size_t i = 0; i < old->shard_count; i++) {
         struct metadata_shard *shard = metadata_find_shard(metadata, &old->shards[i].id);
         if (shard != NULL) shard->mark = old->shards[i].mark;

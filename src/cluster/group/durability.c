@@ -43,7 +43,8 @@ static bool has_loaded_all(const struct cluster *cluster, const struct durable_r
     return loaded.offset >= record->synced.offset || loaded.epoch > record->synced.epoch;
 }
 
-/* The first facts after loading describe the files, so the record is checked against them. */
+/* Just after loading, the node's position is that of its files. So this is when it is checked
+ * against what the last process has recorded as durable in nodes.conf. */
 void durability_on_facts(struct cluster *cluster)
 {
     struct durability *durability = &cluster->group->durability;
@@ -105,7 +106,8 @@ void durability_review(struct cluster *cluster)
         return;
     } else {
         if (record->last == 0 && in_sync_copies(cluster) == 0) return;
-        /* What was acknowledged before is safe only when the files have caught up with it. */
+        /* Writes that were acknowledged without a sync are safe only once the files have reached
+         * the current position, so the record demands that position. */
         write_record(cluster, durability->has_run_unsynced ? own_position(cluster)
                                                            : (struct shard_position){ 0 });
         note_synced(cluster);

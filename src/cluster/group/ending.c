@@ -39,7 +39,7 @@ void ending_on_status(struct cluster *cluster, const struct peer *sender)
     if (!has_ended_here(cluster, sender)) return;
     if (its == STANDING_CANCELLED && cluster->group->standing == STANDING_PREPARED)
         switch_leave(cluster, STANDING_CANCELLED, "not every node has agreed");
-    /* A newer value of the sender is fetched first. */
+    /* If the sender has newer metadata, this node fetches them before it leaves the group. */
     if (its == STANDING_ABANDONED && sender->group.version <= group_version(cluster))
         switch_leave(cluster, STANDING_ABANDONED, "another node has abandoned it");
 }
@@ -73,8 +73,9 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
 {
     const struct group *group = cluster->group;
     struct outlook outlook = { .are_all_heard = true };
-    /* Nodes that trust this node as their leader do not know that its proposal cannot commit, nor
-     * that it has restarted since. A later leader would have a newer value. */
+    /* If this node is the last leader, other nodes' word that there is a leader gives no hope: they
+     * do not know that it cannot commit, or has restarted. A later leader would show by its newer
+     * metadata. */
     const struct metadata *committed = group->committed.metadata;
     bool is_leader = consensus_view(group->core).is_leader ||
                      (committed != NULL && node_id_equal(&committed->leader, &cluster->me->id));
@@ -126,7 +127,8 @@ static bool are_voters_lost(const struct cluster *cluster, bool must_be_classic)
         bool is_incapable = group_peer_is_incapable(cluster, peer);
         bool is_outside =
             peer != cluster->me && peer->group.status_number != cluster->group->number;
-        /* A node that has joined late may know a voter only from before the group was founded. */
+        /* A voter's status may date from before the group was founded, if this node joined late.
+         * Such a status does not show that the voter is in classic mode. */
         bool is_news = peer->group.status_ms >= cluster->group->config_committed_ms;
         COVERAGE_MARK("voter-status-predates-group",
                       must_be_classic && is_outside && !is_news && peer->group.status_ms != 0);
@@ -202,8 +204,9 @@ static void log_quorum(struct cluster *cluster, bool has_quorum)
                  .node = missing);
 }
 
-/* A required group goes on when a member is downgraded. A downgraded primary obeys the rules of
- * classic mode, so it must be replaced although it answers. */
+/* If consensus mode is required, it stays on when a member is downgraded to a program without it. A
+ * downgraded primary obeys the rules of classic mode, so it must be replaced although it
+ * answers. */
 static void fail_downgraded_primaries(struct cluster *cluster)
 {
     bool is_required = group_is_required(cluster);

@@ -106,8 +106,9 @@ void fence_review(struct cluster *cluster)
     const struct voter_identity *leader = consensus_view(group->core).leader;
     if (group->accepted.value == NULL || committed->value == NULL || leader == NULL) return;
     if (stamp_compare(group->accepted.value->config.id, committed->value->config.id) != 0) return;
-    /* Restarted with an earlier value, this voter would grant to the ended tenure again, and could
-     * complete a majority with grants that still run. */
+    /* A voter confirms a fence only after saving the end of the tenure. Otherwise a restart would
+     * let it grant leases to that tenure again, and complete a majority with grants that still
+     * run. */
     if (stamp_compare(consensus_view(group->core).saved, committed->value->stamp) < 0) return;
     /* Each confirmation is sent when it becomes possible, and all of them again now and then. */
     uint64_t version = committed->value->stamp.version;

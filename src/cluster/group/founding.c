@@ -13,7 +13,7 @@
 
 static bool is_wanted(const struct cluster *cluster)
 {
-    /* Too few for classic failover. */
+    /* Fewer than three primaries with slots are too few for a failover in classic mode. */
     if (cluster->cluster_id != 0 && cluster->size < 3) return true;
     return group_find_saying(cluster, GROUP_SAYS_YES | GROUP_IS_WITNESS | GROUP_IS_SELF_FORMED);
 }
@@ -165,9 +165,8 @@ static void found(struct cluster *cluster)
     switch_absorb(cluster);
 }
 
-/* An epoch that was raised in a collision reaches other nodes only with the next PING, which may be
- * seconds away, and until then the views differ. A crowd cannot afford a broadcast by each owner.
- */
+/* A config epoch that was raised in a collision is broadcast, because the nodes' views would
+ * otherwise differ until the next PING, seconds later. A large cluster cannot afford that. */
 static void announce_epoch(struct cluster *cluster)
 {
     struct group *group = cluster->group;
@@ -299,8 +298,8 @@ static bool has_refused(const struct cluster *cluster, const struct metadata_mem
     if (status->store_id != member->identity.store_id &&
         !IS_PLANTED(cluster, PLANT_REFUSAL_BY_NEW_STORE))
         return false;
-    /* A store serves only one group, so a node in another group has refused. The other group's
-     * number is lower if its founder never heard of this group. */
+    /* A node can be in only one group, so being in another counts as refusing this one. The other
+     * group's number is lower if its founder never heard of this group. */
     bool is_taken = status->standing == STANDING_PREPARED || status->standing == STANDING_IN;
     return peer->group.status_number != cluster->group->number &&
            (status->answered >= cluster->group->number || is_taken);

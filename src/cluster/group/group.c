@@ -60,7 +60,8 @@ void group_load(struct cluster *cluster, struct bytes file)
         may_have_successor(cluster, file)) {
         lineage_await_replicas(cluster);
         COVERAGE_MARK("only-primary-returns-from-downgrade", true);
-        group->is_store_saved = true; /* or every later start would look like a downgrade */
+        /* Without a store id in nodes.conf, every later start would look like a downgrade. */
+        group->is_store_saved = true;
     }
     if (group->standing == STANDING_NONE) return;
     struct consensus_store store;
@@ -320,7 +321,7 @@ void group_on_message(struct cluster *cluster, struct peer *sender, struct bytes
     switch_absorb(cluster);
     if (!group_is_active(group) || message.type == GROUP_CONSENSUS) return;
     fetch_if_behind(cluster, sender);
-    /* A sender that is behind learns so from the reply. */
+    /* A sender with older metadata learns of the newer version from any reply. */
     bool is_behind = message.version < group_version(cluster);
     bool has_reply = message.wants_reply || message.type == GROUP_LEASE_ASK ||
                      message.type == GROUP_FETCH || message.type == GROUP_DELTA;
@@ -358,7 +359,8 @@ void group_on_facts(struct cluster *cluster, const struct cluster_facts *before)
     if (is_news || is_requesting || has_loaded) group_review_soon(cluster);
     durability_on_facts(cluster);
     member_reports_on_facts(cluster);
-    /* The data are set aside, so this node can take a newer value. The replies show who has it. */
+    /* A removed node accepts newer metadata only after setting its data aside. That is done now, so
+     * ask the peers which of them has newer metadata. */
     if (before->set_aside_count != facts->set_aside_count)
         PEERS_EACH(cluster, peer) status_ask(cluster, peer, 0);
 }
@@ -374,7 +376,8 @@ void group_on_formed(struct cluster *cluster)
     if (group_is_active(group)) return;
     group->is_self_formed = true;
     cluster_save_later(cluster);
-    /* Seeds that are being probed count as peers, so the plan says whether there are others. */
+    /* The number of peers includes seeds that are only being probed, so slots and replicas show
+     * whether this node has formed a cluster alone. */
     bool is_alone = cluster->me->slot_count == SLOT_COUNT && cluster->me->replica_count == 0;
     if (cluster->options.consensus != CONSENSUS_NO && !is_alone)
         group->awaited_until_ms = cluster->now_ms + AWAITED_MS + 4 * (time_ms)cluster->peer_count;

@@ -36,7 +36,7 @@ void in_sync_on_commit(struct cluster *cluster)
     state->committed.count = 0;
     if (shard != NULL) in_sync_set_read(metadata, shard, &state->committed);
     if (processes_equal(&before, &state->committed) || !cluster->me->has_in_sync_set) return;
-    /* A primary's node logs each member that enters or leaves. */
+    /* Only replicas log the in-sync set here; a primary logs each change of it elsewhere. */
     if (cluster->me->primary == NULL || !peer_has_slots(cluster->me->primary)) return;
     cluster_emit(cluster, EVENT_IN_SYNC_CHANGED, .count = state->committed.count,
                  .total = in_sync_copies(cluster),
@@ -52,7 +52,8 @@ bool in_sync_may_add(const struct cluster *cluster, const struct process *proces
     const struct metadata_shard *shard = group_my_shard(cluster);
     if (peer == NULL || shard == NULL) return false;
     if (metadata_shard_of(group_metadata(cluster), &process->node) != shard) return false;
-    /* Keys that move one by one are in no set on their way, so the first set waits for them. */
+    /* No in-sync set protects keys that MIGRATE is moving, so a shard gets its first set only when
+     * no slot is migrating or importing. */
     if (!shard->has_in_sync_set && cluster->move_count > 0) return false;
     if (peer == cluster->me) return process->incarnation == cluster->incarnation;
     return peer->incarnation == process->incarnation &&
@@ -96,7 +97,8 @@ bool in_sync_can_be_left(const struct cluster *cluster)
     const struct metadata_shard *shard = group_my_shard(cluster);
     if (shard == NULL || !peer_is_replica(cluster->me) || cluster->me->in_sync_incarnation == 0)
         return false;
-    /* Without a primary, nothing waits for this node, and its data may be needed. */
+    /* A replica stays in the in-sync set while its shard has no primary: no write waits for it
+     * then, and its data may be needed. */
     return shard->state == SHARD_SERVING && !peer_is_failed(cluster->me->primary) &&
            in_sync_set_can_spare(group_metadata(cluster), &cluster->me->id);
 }
@@ -109,7 +111,7 @@ static void review_leaving(struct cluster *cluster, const struct metadata_shard 
         request_withdraw(cluster, PURPOSE_IN_SYNC);
         return;
     }
-    /* The status keeps the primary from adding this node again. */
+    /* Tell the primary that this node is leaving, or it would add it to the in-sync set again. */
     if (!request_is_open(cluster, PURPOSE_IN_SYNC)) status_send(cluster, cluster->me->primary);
     request_submit(cluster, PURPOSE_IN_SYNC,
                    &(struct metadata_request){ .type = REQUEST_LEAVE_IN_SYNC,

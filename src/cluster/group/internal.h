@@ -94,7 +94,8 @@ time_ms group_peer_absent_ms(const struct cluster *cluster, const struct peer *p
 bool group_peer_is_dead(const struct cluster *cluster, const struct peer *peer, time_ms for_ms);
 /* The process that has the voter's store; NULL if there is none, as far as is known. */
 struct peer *group_find_voter(const struct cluster *cluster, const struct voter_identity *voter);
-bool group_names_voter(const struct known_value *known, const struct node_id *node); /* any store */
+/* Whether the node is among the voters of `known`, with whichever store id. */
+bool group_names_voter(const struct known_value *known, const struct node_id *node);
 bool group_peer_is_incapable(const struct cluster *cluster, const struct peer *peer);
 bool group_peer_says(const struct cluster *cluster, const struct peer *peer, enum group_flag flag);
 struct peer *group_find_saying(const struct cluster *cluster, enum group_flag flag);
@@ -150,7 +151,8 @@ struct peer *group_find_successor(const struct cluster *cluster,
 bool names_member_has_vanished(const struct cluster *cluster, const struct metadata_member *member);
 
 /* --- requests.c --- */
-struct shard_revision request_name(const struct metadata_shard *shard); /* may be NULL */
+/* Returns the id and revision by which a request names `shard`, which may be NULL. */
+struct shard_revision request_name(const struct metadata_shard *shard);
 /* Repeats the request until it is settled, or replaced by another with the same purpose. */
 void request_submit(struct cluster *cluster, enum request_purpose purpose,
                     const struct metadata_request *request);
@@ -189,8 +191,8 @@ bool fence_is_complete(const struct cluster *cluster, const struct metadata_shar
 const char *promotion_obstacle(const struct cluster *cluster, bool is_automatic);
 void promotion_review(struct cluster *cluster);
 void moves_begin(struct cluster *cluster, const struct cluster_order *order);
-/* Gives slots of this primary to the shard of `target`, or to none. With an `asker` (it may be this
- * node) they must have no keys. Does nothing while other slots are held. */
+/* Gives slots of this primary to the shard of `target`, or to none. If a node (`asker`) has asked
+ * for that, the slots must have no keys. Does nothing during another slot move. */
 void moves_release(struct cluster *cluster, const struct slot_set *slots,
                    const struct node_id *target, const struct peer *asker);
 void moves_on_message(struct cluster *cluster, struct peer *sender,
@@ -199,7 +201,7 @@ void moves_drop_keys(struct cluster *cluster, const struct slot_set *slots);
 void moves_review(struct cluster *cluster);
 void moves_end(struct cluster *cluster, bool is_outcome_known); /* when the group ends */
 void stopping_begin(struct cluster *cluster);
-/* For CLUSTER RESET, since `began_ms`: true while this node should still keep its store. */
+/* Whether a CLUSTER RESET that began at `began_ms` must still wait before it erases the store. */
 bool stopping_holds_reset(struct cluster *cluster, time_ms began_ms);
 void stopping_review(struct cluster *cluster);
 bool joining_admits(struct cluster *cluster, const struct cluster_message *message,
@@ -284,7 +286,7 @@ void member_reports_on_commit(struct cluster *cluster);
 void member_reports_on_facts(struct cluster *cluster);
 void member_reports_review(struct cluster *cluster);
 void member_reports_clear(struct cluster *cluster);
-/* Runs the planner on the leader. The draft must have no change yet. */
+/* Runs the planner on the leader. The proposal in `draft` must have no change yet. */
 void planning_review(struct cluster *cluster, struct draft *draft);
 bool shape_is_order(const struct cluster_order *order);
 enum order_progress shape_order_step(struct cluster *cluster, struct group_order *pending,

@@ -6,8 +6,9 @@
 #define APPLY_MS       200
 #define PLACE_MS       2000
 
-/* A node without consensus mode makes the group end. A stray MEET must not take failover from a
- * cluster that has none in classic mode, nor change a cluster whose password it does not know. */
+/* Whether the sender may join. Admitting a node that lacks consensus mode ends that mode. A stray
+ * MEET must not do that to a cluster too small for classic failover, or to one whose password the
+ * sender does not know. */
 bool joining_admits(struct cluster *cluster, const struct cluster_message *message, bool is_ordered)
 {
     struct group *group = cluster->group;
@@ -40,8 +41,8 @@ static bool shows_other_group(const struct cluster *cluster, const struct peer *
            !group_peer_is_silent(cluster, peer);
 }
 
-/* While all members are silent, a successor must not become a replica by itself: with the keys of a
- * sync it would be no fresh node any more, and the member with its name would not be gone. */
+/* While all members are silent, a joining node with a member name must not become a replica by
+ * itself: once a sync has given it keys, it can no longer replace the member with that name. */
 static bool waits_for_members(const struct cluster *cluster)
 {
     if (!cluster->group->is_applicant || cluster->options.member_name[0] == 0) return false;

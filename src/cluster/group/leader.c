@@ -1,5 +1,6 @@
-/* What the leader proposes: the requests that it may grant, complete fences, and what its survey of
- * the nodes asks for. One proposal takes all that has come since the last one. */
+/* The changes of the metadata that the leader proposes: members' requests, the end of fences that a
+ * majority has confirmed, and changes of members and voters (survey.c). One proposal batches all
+ * changes since the last proposal. */
 #include "cluster/group/recovery.h"
 #include "cluster/liveness/verdict.h"
 
@@ -19,10 +20,10 @@ static bool is_about_to_answer(const struct cluster *cluster, const struct peer 
     return cluster->now_ms - MIN(heard_ms, primary->failed_ms) < group_silence_ms(cluster) / 2;
 }
 
-/* Voters declare a primary failed after the short timeout only because a replica was current. A
- * replica that lags behind it gets its turn after the node timeout, as if no replica had been
- * current. The best replica never waits: a leader that heard the primary for longer than those
- * voters has been told a later offset than they, or none. */
+/* Decides whether the requesting replica may replace its primary now. Voters fail a primary after
+ * the heartbeat timeout only because some replica is up to date, so a replica that lags waits for
+ * the node timeout. The best replica never waits: the leader may have heard the primary for longer
+ * than those voters, and so know a later offset than they, or none. */
 static struct failover_verdict verdict_on(const struct cluster *cluster, const struct peer *primary,
                                           const struct metadata_request *request)
 {
@@ -36,7 +37,8 @@ static struct failover_verdict verdict_on(const struct cluster *cluster, const s
         request->type == REQUEST_PROMOTE &&
         failover_awaits_sibling(cluster, primary, &request->node, request->position.offset);
     if (needs_offset) (void)promise_last_grant(primary, &facts.named);
-    /* A leader that still hears the primary clears its FAIL, although it can get no lease. */
+    /* A leader that still hears the primary clears its FAIL flag, even if the primary can get no
+     * lease. So the voters' failure reports are counted too. */
     facts.is_failed =
         facts.is_suspected && reports_count(cluster, primary) >= cluster_quorum(cluster);
     return failover_decide(&facts);
@@ -71,8 +73,8 @@ static void ignore_revision(const struct metadata *metadata, struct shard_revisi
     if (shard != NULL) named->revision = shard->revision;
 }
 
-/* A planted bug that promotes a node outside the in-sync set must act in the leader as well as in
- * the candidate. */
+/* The simulator's deliberate bug that promotes a node outside the in-sync set must act in the
+ * leader as well as in the candidate. */
 static void ignore_in_sync_set(struct metadata_request *request, const struct metadata *metadata)
 {
     const struct metadata_shard *shard = metadata_find_shard(metadata, &request->shard.id);

@@ -336,7 +336,8 @@ bool member_reports_ask(struct cluster *cluster, bool wants_loads, time_ms since
         if (!lacks_load && known != NULL && known->state.revision == revision) continue;
         is_any_missing = true;
         struct report_row *row = member_reports_row(cluster, &peer->id);
-        /* This node's own answer makes it plan again at once, which must not ask again. */
+        /* This node's answer to its own request for a report starts the planner again at once. That
+         * run must not repeat the request, or it would loop. */
         bool is_answered = row->asked_ms <= row->load_ms && row->asked_ms < cluster->now_ms;
         bool is_new = row->asked_ms == 0 || (lacks_load && is_answered);
         COVERAGE_MARK("own-load-is-outdated-at-once", peer == cluster->me && lacks_load &&
@@ -435,7 +436,8 @@ uint32_t member_reports_pause_left_s(const struct cluster *cluster)
     return pause_s - (uint32_t)MIN(passed_s, (time_ms)pause_s);
 }
 
-/* Two node timeouts are longer than the gaps of most rolling restarts. A new leader begins anew. */
+/* Whether the cluster has been unchanged for two node timeouts, which is longer than the gaps of
+ * most rolling restarts. A new leader begins this wait anew. */
 static bool is_calm(const struct cluster *cluster)
 {
     time_ms since_ms = MAX(cluster->group->planning->calm.began_ms, cluster->group->stable_ms);

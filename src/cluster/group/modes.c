@@ -14,9 +14,9 @@ static void exit_at_once(struct cluster *cluster)
     effects_add(cluster, CLUSTER_HANDED_OVER);
 }
 
-/* A successor that restarts knows that it is a successor only when it has heard a member. With the
- * keys of a sync it would be no fresh node any more, and a rescue would wait for its former
- * self. */
+/* Whether this node may be the successor of a member with its name; after a restart only a member
+ * can tell it. Such a node must not sync yet: with keys it could no longer replace that member, and
+ * a rescue would wait for the member. */
 static bool may_be_successor(const struct cluster *cluster, const struct peer *primary)
 {
     if (cluster->options.member_name[0] == 0) return false;
@@ -30,7 +30,7 @@ static void follow_unless_applying(struct cluster *cluster, struct peer *primary
     if (cluster->group->is_applicant)
         joining_follow(cluster, primary, why);
     else if (why == EVENT_FOLLOWS_AS_SPARE && may_be_successor(cluster, primary))
-        status_ask(cluster, primary, 0); /* the spare looks for a place again */
+        status_ask(cluster, primary, 0); /* the spare chooses a primary again later */
     else
         role_follow(cluster, primary, why);
 }

@@ -40,8 +40,8 @@ static bool are_all_of(const struct metadata *metadata, const struct slot_set *s
     return true;
 }
 
-/* A primary that has not started must not change its data: it may have to compare them with those
- * of a replica. */
+/* A primary deletes no keys before its tenure has started, because it may still have to compare its
+ * data with those of a replica. */
 void moves_drop_keys(struct cluster *cluster, const struct slot_set *slots)
 {
     struct slot_set *stray = &cluster->group->move.stray;
@@ -171,7 +171,8 @@ static void claim(struct cluster *cluster, const struct metadata_shard *mine)
         offered->shard.revision != source->revision ||
         memcmp(&offered->slots, &transfer->slots, sizeof(transfer->slots)) != 0)
         return;
-    if (!transfer->is_in_doubt) { /* so that a restart keeps the keys */
+    /* Record that the transfer is in doubt, so that a restart keeps the imported keys. */
+    if (!transfer->is_in_doubt) {
         transfer->is_in_doubt = true;
         transfer->source_epoch = source->config_epoch;
         cluster_save_first(cluster);
@@ -181,7 +182,8 @@ static void claim(struct cluster *cluster, const struct metadata_shard *mine)
                                         .shard = offered->shard,
                                         .target = request_name(mine),
                                         .slots = transfer->slots };
-    /* Offsets run on through a tenure, while each move raises the config epoch. */
+    /* The minimum position uses the tenure's first config epoch, because offsets run on through a
+     * tenure while each slot move raises the epoch. */
     if (!IS_PLANTED(cluster, PLANT_NO_MINIMUM))
         request.position = (struct shard_position){ group->lease.first_epoch, group->move.offset };
     request_submit(cluster, PURPOSE_MOVE, &request);
@@ -198,7 +200,7 @@ void moves_review(struct cluster *cluster)
     const struct metadata_shard *mine = group_my_shard(cluster);
     group_review_at(cluster, cluster->now_ms + REPEAT_MS);
     if (mine == NULL) return;
-    /* What an earlier process has requested is settled once this process has its own tenure. */
+    /* A slot move from before a restart is decided once this process has its own tenure. */
     if (move->hold == HOLD_NONE) {
         if (group_is_started(cluster) || peer_is_replica(cluster->me)) finish(cluster);
         return;

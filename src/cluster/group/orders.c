@@ -37,7 +37,8 @@ static enum order_progress forget(struct cluster *cluster, struct group_order *p
         if (pending->has_acted) tombstone_put(cluster, id);
         return pending->has_acted ? ORDER_IS_DONE : ORDER_IS_CLASSIC;
     }
-    /* A recovery that waits for the primary may have no other nodes than its replicas. */
+    /* A replica may forget its own primary while a recovery waits for that primary, because there
+     * may be no other node to take the command. */
     bool may_be_primary = pending->has_acted ||
                           (peer_needs_in_sync(cluster->me) && cluster->group->recovery.is_waiting);
     if (peer != NULL && peer == cluster->me->primary && !may_be_primary &&
@@ -160,8 +161,8 @@ static const struct metadata_shard *owner_of(const struct metadata *metadata, un
     return metadata->owners[slot] == NO_SHARD ? NULL : &metadata->shards[metadata->owners[slot]];
 }
 
-/* A forced move would delete a replica's copy of the keys. Once promoted, that replica answers for
- * the slots. */
+/* Whether a healthy replica has data of the shard. Moving the shard's slots away by force would
+ * delete those keys, although the replica can serve them once it is promoted. */
 static bool has_replica_with_data(const struct cluster *cluster, const struct metadata_shard *shard)
 {
     PEERS_EACH(cluster, peer)
@@ -244,7 +245,8 @@ static enum order_progress add_slots(struct cluster *cluster, struct group_order
     return move_slots(cluster, pending, mine, answer);
 }
 
-/* Slots of other shards stay where they are, but a later ADDSLOTS here may ask for them. */
+/* DELSLOTS leaves slots of other shards where they are, but a later ADDSLOTS on this node may ask
+ * their owner for them. */
 static enum order_progress delete_slots(struct cluster *cluster, struct group_order *pending,
                                         struct cluster_answer *answer)
 {
@@ -273,7 +275,8 @@ static enum order_progress set_slot_node(struct cluster *cluster, struct group_o
     const struct peer *peer = peers_find(cluster, &order->id);
     const struct metadata_shard *target = metadata_shard_of(metadata, &order->id);
     if (order->slot >= SLOT_COUNT) return ORDER_IS_CLASSIC; /* the classic handler refuses */
-    /* The source of a last slot is a replica by now, and the target may have failed over. */
+    /* SETSLOT NODE succeeds if the target's shard has the slot already, whatever the roles: a
+     * source without slots is a replica by now, and the target may have failed over. */
     if (target != NULL && owner_of(metadata, order->slot) == target) {
         if (peer_is_primary(cluster->me)) move_clear(cluster, order->slot);
         return ORDER_IS_DONE;

@@ -9,13 +9,13 @@
 struct peer_name {
     char text[MEMBER_NAME_MAX + 1];
     bool has_my_cluster_name;
-    bool is_refusal_logged; /* a member that runs has this name */
+    bool is_refusal_logged; /* the log has said that a running member has this name */
     time_ms heard_ms;       /* when the name was first heard */
 };
 
 /* What this node remembers of a member, across the restarts of both: tenure_watch.c. */
 struct member_watch {
-    uint64_t tenure; /* a primary: the version of the tenure that `report` is about; else 0 */
+    uint64_t tenure; /* for a primary, the version of the tenure in `report`; otherwise 0 */
     struct tenure_report report;
     bool is_tenure_process; /* at the last review, the tenure's process was the current one */
     uint32_t age_ms; /* how long this voter granted leases while the member lacked the stream */

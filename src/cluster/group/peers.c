@@ -144,7 +144,8 @@ void group_send(struct cluster *cluster, struct peer *peer, struct group_message
     if (peer == NULL || peer == cluster->me || !peer_speaks_consensus(peer)) return;
     struct link *link = choose_link(cluster, peer);
     if (link == NULL || lineage_is_mute(cluster)) return;
-    /* A refusal to prepare counts for this store id, so a restart must not draw another id. */
+    /* The store id is saved before it is first sent: a refusal to join a group is tied to that id,
+     * so a restart must not draw another. */
     if (!group->is_store_saved) {
         group->is_store_saved = true;
         cluster_save_first(cluster);

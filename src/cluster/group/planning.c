@@ -58,9 +58,9 @@ static struct options_survey survey_options(const struct cluster *cluster, struc
     return survey;
 }
 
-/* An option's value counts once: when most members show it, and the cluster was never that large
- * while a member showed it. The value is forgotten when no member shows as much any more. True:
- * `wanted` has grown. */
+/* Raises the wanted number of shards or replicas to what most members' options say, and returns
+ * true if it grew. `spent` is the highest option value that the cluster has reached: that value has
+ * no effect again, until all members' options have been below it. */
 static bool follow_option(const struct options_survey *survey, const struct tally *tally,
                           uint16_t *wanted, uint16_t *spent)
 {

@@ -31,7 +31,8 @@ struct report_row {
     time_ms last_slot_due_ms;
 };
 
-/* When this node first saw a version that begins a period. */
+/* The start of a timed period, such as a pause of the planner: the metadata version that began it,
+ * and when this node first saw that version. */
 struct period {
     uint64_t version;
     time_ms began_ms;
@@ -42,7 +43,8 @@ struct planning {
     size_t row_count;
     uint32_t *slot_sizes; /* owned; NULL until a load is reported */
     struct period pause, resting;
-    struct period calm; /* since any shard has changed, or this leader has tried a failover */
+    /* The time since a shard last changed, or this leader last tried a planned failover. */
+    struct period calm;
 
     /* This node's own reports. */
     struct member_state told;

@@ -13,7 +13,7 @@ static bool reaches_voters(const struct cluster *cluster, bool is_automatic)
            (!is_automatic || group_hears_majority(cluster, group_electing_config(cluster)));
 }
 
-/* NULL unless the recovery holds back a replica that is eligible by itself. */
+/* Returns why this replica must wait although it is eligible for promotion, or NULL. */
 static const char *why_held_back(const struct cluster *cluster)
 {
     if (peer_needs_in_sync(cluster->me))
@@ -111,9 +111,9 @@ static void review_replica(struct cluster *cluster, const struct metadata_shard 
 
 /* --- a primary --- */
 
-/* Only a commit takes an offer back, so the primary offers a planned failover only just after it
- * has seen a commit. An empty request that is still open when the failover times out does no harm
- * later. */
+/* Once a primary has offered a planned failover, only a commit lets it write again. So it first
+ * checks, with an empty request, that the voters can commit. That request does no harm if it is
+ * committed after the failover has timed out. */
 static void review_preparation(struct cluster *cluster, const struct metadata_shard *shard)
 {
     struct manual_failover *manual = &cluster->manual;
@@ -126,15 +126,17 @@ static void review_preparation(struct cluster *cluster, const struct metadata_sh
         manual_on_prepared(cluster);
 }
 
-/* From the moment that the primary has told a revision, a replica may be promoted without a fence.
- * So the primary writes nothing until that revision has changed, whatever becomes of the pause. */
+/* In a planned failover the paused primary sends its shard's revision to the replica, which can
+ * then be promoted without a fence. So the primary accepts no write until a commit has changed that
+ * revision, even if the failover times out. */
 static void review_pause(struct cluster *cluster, const struct metadata_shard *shard)
 {
     struct group *group = cluster->group;
     if (cluster->manual.state == MANUAL_PAUSED && group_is_started(cluster)) {
         bool is_new = group->pause_revision != shard->revision;
         group->pause_revision = shard->revision;
-        cluster->lease.is_dirty |= is_new; /* the lease ends with the pause from now on */
+        /* Recompute the lease, which must now end when the failover's write pause does. */
+        cluster->lease.is_dirty |= is_new;
         if (is_new || cluster->now_ms - group->pause_told_ms >= REPEAT_MS) {
             group->pause_told_ms = cluster->now_ms;
             group_send(cluster, peers_find(cluster, &cluster->manual.partner),
@@ -164,8 +166,8 @@ static void review_primary(struct cluster *cluster, const struct metadata_shard 
     if (peer_needs_in_sync(cluster->me)) is_wanted &= recovery->is_wanted;
     if (is_wanted)
         cluster->group->is_recovering = recovery->is_wanted && recovery->kind == PROMOTION_RECOVERY;
-    /* Without a majority this primary would get no lease, and only keep a replica from being
-     * promoted. */
+    /* A restarted primary asks for a new tenure only while it hears a majority of the voters.
+     * Otherwise it would get no lease, and only keep a replica from being promoted. */
     if (is_wanted && group_hears_majority(cluster, group_config(cluster)))
         request_promotion(cluster, shard, recovery->is_wanted ? recovery->kind : PROMOTION_RESTART);
     else

@@ -36,17 +36,19 @@ static bool lacks_primary(const struct cluster *cluster)
     return !peer_is_heard(primary) && !is_planned;
 }
 
-/* A primary that is silent for a Valkey replica asks nobody. But a voter that gets no answer
- * connects and pings again after each node timeout. */
+/* Whether the voter is reachable. A primary that stays silent so that a Valkey replica takes over
+ * sends no PINGs, so it goes by the voter's PINGs, which come again after each node timeout. */
 static bool is_voter_present(const struct cluster *cluster, const struct peer *voter)
 {
     const struct recovery *recovery = &cluster->group->recovery;
     if (voter == cluster->me) return true;
     time_ms silent_ms = cluster->now_ms - voter->data_received_ms;
     bool has_pinged = silent_ms < 2 * cluster->options.node_timeout_ms + RECOVERY_GRACE_MS;
-    /* Without an asked replica the wait may not begin anew. */
+    /* A missing voter would restart the recovery's wait, which is allowed only while a replica is
+     * asked to take over. */
     if (cluster->shown.is_mute) return has_pinged || node_id_is_none(&recovery->asked.node);
-    /* After this primary's silence, a voter that is away is not suspected yet. */
+    /* A primary that has kept silent on the bus does not suspect absent voters yet, so it also
+     * needs a recent message from the voter. */
     return peer_is_heard(voter) && (has_pinged || recovery->valkey_asked_count == 0);
 }
 
@@ -65,7 +67,8 @@ static bool is_failure_open(const struct cluster *cluster)
     return primary != NULL && !peer_is_failed(primary) && !peer_needs_in_sync(cluster->me);
 }
 
-/* The replica that was to take over is known to have more, and gets a wait of its own. */
+/* Whether the replica that was asked to take over has gone silent or restarted. That replica is
+ * known to have more data, so the recovery waits for it anew. */
 static bool has_lost_asked(const struct cluster *cluster)
 {
     const struct process *asked = &cluster->group->recovery.asked;
@@ -73,8 +76,8 @@ static bool has_lost_asked(const struct cluster *cluster)
     return peer != NULL && (!peer_is_heard(peer) || peer->incarnation != asked->incarnation);
 }
 
-/* A primary that is silent for a Valkey replica asks nobody, so it would never hear of the copy of
- * a replica that returns. So the primary ends its silence, once for each process that returns. */
+/* A primary that stays silent so that a Valkey replica takes over would never learn what data a
+ * returning replica has. So the primary ends its silence, once for each process that returns. */
 static bool wakes_for_replica(struct cluster *cluster)
 {
     struct process *woken_by = &cluster->group->recovery.woken_by;
@@ -94,8 +97,8 @@ static bool wakes_for_replica(struct cluster *cluster)
     return false;
 }
 
-/* A node whose load keeps crashing may be a voter that the quorum needs, and each of its restarts
- * would begin the wait anew. */
+/* Whether a node of the shard keeps crashing while it loads. The quorum may need that node, and
+ * each of its restarts would then begin the recovery's wait anew. */
 static bool awaits_crashing_load(const struct recovery_case *shard)
 {
     for (size_t i = 0; i < shard->count; i++)
@@ -241,7 +244,8 @@ static void record_loss(struct cluster *cluster, const struct node_id *winner)
 
 /* --- acting --- */
 
-/* A replica that has had the time of a forced election, and has not won, is passed over. */
+/* Asks the replica to take over from this restarted primary. A replica that does not win within the
+ * time of a forced election is passed over. */
 static void ask_to_take_over(struct cluster *cluster, struct peer *replica)
 {
     struct recovery *recovery = &cluster->group->recovery;
@@ -261,8 +265,8 @@ static void ask_to_take_over(struct cluster *cluster, struct peer *replica)
     lineage_send_request(cluster, replica);
 }
 
-/* A Valkey replica is asked to take over by the primary's silence. Only the wait for an asked
- * replica begins anew. */
+/* A primary asks a Valkey replica to take over by going silent. Recording the replica as asked lets
+ * the wait for it begin anew, a limited number of times. */
 static void note_valkey_asked(struct recovery *recovery, const struct peer *replica)
 {
     if (node_id_equal(&recovery->asked.node, &replica->id)) return;
@@ -279,13 +283,15 @@ static const char *why_primary_serves(const struct recovery_case *shard,
     return shard->count == 1 ? "this shard has no replicas" : "no replica has newer data";
 }
 
-/* Only a restarted primary knows whom it has not heard, and what its own record shows. */
+/* A restarted primary records the possible data loss itself: only it knows which nodes it has not
+ * heard, and how far its data had come before the restart. */
 static void record_loss_as_primary(struct cluster *cluster, const struct recovery_case *shard,
                                    const struct copy *winner)
 {
     note_stakes(&cluster->group->recovery, shard, winner);
     record_loss(cluster, &winner->id);
-    note_stakes(&cluster->group->recovery, shard, shard->copies); /* for CLUSTER SERVE-EMPTY */
+    /* Note what would be lost if CLUSTER SERVE-EMPTY made this node serve instead. */
+    note_stakes(&cluster->group->recovery, shard, shard->copies);
 }
 
 static void act_as_primary(struct cluster *cluster, const struct recovery_case *shard,
@@ -294,9 +300,9 @@ static void act_as_primary(struct cluster *cluster, const struct recovery_case *
     struct peer *peer = verdict->node != NULL ? peers_find(cluster, &verdict->node->id) : NULL;
     bool is_valkey = peer != NULL && peer != cluster->me && !peer->is_eir && !peer_is_failed(peer);
     bool promotes = verdict->reason == RECOVERY_PROMOTES, was_mute = cluster->shown.is_mute;
-    /* A Valkey replica takes over only from a failed primary. The replica drops its links
-     * meanwhile. But no group promotes such a replica, and the voters may need this node to end
-     * their group. */
+    /* A Valkey replica takes over only from a failed primary, so this primary goes silent, and
+     * stays so while the replica drops its links. In consensus mode it does not: no Valkey replica
+     * is promoted there, and the voters may need this node to end their group. */
     bool is_in_group = group_is_active(cluster->group);
     COVERAGE_MARK("primary-of-group-awaits-valkey", is_valkey && promotes && is_in_group);
     cluster->shown.is_mute = is_valkey && (promotes || was_mute) && !is_in_group;
@@ -357,14 +363,16 @@ static void act(struct cluster *cluster, const struct recovery_case *shard,
         return;
     }
     if (!shard->has_in_sync_set) {
-        /* The winner's own bound may end later, and this node must not overtake it. */
+        /* The replica with the best data may still be waiting for absent nodes, and a worse replica
+         * must not be elected meanwhile. */
         bool may_stand = winner != NULL && (winner == mine || !verdict->gives_up);
         COVERAGE_MARK("worse-replica-ends-wait-first",
                       winner != NULL && !may_stand && !winner->is_eligible);
         election_waive_age(cluster, may_stand && !winner->is_eligible);
         is_lost = !mine->position.exists || mine->is_below_minimum;
     }
-    /* A winner records what it gives up, but does not know of writes that no node has any more. */
+    /* The promoted node records the data loss that it sees, but only the restarted primary knows of
+     * writes that no node has any more. */
     if (mine->is_primary && winner != NULL && winner != mine && !verdict->gives_up && !is_lost)
         record_loss_as_primary(cluster, shard, winner);
     if (winner == NULL || winner != mine || cluster->facts.is_stopping) return;
@@ -400,7 +408,7 @@ static void decide(struct cluster *cluster)
     struct recovery_verdict verdict = recovery_decide(&shard);
     bool promotes = verdict.reason == RECOVERY_PROMOTES;
     note_stakes(recovery, &shard, copies);
-    /* A node that an operator promotes while the shard waits gives up what it waited for. */
+    /* If an operator promotes a node while the shard waits for better data, that is a data loss. */
     recovery->is_waiting = !promotes && verdict.reason != RECOVERY_NONE &&
                            verdict.row != ROW_CURRENT_REPLICA && verdict.row != ROW_SET_PROCESS;
     recovery->orders_before = cluster->counters.takeovers[TAKEOVER_ORDER];
@@ -434,15 +442,15 @@ void recovery_review(struct cluster *cluster)
         group->files_noted_ms = cluster->now_ms;
         copies_note_files(cluster);
     }
-    /* Tools give their consent at every node. That consent does not cover what the first winner
-     * writes. */
+    /* An operator's consent to lose data holds for one tenure. Tools give it at every node, and it
+     * must not cover the writes of the first node that is promoted. */
     if (shard == NULL || shard->primary.version != group->consent_tenure)
         group->consent_until_ms = 0;
     if (!node_id_equal(&group->recovery.primary, &primary->id)) finish(cluster);
     bool has_successor = shard != NULL && !node_id_is_none(&shard->successor.node);
     group->recovery.is_wanted = false;
     if (lacks_primary(cluster) && !has_successor) decide(cluster);
-    /* What is at stake must outlast the fence of a successor. */
+    /* The recovery's record of what may be lost is kept while a successor waits for its fence. */
     if (!lacks_primary(cluster) && !has_successor) finish(cluster);
     if (peer_shard_primary(cluster->me) == primary) group->recovery.primary = primary->id;
     if (cluster->now_ms >= group->consent_until_ms || has_successor) return;
@@ -451,8 +459,8 @@ void recovery_review(struct cluster *cluster)
     want(cluster, PROMOTION_TAKEOVER);
 }
 
-/* A restarted primary may be told not to wait for a node that is away. A replica may not: its
- * primary could still be serving, which CLUSTER FAILOVER FORCE and TAKEOVER are there for. */
+/* CLUSTER SERVE-EMPTY may tell a restarted primary not to wait for an absent node, but not a
+ * replica: its primary could still be serving. CLUSTER FAILOVER FORCE and TAKEOVER are for that. */
 void group_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer)
 {
     struct recovery *recovery = &cluster->group->recovery;

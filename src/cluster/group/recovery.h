@@ -15,7 +15,7 @@ void copies_on_report(struct cluster *cluster, const struct peer *sender,
                       const struct group_message *message); /* GROUP_COPY */
 void copies_note_files(struct cluster *cluster);
 void copies_note_age(struct cluster *cluster); /* tells the election what is known of this copy */
-/* Whether it announced a stop in its last tenure. */
+/* Whether the primary announced a stop in its last tenure. */
 bool copies_is_stopped(const struct peer *primary);
 /* Whether the peer is forgotten or succeeded. Another node at its address does not count. */
 bool copies_is_gone(const struct cluster *cluster, const struct peer *peer);

@@ -18,8 +18,8 @@
  * others to vote, and that rescue opens it again. */
 #include "cluster/group/internal.h"
 
-/* Ballots are multiples of this, and at least so far above what the candidate knows. So they are
- * also above what gone nodes have committed unheard. */
+/* The ballots of a rescue are multiples of this step, and at least one step above all terms and
+ * versions that the candidate knows. So they also exceed commits that only lost nodes knew of. */
 #define BALLOT_STEP 1000000
 #define ASK_MS      200
 #define PATIENCE_MS 2000 /* how long to wait for another candidate that has stopped asking */
@@ -64,7 +64,8 @@ static void promise(struct cluster *cluster, uint64_t ballot, const struct peer 
 
 /* --- who must vote --- */
 
-/* The metadata of the accepted value; NULL: there is none. A closed node accepts no other value. */
+/* Returns the metadata from which a rescue would go on: the last that this node has accepted, or
+ * NULL. A node that has voted for a rescue accepts no others meanwhile. */
 static const struct metadata *update_base(struct cluster *cluster)
 {
     struct rescue *rescue = &cluster->group->rescue;
@@ -85,7 +86,8 @@ static bool is_still_applying(const struct cluster *cluster, const struct peer *
            group_peer_says(cluster, peer, GROUP_IS_APPLICANT);
 }
 
-/* A member that has only lost its store is needed: it may be a primary by a lost commit. */
+/* Whether a rescue needs this member's vote. A member that has only lost its store must vote,
+ * because a commit that is lost may have made it a primary. */
 static bool is_needed(const struct cluster *cluster, const struct metadata_member *member)
 {
     const struct peer *peer = peers_find(cluster, &member->identity.node);
@@ -98,8 +100,8 @@ static bool is_needed(const struct cluster *cluster, const struct metadata_membe
            !group_peer_is_dead(cluster, peer, LOSS_PATIENCE_MS);
 }
 
-/* A vote closes a node until the rescue is complete, so no rescue begins that would have to
- * wait. */
+/* Returns a member whose vote a rescue needs and that is not heard, or NULL. No rescue begins
+ * without it, because a node that has voted grants no lease until the rescue is complete. */
 static const struct metadata_member *find_unheard(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -115,7 +117,8 @@ static const struct metadata_member *find_unheard(const struct cluster *cluster)
 
 /* --- the candidate --- */
 
-/* If nodes.conf is newer than the value, this node has acted on a commit that the value lacks. */
+/* Whether a rescue may go on from this node's accepted metadata. It may not if nodes.conf has a
+ * higher version, because this node has then acted on a commit that those metadata lack. */
 static bool can_rescue(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -144,8 +147,8 @@ static bool is_shard_whole(const struct cluster *cluster, const struct metadata 
     return is_whole;
 }
 
-/* Gone nodes may have changed an in-sync set, and acknowledged writes without the others. An empty
- * set makes the shard wait for consent (recovery.c). */
+/* Nodes that are gone may have changed an in-sync set, and acknowledged writes without the others.
+ * So a rescue empties such a set, and the shard waits for consent to lose data (recovery.c). */
 static void doubt_in_sync_sets(const struct cluster *cluster, struct metadata *metadata)
 {
     if (metadata_sync_copies(metadata) == 0) return;
@@ -170,7 +173,8 @@ static void complete(struct cluster *cluster)
     cluster_emit(cluster, EVENT_RESCUED, .count = remaining,
                  .total = (int64_t)metadata->member_count,
                  .offset = (int64_t)rescue->base.value->stamp.version);
-    /* If the end of the group was proposed, it would leave gone primaries to classic mode. */
+    /* A rescue drops a proposed end of consensus mode, which would leave it to classic mode to
+     * replace the primaries that are gone. */
     metadata->group.phase = GROUP_ON;
     metadata->leader = cluster->me->id;
     metadata_find_member(metadata, &cluster->me->id)->identity = group_identity(cluster);
@@ -209,7 +213,8 @@ static void ask(struct cluster *cluster)
     }
 }
 
-/* A closed node stands even if it cannot win: that calls the node with the newest value. */
+/* Makes this node a candidate for a rescue. A node that has voted for a rescue stands even if it
+ * cannot win, because that prompts the node with the newest metadata to stand. */
 static void stand(struct cluster *cluster, uint64_t above)
 {
     struct rescue *rescue = &cluster->group->rescue;
@@ -255,9 +260,9 @@ static bool is_fit(const struct cluster *cluster, const struct peer *candidate, 
     return !is_rival || node_id_compare(&candidate->id, &cluster->me->id) < 0;
 }
 
-/* An unfit candidate gets no vote. It hears of a better candidate, or the group is abandoned. It is
- * told of a commit that it lacks, since this node may have lost that commit too, and never
- * stand. */
+/* Answers a request for a rescue vote. A candidate with outdated metadata gets none; it will hear
+ * of a better candidate, or the group is abandoned. It is told of a commit that it lacks, since
+ * this node may have lost that commit too, and then never becomes a candidate. */
 static void on_ask(struct cluster *cluster, struct peer *sender,
                    const struct group_message *message)
 {

@@ -11,7 +11,8 @@ bool shape_is_order(const struct cluster_order *order)
 
 static enum order_progress survey(struct cluster *cluster, const struct group_order *pending)
 {
-    /* Tools ask again and again, and a crowd must not measure all the time. */
+    /* Tools ask for the plan again and again, and a large cluster must not measure its memory use
+     * each time. */
     time_ms since_ms = pending->began_ms;
     if (cluster->peer_count > CROWD) since_ms -= member_reports_load_period_ms(cluster);
     bool is_late = cluster->now_ms - pending->began_ms >= MEMBERS_MS;
@@ -57,7 +58,7 @@ enum order_progress shape_order_step(struct cluster *cluster, struct group_order
     if (pending->has_acted && request_is_open(cluster, PURPOSE_ORDER)) return ORDER_WAITS;
     bool names_node = order->type == ORDER_DRAIN || order->type == ORDER_UNDRAIN;
     if (names_node && metadata_find_member(metadata, &order->id) == NULL) {
-        /* Until the node is admitted. */
+        /* For a known node that is no member yet, the order waits until it is admitted. */
         if (peers_find(cluster, &order->id) != NULL) return ORDER_WAITS;
         return REFUSE(answer, "ERR Unknown node " ID_FORMAT, ID_TEXT(order->id));
     }

@@ -9,7 +9,7 @@
 #include "cluster/state/recovery_wait.h"
 #include "cluster/state/status.h"
 
-/* A value with its data parsed. Both are owned, or both NULL. */
+/* A consensus value, and the metadata decoded from it. Both are owned, or both NULL. */
 struct known_value {
     struct consensus_value *value;
     struct metadata *metadata;
@@ -45,7 +45,8 @@ struct fence_confirmation {
     uint64_t tenure, token;
 };
 
-/* What a primary holds back, at which revision of its shard. */
+/* A primary's notice that it has paused for a slot move or a planned failover. The notice is valid
+ * for one revision of its shard. */
 struct offer {
     struct node_id from; /* none: there is no offer */
     struct shard_revision shard;
@@ -59,19 +60,19 @@ struct tenure_lease {
     uint64_t first_epoch;     /* the config epoch with which the tenure started */
     time_ms token_ms;         /* when `token` last changed */
     time_ms until_ms;         /* the lease's end, by this tenure's grants so far; it never falls */
-    time_ms floor_ms;         /* lease.floor_ms, when that was last looked at */
-    time_ms ask_ms, pause_ms; /* of the next GROUP_LEASE_ASK; a pause of 0: at once */
+    time_ms floor_ms;         /* the last seen lease.floor_ms: older grants do not count */
+    time_ms ask_ms, pause_ms; /* when to ask for a lease again, and the backoff (0: at once) */
 };
 
 enum slot_hold { HOLD_NONE, HOLD_OFFERS, HOLD_CHECKS, HOLD_RELEASES, HOLD_CLAIMS };
 
-/* The state of a slot move, beside cluster->transfer, which makes the node hold the slots. */
+/* What consensus mode keeps of a slot move, in addition to cluster->transfer. */
 struct slot_move_state {
     enum slot_hold hold;
-    uint64_t revision;        /* of this shard, as last told or named; 0: none was */
-    uint64_t offset;          /* CLAIMS: where the keys end in the stream */
-    time_ms told_ms;          /* OFFERS: when the offer was last sent */
-    struct node_id asker;     /* CHECKS: the node to tell if the slots have keys */
+    uint64_t revision;        /* this shard's revision as last sent for the move; 0: none */
+    uint64_t offset;          /* on the target: the stream offset after the imported keys */
+    time_ms told_ms;          /* on the source: when GROUP_OFFER was last sent */
+    struct node_id asker;     /* the node to tell if the slots to be released have keys */
     struct offer offer;       /* the last offer from a source */
     bool is_refused;          /* an order of this node failed because the slots have keys */
     struct slot_set disowned; /* slots of other shards that DELSLOTS has named here */
@@ -82,14 +83,15 @@ struct rescue {
     uint64_t promised;        /* in nodes.conf: the highest ballot that this node has voted for */
     struct node_id candidate; /* the owner of the promised ballot; none after a restart */
     time_ms patient_until_ms; /* until when this node leaves the rescue to the candidate */
-    struct known_value base;  /* the accepted value, while there is no quorum */
+    struct known_value base;  /* the accepted metadata that a rescue would go on from */
     uint64_t ballot;          /* this node's own ballot; 0: it is no candidate */
     bool *votes;              /* owned; the votes for `ballot`, by member of `base` */
     time_ms asked_ms;
-    uint64_t needed_version; /* a member has acted on this commit, and lost it with its store */
-    time_ms unfit_ms;        /* since when all are heard, and no candidate is fit; 0: not so */
-    struct node_id awaited;  /* the awaited member that was last logged */
-    bool is_impossible;      /* the log has said that no rescue is possible */
+    uint64_t needed_version; /* a rescue needs this version, since a member has acted on it */
+    /* Since when all members are heard, but none has metadata new enough for a rescue; or 0. */
+    time_ms unfit_ms;
+    struct node_id awaited; /* the awaited member that was last logged */
+    bool is_impossible;     /* the log has said that no rescue is possible */
 };
 
 /* See cluster/group/sync_settings.h. */
@@ -109,13 +111,14 @@ struct in_sync_state {
 struct durable_record {
     uint64_t first, last; /* incarnations; 0: there is no record */
     struct shard_position floor;
-    bool needs_aof;               /* the writer has not stopped cleanly */
+    bool needs_aof;               /* no clean stop was recorded, so only the AOF is trusted */
     struct shard_position synced; /* with `needs_aof`: what the AOF held a moment ago */
 };
 
 struct durability {
     struct durable_record record;
-    uint64_t first, last; /* of the earlier processes whose writes this one has loaded; 0: none */
+    /* The range of earlier incarnations whose writes this process has loaded; 0: none. */
+    uint64_t first, last;
     time_ms written_ms;
     bool is_checked, has_run_unsynced, has_vouched;
 };
@@ -140,12 +143,13 @@ struct voter_answer {
 
 /* The state of tenure_watch.c that is not kept in each peer. */
 struct tenure_watch {
-    uint64_t version;         /* of the metadata whose tenures all have a report */
-    uint64_t crashed_version; /* the `version` of an earlier process that crashed; 0: none did */
+    uint64_t version;         /* the metadata version whose tenures were last examined */
+    uint64_t crashed_version; /* the last metadata version of a process that crashed here, or 0 */
     time_ms looked_ms;
 };
 
-enum load_mark { LOAD_MARK_NONE, LOAD_MARK_SET, LOAD_MARK_FOUND }; /* FOUND: at the start */
+/* The state of `eir-loading` in nodes.conf. A mark found at the start shows a crash in loading. */
+enum load_mark { LOAD_MARK_NONE, LOAD_MARK_SET, LOAD_MARK_FOUND };
 
 /* The state of a shard's recovery. It is cleared when the shard has a serving primary again. */
 struct recovery {
@@ -159,13 +163,13 @@ struct recovery {
     time_ms heard_ms; /* when `heard_count_max` last rose */
 
     /* The fields of a restarted primary without an in-sync set. */
-    uint64_t needed_offset; /* at which the voters call a replica up to date; 0: unknown */
+    uint64_t needed_offset; /* the offset that makes a replica up to date; 0: unknown */
     struct process asked;   /* the replica that was asked to take over */
     time_ms first_asked_ms, asked_ms;
     struct node_id passed_over;
     unsigned valkey_asked_count;
     struct process woken_by; /* the last replica whose return ended this node's bus silence */
-    time_ms deferred_ms;     /* the part of `waited_ms` in which the best copy was to take over */
+    time_ms deferred_ms;     /* time spent waiting for the node with most data to take over */
 
     /* The fields of a replica without an in-sync set. */
     struct voter_answer answers[VOTERS_MAX];
@@ -174,12 +178,12 @@ struct recovery {
     /* The fields of a shard with an in-sync set. */
     struct copy_report *reports; /* owned */
     size_t report_count;
-    bool is_behind;    /* another node has more of what is left */
+    bool is_behind;    /* another node has more of the shard's surviving data */
     bool lacks_report; /* a running node, which may have more data, has not reported */
     bool is_wanted;    /* this node is to request a promotion of `kind` */
     enum promotion_kind kind;
 
-    /* What a promotion gives up. */
+    /* The data that may be lost when a recovery promotes a node. */
     bool is_waiting;        /* the shard waits for data, so an operator's promotion is a loss */
     uint64_t orders_before; /* how often operators have promoted this node so far */
     bool is_loss;
@@ -192,21 +196,22 @@ struct group {
     /* The fields that nodes.conf keeps. */
     enum group_standing standing;
     uint64_t number;
-    uint64_t applied_version; /* the view is at least as new as this value */
+    uint64_t applied_version; /* the metadata version that this node's view has reached */
     uint64_t store_id;
     uint64_t answered;
     bool is_self_formed;
     bool is_store_saved; /* nodes.conf has the store id */
-    bool is_named;       /* nodes.conf names the group; if preparing, after the metadata file */
+    bool is_named;       /* nodes.conf names the group, or will at its next save */
     struct tenure_watch watch;
     enum load_mark load_mark;
-    bool has_exited; /* this process ends in good order, which removes its marks */
+    bool has_exited; /* this process exits cleanly, so nodes.conf must show no crash */
 
     struct consensus *core;                 /* owned; NULL in classic mode */
     struct known_value committed, accepted; /* `accepted` only while it names this node as voter */
     struct consensus_value *last_value;     /* owned; of a group that has ended, or NULL */
-    struct consensus_value *abandoned;      /* owned, or NULL; see declarations.c */
-    unsigned saves_running, saves_unwanted; /* no core waits for the unwanted saves */
+    struct consensus_value *abandoned;      /* owned; an abandoned group's metadata, or NULL */
+    /* The saves of the metadata file under way, and those whose result nothing waits for. */
+    unsigned saves_running, saves_unwanted;
     bool is_loaded, is_stale, is_forked;
     enum err load_err;
     time_ms began_ms;  /* when this process began to use this store */
@@ -223,8 +228,9 @@ struct group {
     bool is_quorum_loss_logged;
     struct rescue rescue;
 
-    unsigned set_aside_awaited; /* the count that the last CLUSTER_SET_ASIDE leads to; 0: none */
-    bool is_name_refused;       /* another member has this node's name; that is logged */
+    /* The value of facts.set_aside_count once this node's data are set aside; 0: not requested. */
+    unsigned set_aside_awaited;
+    bool is_name_refused; /* another member has this node's name; that is logged */
 
     uint32_t told_flags; /* the status flags that were last announced */
     bool is_applicant, knows_incapable;
@@ -240,17 +246,17 @@ struct group {
     struct kept_request *kept; /* owned */
     size_t kept_count;
     struct slot_move_state move;
-    struct offer pause_offer; /* from this node's primary */
-    uint64_t pause_revision;  /* told to a replica for a planned failover; 0: none is in doubt */
+    struct offer pause_offer; /* the primary's notice that it has paused for a failover */
+    uint64_t pause_revision;  /* the revision offered for an undecided planned failover, or 0 */
     time_ms pause_told_ms;
     uint64_t promotion_revision; /* the revision in this replica's last promotion request */
     enum takeover_reason takeover;
     bool is_recovering;
-    time_ms consent_until_ms; /* the end of an operator's consent to take over with the data here */
-    uint64_t consent_tenure; /* the version of the tenure that the consent lets this node replace */
+    time_ms consent_until_ms; /* until when an operator lets this node take over despite loss */
+    uint64_t consent_tenure;  /* the tenure that an operator allows this node to replace */
     time_ms files_noted_ms;
     uint64_t recoveries;
-    uint64_t paused_tenure; /* see group_view.h */
+    uint64_t paused_tenure; /* the tenure that a planned failover to this node ends, or 0 */
     struct in_sync_state in_sync;
     struct sync_record sync_record;
     struct durability durability;
@@ -270,9 +276,9 @@ struct group {
     bool is_survey_due, is_kept_logged;
 
     /* The fields for switching consensus mode on. */
-    time_ms awaited_until_ms; /* a new cluster serves nothing before this, unless consensus is on */
+    time_ms awaited_until_ms; /* until when a new cluster waits for consensus mode to serve */
     time_ms founding_ms;      /* the earliest time to found a group */
-    time_ms agreed_ms;        /* since when all could prepare, with `agreed_digest`; 0: not now */
+    time_ms agreed_ms;        /* since when all nodes are ready and have one view; 0: not now */
     uint64_t agreed_digest;
     uint64_t announced_epoch; /* this node's epoch in its last broadcast for the switch */
     unsigned cancellations;

@@ -113,7 +113,8 @@ bool status_is_unsynced(const struct cluster *cluster, const struct cluster_fact
     return peer_is_replica(cluster->me) && (lacks_age || facts->is_in_full_sync);
 }
 
-/* A primary says yes only when it could go on serving as soon as the group is on. */
+/* Whether this node may agree that consensus mode begins. A primary agrees only when it has a
+ * lease, so that it can go on serving. */
 static bool may_say_yes(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;

@@ -24,8 +24,9 @@ static bool is_running(const struct cluster *cluster, const struct peer *peer)
            !group_peer_says(cluster, peer, GROUP_IS_STOPPING);
 }
 
-/* Only a status from after the signal counts, so that two voters that stop together hear of each
- * other. The other voters must also have the value that this node goes by. */
+/* Whether the other running voters are a majority, and have this node's metadata. Only a status
+ * from after this node began to stop counts, so that two voters that stop together see each
+ * other. */
 static bool others_are_majority(struct cluster *cluster, const struct voter_config *config,
                                 time_ms since_ms)
 {

@@ -11,7 +11,8 @@
 
 /* --- successors --- */
 
-/* The refused node is sent a value in which another member has its name (founding.c). */
+/* Refuses a node whose member name is taken. The node learns that from the metadata that it is sent
+ * (founding.c). */
 static void refuse(struct cluster *cluster, struct peer *peer, const struct metadata_member *holder)
 {
     struct peer_name *name = peer->group.name;
@@ -83,7 +84,7 @@ static bool has_expired(const struct cluster *cluster, const struct metadata *me
     if (!metadata->group.is_self_formed || metadata->shape.pause_s != 0 || peer == NULL)
         return false;
     if (!group_peer_is_dead(cluster, peer, group_removal_ms(cluster))) return false;
-    /* A leader that was cut off itself has not heard the others for as long. */
+    /* A leader that was cut off itself takes all members for dead, so it waits before a removal. */
     if (cluster->now_ms - cluster->group->stable_ms < group_silence_ms(cluster)) return false;
     return member->is_witness || is_spare(metadata, member) ||
            has_started_primary(cluster, &metadata->shards[member->shard]);
@@ -154,8 +155,8 @@ void succession_survey(struct cluster *cluster, struct draft *draft)
 
 /* --- every node --- */
 
-/* No failure makes a replica stand against a primary without slots. A replica that has synced goes
- * first, because it may have keys of an import. */
+/* Replaces a failed primary without slots, for which no ordinary election starts. A replica that
+ * has synced goes first, because it may have keys of a slot import. */
 static void replace_empty_primary(struct cluster *cluster, const struct peer *primary)
 {
     if (peer_is_owner(primary) || first_slot_is_awaited(cluster)) return;
@@ -178,8 +179,8 @@ static bool is_dead_stranger(const struct cluster *cluster, const struct peer *p
            group_peer_is_dead(cluster, peer, group_removal_ms(cluster));
 }
 
-/* A sync would replace data that are to be set aside (core.c). So a replica that has restarted
- * opens no stream until it has its primary's metadata. */
+/* A restarted replica may have been removed meanwhile, and must then set its data aside (core.c). A
+ * sync would replace those data, so it does not replicate until it has its primary's metadata. */
 static void review_return(struct cluster *cluster)
 {
     const struct group *group = cluster->group;

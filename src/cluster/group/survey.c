@@ -204,8 +204,9 @@ static void decide_end(struct cluster *cluster, struct draft *draft)
     struct metadata *metadata = draft_edit(draft);
     metadata->group.phase = GROUP_OFF;
     draft->has_changed = true;
-    /* The source of a slot move resumes when the group ends. Its grant names its old epoch, so that
-     * the target cannot finish the move the classic way (election/transfer.c). */
+    /* When consensus mode ends, the source of an unfinished slot move serves the slots again.
+     * Raising the config epochs keeps the target from finishing that move by a classic transfer,
+     * which names the source's old epoch (election/transfer.c). */
     for (size_t i = 0; i < metadata->shard_count; i++)
         if (metadata_shard_has_slots(metadata, &metadata->shards[i]))
             metadata_raise_epoch(metadata, &metadata->shards[i], &draft->context);
@@ -264,7 +265,8 @@ static uint32_t hash_text(const char *text)
     return (uint32_t)hash_bytes(&(struct hash_key){ { 0 } }, bytes_text(text));
 }
 
-/* A voter keeps its vote through a restart. Another node must answer to get a vote. */
+/* Describes a member for the choice of voters. A voter stays a voter through a restart, but any
+ * other member must be answering to become one. */
 static struct voter_prospect prospect_of(const struct cluster *cluster,
                                          const struct metadata_member *member,
                                          const struct voter_config *config, bool is_urgent)
@@ -399,8 +401,8 @@ static struct voter_config adjust_timeouts(const struct cluster *cluster,
     return config;
 }
 
-/* A signal to all nodes reaches them one by one. Removing the first nodes from the voters would
- * leave a cluster that only certain nodes can start again. */
+/* A shutdown of the whole cluster reaches the nodes one by one. Removing the first of them from the
+ * voters would leave a cluster that only certain nodes can start again. */
 static bool are_more_about_to_stop(struct cluster *cluster, const struct voter_prospect *members,
                                    size_t count)
 {
@@ -410,10 +412,10 @@ static bool are_more_about_to_stop(struct cluster *cluster, const struct voter_p
     return is_any_stopping && cluster->now_ms < due_ms;
 }
 
-/* Whether a primary is suspected, not failed, and has a replica to replace it. It may serve with
- * the grants of voters that this leader does not hear, and only they know whether that replica is
- * current. Other voters might take its lease, and fail it on a suspicion that is long out of
- * date. */
+/* Whether a primary is suspected, not failed, and has a replica to replace it. Changing the voters
+ * is risky then: the primary may serve with lease grants from voters that this leader does not
+ * hear, and only they know whether the replica is up to date. New voters might end its lease, and
+ * fail it on an outdated suspicion. */
 static bool is_any_primary_suspected(const struct cluster *cluster)
 {
     PEERS_EACH(cluster, replica)

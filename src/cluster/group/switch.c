@@ -1,4 +1,4 @@
-/* Entering and leaving a group, and what a new value changes here. */
+/* Entering and leaving consensus mode, and acting on newly accepted or committed metadata. */
 #include "cluster/consensus/delta.h"
 #include "cluster/group/recovery.h"
 #include "cluster/liveness/rules.h"
@@ -49,8 +49,9 @@ static void change_standing(struct cluster *cluster, enum group_standing standin
     group_review_at(cluster, cluster->now_ms);
 }
 
-/* While preparing, nodes.conf names the group only when the metadata file is there (group.c).
- * Otherwise a power loss in between would take the votes that have to decide. */
+/* While a group is being founded, nodes.conf names it only after the metadata file is saved
+ * (group.c). Otherwise a power loss in between would leave voters in the group without their
+ * stores, unable to decide whether it begins. */
 void switch_enter(struct cluster *cluster, uint64_t number, enum group_standing standing)
 {
     struct group *group = cluster->group;
@@ -108,8 +109,8 @@ static void carry_leases_over(struct cluster *cluster)
     cluster->lease.carried_until_ms = has_lease ? cluster->group->lease.until_ms : 0;
 }
 
-/* Whether this node follows a successor that has never heard of its promotion, and that commit is
- * lost with the metadata file. In classic mode the shard would stay without a primary. */
+/* Whether this node's primary has never heard of its own promotion, and this node has lost that
+ * commit with its metadata file. In classic mode the shard would stay without a primary. */
 static bool is_promotion_lost(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -276,7 +277,9 @@ static void take_effect(struct cluster *cluster, bool was_started)
     if (group->standing == STANDING_PREPARED) {
         group->is_named = true;
         change_standing(cluster, STANDING_IN);
-        cluster_save_later(cluster); /* a restart as prepared learns the outcome again */
+        /* The save can wait: after a restart the node would learn again that the group has
+         * begun. */
+        cluster_save_later(cluster);
     }
     if (group_metadata(cluster) != NULL) apply_metadata(cluster);
     in_sync_on_commit(cluster);
@@ -286,7 +289,8 @@ static void take_effect(struct cluster *cluster, bool was_started)
     emit_tenure(cluster, was_started, was_primary);
     const struct metadata_shard *shard = group_my_shard(cluster);
     if (shard == NULL || shard->revision != group->pause_revision) group->pause_revision = 0;
-    /* The fence need not wait for a primary that knows of it. */
+    /* A primary that knows that its tenure has ended tells the voters, so that the fence need not
+     * wait for its lease to run out. */
     if (shard != NULL && shard->state == SHARD_FENCING && peer_is_primary(cluster->me))
         status_ask_voters(cluster, 0);
 }
@@ -317,7 +321,8 @@ static void absorb_committed(struct cluster *cluster, struct consensus_value *co
         switch_leave(cluster, STANDING_CANCELLED, "not every node has agreed");
 }
 
-/* The leader remembers an answer that this store lacks, so it is a copy from before. */
+/* Starts again with an empty store. The leader remembers an acknowledgement that this node's store
+ * lacks, so the store was restored from an old copy. */
 static void replace_stale_store(struct cluster *cluster)
 {
     struct group *group = cluster->group;
@@ -326,7 +331,7 @@ static void replace_stale_store(struct cluster *cluster)
     core_destroy(cluster);
     group->store_id = prng_next(&cluster->prng) | 1;
     core_create_empty(cluster);
-    durability_forget(cluster); /* the data files may be as old */
+    durability_forget(cluster); /* the data files may come from an old copy too */
     in_sync_on_commit(cluster);
     tenure_on_accepted(cluster);
     tenure_on_committed(cluster);

@@ -13,8 +13,8 @@ struct sync_settings {
     bool is_default;
 };
 
-/* Returns the sync settings of the last group that this node was in. A later group replaces them
- * only once its own are at least as high. Until then the node owes them: it must propose them. */
+/* Returns cluster-sync-copies and cluster-sync-default of this node's last group. A later group
+ * replaces them only once its own are at least as high; until then the node must propose them. */
 struct sync_settings cluster_sync_settings(const struct cluster *cluster);
 bool cluster_owes_sync_settings(const struct cluster *cluster);
 /* Lowers the sync settings to `limit`, for a command to a node without metadata. True: nodes.conf

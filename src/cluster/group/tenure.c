@@ -101,7 +101,8 @@ static void take_grant(struct cluster *cluster, struct peer *voter, time_ms aske
 
 void tenure_on_heartbeat(struct cluster *cluster, struct peer *peer, const struct heartbeat *answer)
 {
-    /* The answer does not repeat the token, so the question must be younger than the token. */
+    /* A heartbeat's answer does not say for which tenure and voters it grants a lease, so it counts
+     * only if the heartbeat was sent after they last changed. */
     if (answer->is_for_tenure && answer->asked_ms > cluster->group->lease.token_ms)
         take_grant(cluster, peer, answer->asked_ms, answer->tenure_ms);
 }
@@ -144,7 +145,8 @@ time_ms tenure_lease_until_ms(struct cluster *cluster)
     }
     unsigned majority = voter_config_majority(config);
     lease->until_ms = MAX(lease->until_ms, lease_nth_latest_ms(bounds, config->count, majority));
-    /* Voters without any link to this node may come to hold hard evidence against it. */
+    /* The lease needs links to a majority: voters without a link to this node may conclude that it
+     * has crashed, and stop honouring their grants. */
     if (linked < majority) return 0;
     return config->count == 1 && grants_itself ? TIME_NEVER : lease->until_ms;
 }
@@ -169,7 +171,8 @@ void tenure_review(struct cluster *cluster)
     if (lease->token == 0 || !peer_is_owner(cluster->me)) return;
     time_ms until_ms = tenure_lease_until_ms(cluster);
     if (until_ms == TIME_NEVER) return;
-    /* Heartbeats that arrive keep the lease's end more than half of the timeout ahead. */
+    /* While heartbeats are answered, the lease always has more than half a heartbeat timeout
+     * left. */
     time_ms late_ms = until_ms - group_silence_ms(cluster) * 4 / 10;
     if (cluster->now_ms < late_ms) {
         lease->pause_ms = 0;

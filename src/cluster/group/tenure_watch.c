@@ -121,7 +121,7 @@ void tenure_watch_review(struct cluster *cluster)
     watch->looked_ms = cluster->now_ms;
     watch->version = group_version(cluster);
     for (size_t i = 0; i < metadata->shard_count; i++) watch_tenure(cluster, &metadata->shards[i]);
-    watch->crashed_version = 0; /* each tenure that the mark stood for has a report now */
+    watch->crashed_version = 0; /* the crash is now noted for each tenure that ran then */
     PEERS_EACH(cluster, peer)
     {
         /* A newcomer may be a member that was removed long ago, and whose age was dropped then. */

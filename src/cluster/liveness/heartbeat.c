@@ -206,7 +206,8 @@ static void on_answer(struct cluster *cluster, struct peer *peer, const struct h
     peer->data_received_ms = cluster->now_ms;
     cluster->mode->on_heartbeat(cluster, peer, answer);
     failure_on_life(cluster, peer);
-    /* A busy answer postpones a failure, but does not clear FAIL. */
+    /* An answer from a node whose event loop is blocked postpones its failure, but does not clear
+     * FAIL. */
     if (!is_busy || !peer_is_failed(peer)) failure_on_answer(cluster, peer);
     heartbeat_schedule(cluster, peer);
 }
@@ -266,7 +267,8 @@ static void judge(struct cluster *cluster, struct peer *peer)
 
 /* --- the clock --- */
 
-/* Rounds are aligned to the wall clock, so that all nodes' heartbeats wake a responder once. */
+/* Heartbeats are sent at fixed times of the wall clock, so that those of all nodes wake the
+ * answering thread only once. */
 static time_ms next_round_ms(const struct cluster *cluster)
 {
     time_ms window_ms = cluster->promises.silence_ms;

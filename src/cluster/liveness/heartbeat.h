@@ -8,11 +8,12 @@ struct cluster;
 struct link;
 struct peer;
 
-#define HEARTBEAT_ROUNDS 6 /* per timeout: three may be lost before a lease of 0.8 ends */
+/* Heartbeats per heartbeat timeout. A lease lasts 0.8 timeouts, so it survives three lost ones. */
+#define HEARTBEAT_ROUNDS 6
 
 struct heartbeats {
     time_ms due_ms;   /* of the next check; if the event loop is later, it was blocked */
-    time_ms round_ms; /* of the next heartbeats */
+    time_ms round_ms; /* when the next heartbeats are sent */
     time_ms awake_ms; /* when the event loop last resumed after being blocked */
     time_ms deaf_ms;  /* when this node last failed to hear a majority */
     time_ms longest_wait_ms;

@@ -261,8 +261,8 @@ void promise_close_grant(struct cluster *cluster, struct peer *peer)
     cluster->promises.grant_count--;
 }
 
-/* The responder's answers are not ordered behind a save, as the core's are. So it may use a longer
- * bound only one step after that was saved. */
+/* nodes.conf holds an upper bound on the length of lease grants. The heartbeat thread does not wait
+ * for saves, so it may use a higher bound only in the step after that was saved. */
 void promises_on_step_begin(struct cluster *cluster)
 {
     if (!cluster->save_failed) cluster->promises.durable_ms = on_record_ms(cluster);
@@ -277,14 +277,14 @@ void promises_on_step_end(struct cluster *cluster)
         promises->long_ms = long_ms(cluster);
         promises->lowered_until_ms = cluster->now_ms + promises->long_ms + promises->silence_ms;
     }
-    /* A node that is silent on the bus must be replaced, so its responder is silent too. */
+    /* A node that keeps silent on the bus in order to be replaced answers no heartbeats either. */
     bool is_mute = cluster->save_failed || cluster->is_duplicate_id || lineage_is_mute(cluster);
     time_ms length_ms = MIN(promises->silence_ms, promises->durable_ms);
     PEERS_EACH(cluster, peer)
     {
         if (peer->lease.grant == NULL) continue;
-        /* Only a message to the event loop ends a pause or crash evidence, so the responder
-         * promises nothing meanwhile. */
+        /* The heartbeat thread grants no lease to a peer that counts as paused or crashed, because
+         * only a message to the event loop can end that state. */
         bool is_released = peer->lease.is_paused || peer->evidence.is_hard;
         bool is_open = may_promise(cluster, peer) && !is_released;
         bool is_for_tenure = !cluster->mode->has_classic_voters;

@@ -12,12 +12,13 @@ struct heartbeat_offsets;
 struct peer;
 
 struct promises {
-    time_ms silence_ms;       /* the silence timeout in force; 0: only the node timeout applies */
-    time_ms long_until_ms;    /* a longer promise, given or received, may last until then */
-    time_ms past_until_ms;    /* promises of an earlier run or the predecessor last until then */
-    time_ms past_ms;          /* when the earlier run ended or this node was promoted; 0: neither */
-    time_ms long_ms;          /* the longest long promise that may still run */
-    time_ms lowered_until_ms; /* until when long_ms holds, if it is more than the node timeout */
+    time_ms silence_ms;    /* the silence timeout in force; 0: only the node timeout applies */
+    time_ms long_until_ms; /* a longer promise, given or received, may last until then */
+    time_ms past_until_ms; /* promises of an earlier run or the predecessor last until then */
+    time_ms past_ms;       /* when the earlier run ended or this node was promoted; 0: neither */
+    /* The longest grant that may still run for a primary without an up-to-date replica. */
+    time_ms long_ms;
+    time_ms lowered_until_ms; /* until when grants from before a lowered node timeout run */
     time_ms recorded_ms;      /* for nodes.conf: the bound on promises; 0: the node timeout */
     time_ms durable_ms;       /* the bound on promises that is known to be on disk */
     uint32_t grant_count;
@@ -25,7 +26,8 @@ struct promises {
 
 void promises_init(struct cluster *cluster); /* after nodes.conf was read */
 void promises_on_step_begin(struct cluster *cluster);
-/* Updates the responder's instructions, before any effect of the step is performed. */
+/* Tells the heartbeat thread which leases it may grant, before any effect of the step is
+ * performed. */
 void promises_on_step_end(struct cluster *cluster);
 /* Recomputes which timeout is in force, after options or voters changed. */
 void promises_review(struct cluster *cluster);
@@ -43,17 +45,18 @@ void promise_note(struct cluster *cluster, time_ms length_ms);
 void promise_withhold(struct cluster *cluster, struct peer *peer);
 /* When the promises made to the peer so far end. */
 time_ms promise_end_ms(const struct peer *peer);
-/* Whether the peer supports long promises, and names its successor in heartbeats. */
+/* Whether the peer's heartbeats say if it has an up-to-date replica, so that it can get longer
+ * lease grants while it has none. */
 bool promise_can_be_long(const struct peer *peer);
-/* When the responder last made a promise to the peer; 0: never. */
+/* When the heartbeat thread last granted the peer a lease; 0: never. */
 time_ms promise_granted_ms(const struct peer *peer);
 /* Like promise_granted_ms, but also stores the offsets of the peer's last heartbeat in `named`. */
 time_ms promise_last_grant(const struct peer *peer, struct heartbeat_offsets *named);
-/* Whether a long promise forbids a vote for the peer's replica at this offset. Call promise_binds
- * first. */
+/* Whether a vote for the peer's replica at this offset is forbidden by the longer lease grant that
+ * a primary without an up-to-date replica gets. Call promise_binds first. */
 bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, uint64_t offset);
-/* Whether a promise forbids a vote against the peer. If not, the responder makes no new promise to
- * it for the rest of the step. */
+/* Whether a lease grant forbids a vote against the peer. If not, the heartbeat thread grants the
+ * peer nothing new for the rest of the step. */
 bool promise_binds(const struct cluster *cluster, const struct peer *peer);
 
 struct lease_grant *promise_open_grant(struct cluster *cluster, struct peer *peer); /* borrowed */

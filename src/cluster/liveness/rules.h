@@ -21,7 +21,8 @@ bool failure_input_is_fresh(const struct cluster *cluster, time_ms read_ms);
 /* Returns how long a message may have waited in a socket while this process was paused, or 0 for a
  * fresh message. */
 time_ms failure_input_delay_ms(const struct cluster *cluster, time_ms read_ms);
-/* The peer was marked FAIL just after a pause of a node timeout or more. */
+/* Whether the peer was marked FAIL just after this process was paused for a node timeout or
+ * more. */
 bool failure_is_late(const struct cluster *cluster, const struct peer *peer);
 /* A voter reports `subject` as failing. */
 void failure_on_report(struct cluster *cluster, struct peer *subject, struct peer *reporter);
@@ -76,7 +77,8 @@ bool evidence_is_young(const struct cluster *cluster, const struct peer *peer);
 /* --- renewal.c: promises renewed in a few bytes --- */
 
 void renewal_ask(struct cluster *cluster, struct peer *peer);
-/* The request `echo` was answered with this promise; 0: with none. */
+/* Handles the peer's answer to the lease request numbered `echo`: a grant of `promise_ms`, or none
+ * if that is 0. */
 void renewal_take(struct cluster *cluster, struct peer *peer, uint32_t echo, time_ms promise_ms);
 void renewal_on_message(struct cluster *cluster, struct link *link, struct peer *sender,
                         const struct cluster_message *message);
@@ -86,7 +88,7 @@ void renewal_on_message(struct cluster *cluster, struct link *link, struct peer 
 enum heartbeat_due {
     DUE_CONNECT,
     DUE_PING,
-    DUE_STUCK, /* no answer on its link: reconnect */
+    DUE_STUCK, /* the peer does not answer on its link: reconnect */
     DUE_SILENT,
     DUE_MEET,
     DUE_HANDSHAKE, /* the handshake timed out */

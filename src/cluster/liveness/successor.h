@@ -16,7 +16,7 @@ struct successor {
         time_ms at_ms;
     } samples[OFFSET_SAMPLES];
     unsigned sample_count;
-    uint64_t offset; /* what heartbeats carry now: struct heartbeat */
+    uint64_t offset; /* the offset that heartbeats now demand of a successor */
 };
 
 void successor_init(struct cluster *cluster); /* also after a change of role */

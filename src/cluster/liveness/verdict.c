@@ -77,9 +77,9 @@ static void add_replica(const struct cluster *cluster, const struct peer *replic
     facts->is_link_open = is_open;
 }
 
-/* Since when the peer is silent by heartbeats: since its last answer, but at most a round before
- * the pending question. While its own heartbeats arrive, only the links towards it are cut, its
- * replica's too, and a failover would lose its last writes. */
+/* Returns since when the peer counts as silent: since its last answer, but at most one heartbeat
+ * interval before the unanswered heartbeat. A peer whose own heartbeats arrive is not silent: only
+ * the links towards it are cut, and a failover would lose its last writes. */
 static time_ms silent_since_ms(const struct cluster *cluster, const struct peer *peer)
 {
     time_ms since_ms = peer->heartbeat.waiting_ms - cluster->promises.silence_ms / HEARTBEAT_ROUNDS;

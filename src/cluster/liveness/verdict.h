@@ -7,12 +7,13 @@
 
 struct failover_facts {
     bool has_crashed;
-    bool is_silent;               /* for half the heartbeat timeout */
+    bool is_silent;               /* the primary has not answered for half a heartbeat timeout */
     bool is_suspected, is_failed; /* both false asks whether this node shall suspect the primary */
     time_ms now_ms, silence_due_ms, timeout_due_ms; /* when heartbeat and node timeout end */
-    struct heartbeat_offsets named;                 /* by the primary's last heartbeat */
-    uint64_t known_offset; /* used if the last heartbeat has named no offset */
-    /* The best replica that is eligible and heard. */
+    /* The replication offsets in the primary's last heartbeat. */
+    struct heartbeat_offsets named;
+    uint64_t known_offset; /* the primary's offset, used if its last heartbeat had none */
+    /* The following fields describe the best replica that is eligible and heard. */
     bool has_replica, is_link_open;
     uint64_t replica_offset;
 };
@@ -21,8 +22,8 @@ struct failover_verdict failover_decide(const struct failover_facts *facts);
 /* Returns the offset that a replica needs to be up to date with a primary whose process has
  * ended. */
 uint64_t failover_offset_needed(const struct failover_facts *facts);
-/* The candidate lacks the successor's offset, a sibling has more, and the node timeout has not
- * passed since the primary's last heartbeat. */
+/* Whether the candidate must leave the failover to another replica for now: it is not up to date,
+ * the other has more data, and the primary's last heartbeat is less than a node timeout old. */
 bool failover_awaits_sibling(const struct cluster *cluster, const struct peer *primary,
                              const struct node_id *candidate, uint64_t offset);
 /* Gathers all facts for the failover decision, except is_suspected and is_failed. */

@@ -1,14 +1,15 @@
 /* Balance: moving slots from the shards with most memory to those with least.
  *
- * It begins late and stops early, each move lowers the larger of its two shards, and a slot that
- * has moved rests. So it cannot swing, even where the estimates do. */
+ * Balancing begins at a larger difference than it stops at, each move lowers the larger of its two
+ * shards, and a slot that has moved stays for a while. So slots do not move back and forth, even
+ * where the estimates swing. */
 #include "cluster/planner/internal.h"
 
-#define BEGIN_PERCENT 10 /* above the mean */
+#define BEGIN_PERCENT 10 /* how far above the mean a shard's memory starts the balancing */
 #define STOP_PERCENT  3
-#define EXCESS_MIN    ((uint64_t)256 << 10) /* less is noise, in a cluster that is nearly empty */
+#define EXCESS_MIN    ((uint64_t)256 << 10) /* a smaller imbalance of memory is only noise */
 #define GAP_MAX       16  /* empty slots that move along, so that a range stays whole */
-#define HOT_PER_S_MIN 100 /* requests */
+#define HOT_PER_S_MIN 100 /* a slot with fewer requests per second is never called hot */
 
 struct totals {
     unsigned shards;
@@ -69,7 +70,7 @@ static uint64_t choose_slots(const struct census *census, const struct census_sh
 {
     uint64_t bytes = 0, smallest = most;
     unsigned smallest_slot = SLOT_COUNT, count = 0;
-    unsigned last = 0; /* the slot chosen before, if only empty ones have come since */
+    unsigned last = 0; /* the last chosen slot, while only empty slots have followed it */
     for (unsigned slot = SLOT_COUNT; slot-- > 0;) {
         bool is_free = may_move(census, source, slot);
         uint64_t size = is_free ? census_slot_bytes(census, slot) : 0;
@@ -108,7 +109,8 @@ static bool move_from_largest(struct census *census, uint64_t mean, uint64_t thr
         uint64_t room = shard_room(target), gap = source->bytes - target->bytes;
         uint64_t wanted = MIN(MIN(source->bytes - mean, mean - target->bytes), MOVE_BYTES_MAX);
         bytes = choose_slots(census, source, MIN(wanted, room), MIN(gap - gap / 4, room), &slots);
-        /* Beside a hot slot, each slot that gets a key would be moved at once, for no gain. */
+        /* Tiny moves are skipped. In a shard that one huge slot overloads, every other slot would
+         * otherwise be moved as soon as it gets a key, for no gain. */
         if (bytes < MIN(MIN(wanted, room) / 8, source->bytes / 100)) bytes = 0;
     }
     if (bytes == 0) {
@@ -145,7 +147,8 @@ static bool do_shards_differ(const struct census *census)
     return false;
 }
 
-/* So many moves at a time keep the search within a fraction of a millisecond. */
+/* The limit on slot moves in one plan, which keeps the search within a fraction of a
+ * millisecond. */
 #define MOVES_MAX 4
 
 void balance_shards(struct census *census)

@@ -6,7 +6,7 @@
 /* The planner's searches stop after this many comparisons of two members, which take about a fifth
  * of a millisecond. */
 #define WORK_MAX  40000
-#define ZONES_MAX 16 /* that are told apart to break ties */
+#define ZONES_MAX 16 /* the most zones whose spares are counted to break ties */
 
 /* Each placement cost outweighs any sum of the next lower cost, in a shard of any size. */
 #define COST_UNWANTED ((int64_t)1 << 40)
@@ -124,7 +124,7 @@ static void count_member(struct census *census, struct census_member *member)
     member->next = shard->members;
     shard->members = member;
     shard->kept += member->is_kept;
-    /* Only a member of the in-sync set can replace another. A set that is full takes no more. */
+    /* A replica counts as synced only once it is in the in-sync set, unless that set is full. */
     bool is_outside = shard->entry->has_in_sync_set && member->entry->in_sync_incarnation == 0 &&
                       in_sync_set_count(census->input->metadata, shard->entry) < IN_SYNC_MAX;
     bool is_synced = facts->is_synced && !is_outside;
@@ -162,7 +162,8 @@ static void count_zones(struct census *census)
     }
 }
 
-/* Keys in a shard without slots are an operator's: an import has begun, or was left undone. */
+/* A node with keys is no spare, even without slots: an operator's import has begun in its shard, or
+ * was left unfinished. */
 static void find_spares(struct census *census)
 {
     census->spares = memory_alloc((census->member_count + 1) * sizeof(struct census_member *));

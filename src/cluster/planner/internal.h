@@ -22,8 +22,8 @@ struct census_member {
     const struct planner_member *facts;
     struct census_shard *shard; /* NULL for a witness */
     struct census_member *next; /* the next member of the same shard */
-    bool is_kept;               /* neither lost nor draining */
-    bool is_unwanted;           /* enough members have lower names */
+    bool is_kept;               /* the member can stay: it is neither lost nor draining */
+    bool is_unwanted;           /* the member should be a spare: enough have lower names */
     unsigned zone_spares;       /* for a spare: the number of spares in its zone */
 };
 
@@ -35,10 +35,10 @@ struct census_shard {
     uint64_t bytes;
     unsigned kept, up;
     unsigned copies; /* members that are up and have the data */
-    unsigned quota;  /* of slots, while the cluster grows or shrinks */
+    unsigned quota;  /* the slots that the shard should own after scaling */
     bool is_busy;
     bool has_keys;
-    bool has_loads; /* of all members that are up */
+    bool has_loads; /* the memory use of all running members is known */
     /* A member that is down, or not synced. Until it is up and synced, the shard loses no copy and
      * no slot. */
     const struct census_member *awaited;
@@ -62,7 +62,7 @@ struct census {
     unsigned least; /* members that a shard needs for a failover and for synchronous writes */
     bool has_marks;
     bool is_any_busy;
-    bool is_changing; /* something has begun, and will end by itself */
+    bool is_changing; /* a change of the cluster is under way, and will end by itself */
     long work_left;   /* for searches that could take more than linear time */
 };
 
@@ -167,7 +167,8 @@ bool slot_is_movable(const struct census *census, const struct census_shard *sha
 enum slots_progress { SLOTS_MOVE, SLOTS_ARE_BLOCKED, SLOTS_ARE_DONE };
 enum slots_progress slots_move(struct census *census);
 
-/* A move has at most so many bytes, or one slot: a failure repeats little, and a pause is quick. */
+/* The size limit for a move of several slots. Small moves repeat little work after a failure, and
+ * let a pause of the planner take effect soon. */
 #define MOVE_BYTES_MAX ((uint64_t)256 << 20)
 
 /* --- shards.c, spread.c, balance.c, primaries.c --- */

@@ -14,16 +14,16 @@
 enum report_flag {
     REPORT_IS_SYNCED = 1 << 0,
     REPORT_IS_BUSY = 1 << 1,
-    REPORT_HAS_KEYS = 1 << 2,       /* although its shard has no slots */
+    REPORT_HAS_KEYS = 1 << 2,       /* the member has keys although its shard has no slots */
     REPORT_REBALANCES = 1 << 3,     /* cluster-rebalance */
     REPORT_HAS_OPEN_SLOT = 1 << 4,  /* by CLUSTER SETSLOT; REPORT_IS_BUSY is set too */
     REPORT_HAS_NEW_LIMIT = 1 << 5,  /* maxmemory has changed since the last reported load */
     REPORT_SAVES_IMPORTS = 1 << 6,  /* imported slots are not in its snapshot yet */
-    REPORT_HAS_DISK_ALARM = 1 << 7, /* only to nodes with EIR_CAN_AGE */
+    REPORT_HAS_DISK_ALARM = 1 << 7, /* sent only to nodes with the capability EIR_CAN_AGE */
 };
 
 struct member_state {
-    uint64_t revision;         /* of its shard, which the flags are about */
+    uint64_t revision;         /* the revision of the member's shard when the flags were set */
     uint32_t release;          /* equal numbers for equal versions of the program */
     struct shape_size options; /* cluster-shards and cluster-replicas-per-shard */
     uint8_t flags;             /* enum report_flag; others are ignored */

@@ -52,8 +52,8 @@ struct plan_step {
     struct node_id node, target;
     struct slot_set slots;
     uint64_t bytes;       /* of `slots`, or of the data that a new replica copies */
-    bool is_last_slot;    /* of a leaving shard */
-    bool is_hypothetical; /* for balance, while cluster-rebalance is off: it is only shown */
+    bool is_last_slot;    /* the step moves the last slot of a shard that is being removed */
+    bool is_hypothetical; /* the step is only shown, because cluster-rebalance is off */
 };
 
 struct draining_node {
@@ -66,9 +66,9 @@ struct plan {
     char reason[PLAN_TEXT_MAX]; /* a clause in lower case: "needs 2 more nodes"; empty if OK */
     bool is_declared;
     struct shape_size wanted; /* if none is declared, what the cluster has or was formed with */
-    unsigned shards;          /* with slots */
+    unsigned shards;          /* the number of shards that own slots */
     unsigned degraded_shards;
-    unsigned spares;        /* that could be used now */
+    unsigned spares;        /* the number of spares that could be used now */
     unsigned missing_nodes; /* for the wanted shape */
     unsigned slots_to_move; /* until all shards that are filling or leaving are done */
     bool is_rebalancing;    /* most members have cluster-rebalance yes */

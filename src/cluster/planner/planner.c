@@ -30,8 +30,8 @@ struct shape_size planner_wanted_size(const struct metadata *metadata)
     return size;
 }
 
-/* Shards are marked first, so that none is repaired only to be emptied. Growth leaves the spares
- * that repairs need. */
+/* The planner first decides which shards to add or remove, so that no shard gets a replica only to
+ * be emptied. New shards leave enough spares for the existing ones. */
 static void apply_rules(struct census *census)
 {
     struct plan *plan = census->plan;

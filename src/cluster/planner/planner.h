@@ -26,7 +26,7 @@ struct planner_member {
     bool saves_imports; /* saving imported slots delays no step, only the state "ok" */
     bool has_keys;
     bool refuses_failover; /* cluster-replica-no-failover */
-    bool has_disk_alarm;   /* as a primary it would hand its slots back */
+    bool has_disk_alarm;   /* the member's disk fails, so it would not stay a primary */
     bool has_load;         /* `load` is current, and for a primary so are the sizes of its slots */
     uint32_t pinned;       /* a hash of its cluster-pinned-databases; 0: it has none */
     struct member_load load;
@@ -38,11 +38,11 @@ struct planner_input {
     const uint32_t *slot_sizes; /* SLOT_COUNT, in SLOT_SIZE_UNIT; NULL if no member has a load */
     bool versions_differ;
     uint32_t pause_left_s;
-    /* In a large cluster one call does not look at every shard for improvements. It begins at this
-     * number, which should differ from call to call. */
+    /* Where the planner's search for better placements begins. In a large cluster one call does not
+     * look at every shard, so this number should differ from call to call. */
     unsigned rotation;
     bool is_calm; /* for a while no shard has changed, and no member has failed or returned */
-    /* Planted bugs: enum cluster_plant. */
+    /* Deliberate bugs that the simulator must find: see enum cluster_plant. */
     bool TEST_FIELD(first_slots_fill), TEST_FIELD(leaving_changes), TEST_FIELD(ignores_pins);
     bool TEST_FIELD(primaries_swing);
 };

@@ -21,7 +21,7 @@ struct primary_search {
     struct host **host_of;               /* owned; by the index of the member */
     struct host **queue;                 /* owned; the hosts that are reached, in that order */
     size_t host_count, queue_first, queue_end;
-    unsigned most; /* primaries on one host */
+    unsigned most; /* the highest number of primaries on one host */
 };
 
 static int compare_hosts(const void *a, const void *b)

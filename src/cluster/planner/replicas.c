@@ -7,7 +7,7 @@
 
 /* --- adding --- */
 
-/* A cache is always at its limit, and fits wherever the limit is no lower. */
+/* A cache is always at its maxmemory, so its data fit on any node whose maxmemory is no lower. */
 bool replica_fits(struct census *census, const struct census_member *member,
                   const struct census_shard *shard)
 {
@@ -70,10 +70,10 @@ static struct census_member *find_worst(struct census *census, const struct cens
 }
 
 struct replica_choice {
-    struct census_member *member; /* NULL: none yet */
+    struct census_member *member; /* the best choice so far, or NULL */
     int64_t cost;
     bool has_misfit;                       /* a node was passed over for its memory */
-    const struct census_member *differing; /* passed over for its cluster-pinned-databases */
+    const struct census_member *differing; /* a node skipped for its cluster-pinned-databases */
 };
 
 static void consider(struct census *census, struct replica_choice *choice,
@@ -94,7 +94,7 @@ static void consider(struct census *census, struct replica_choice *choice,
 }
 
 /* Considers taking a replica from shards that have more than `least` members. Such a shard would
- * lose its worst member anyway, so taking another costs the difference. */
+ * lose its worst-placed member anyway, so taking another adds the difference in placement cost. */
 static void consider_replicas(struct census *census, struct replica_choice *choice,
                               const struct census_shard *shard, unsigned least)
 {
@@ -130,7 +130,7 @@ static bool add_replica(struct census *census, struct census_shard *shard)
         has_busy_spare |= spare->shard->is_busy;
     }
     consider_replicas(census, &choice, shard, census->size);
-    /* As replica migration does: no shard has two replicas while another has none. */
+    /* As in Valkey's replica migration, no shard keeps two replicas while another has none. */
     if (choice.member == NULL && !has_busy_spare && shard->kept < MAX(census->least, 2u) &&
         shard->slots > 0)
         consider_replicas(census, &choice, shard, MAX(census->least, 2u));

@@ -118,7 +118,8 @@ static void shrink(struct census *census, unsigned surplus)
     }
 }
 
-/* Planted bugs: what a planner without marks would do. */
+/* Deliberate bugs for the simulator to find: the planner acts as if it did not remember which
+ * shards are filling or leaving. */
 static bool has_planted_step(struct census *census)
 {
     bool fills = TEST_HOOK(census->input->first_slots_fill);
@@ -158,7 +159,8 @@ static void release(struct census *census, struct census_shard *shard, bool may_
     if (may_end) mark(census, shard, STEP_UNMARK_SHARD, REASON_SHRINK);
 }
 
-/* A filling shard that has got no slot yet, and cannot go on. Its nodes are spares again. */
+/* Whether a new shard that has no slot yet cannot be completed, so that its nodes become spares
+ * again. */
 static bool is_given_up(const struct census *census, const struct census_shard *shard)
 {
     const struct census_member *primary = find_last_primary(shard);

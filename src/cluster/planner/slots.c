@@ -61,8 +61,8 @@ static unsigned lack_of(const struct census_shard *shard)
 
 /* --- one move --- */
 
-/* A shard gets slots only while it could lose its primary. But a shard that has found no replica
- * may get one from among the nodes of a leaving shard, which are free only after the move. */
+/* A shard gets slots only when it has enough replicas to survive its primary. Slots of a leaving
+ * shard are exempt, because the missing replica may be a node that only this move sets free. */
 static bool can_take(const struct census *census, const struct census_shard *shard,
                      const struct census_shard *source)
 {
@@ -107,7 +107,8 @@ static bool move(struct census *census, struct census_shard *source, struct cens
 /* --- all moves --- */
 
 struct round {
-    bool evens_all;                   /* otherwise only filling shards take from those that stay */
+    /* Slots may move between any shards. If false, shards that stay give slots only to new ones. */
+    bool evens_all;
     const struct census_shard *full;  /* a shard that had no room */
     const struct census_shard *stuck; /* a shard that waits for something outside this plan */
     /* A member of a target, and the source's primary, which differ in their pinned databases. */

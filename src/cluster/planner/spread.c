@@ -28,7 +28,7 @@ static void use_spare(struct census *census, struct census_shard *shard,
         replica_add(census, best, shard, member->is_unwanted ? REASON_NAMES : REASON_SPREAD);
 }
 
-/* The replica moves to another shard, which then has one too many, and gives one back. Meanwhile
+/* Begins a swap of replicas: this one moves to another shard, which later gives one back. Meanwhile
  * this shard is one short, so it must have another replica, or no slots yet. */
 static void exchange(struct census *census, struct census_shard *shard,
                      const struct census_member *replica, int64_t cost)
