@@ -51,7 +51,8 @@ static void run_setuser(struct call *call)
 
 static void run_setrole(struct call *call)
 {
-    call_hide_from(call, 2); /* a password is refused, but may still be one */
+    /* A role takes no password, but one given by mistake must stay hidden. */
+    call_hide_from(call, 2);
     struct bytes name = call_arg(call, 2);
     if (!acl_is_role_name(name))
         reply_error(call, "ERR " ACL_ROLE_NAME_INVALID);

@@ -88,7 +88,7 @@ void cluster_run_nodes(struct call *call)
     struct node_id id = announced_id(call);
     struct buffer text = { 0 };
     buffer_append(&text, bytes_of(id.hex, NODE_ID_SIZE));
-    /* The port of the cluster bus is 0: there is none at this address. */
+    /* The announced node shows bus port 0, because the proxy's address has no cluster bus. */
     buffer_printf(&text, " %s:%u@0", address->host, (unsigned)address->port);
     if (address->is_name) buffer_printf(&text, ",%s", address->host);
     buffer_printf(&text, " myself,master - 0 0 %d connected 0-%d\n", EPOCH, SLOT_COUNT - 1);
@@ -116,7 +116,7 @@ static void print_announced_info(struct buffer *into)
 void cluster_run_info(struct call *call)
 {
     struct buffer text = { 0 };
-    (void)buffer_reserve(&text, 4 * KIB); /* the usual reply, which would grow six times */
+    (void)buffer_reserve(&text, 4 * KIB); /* fits the usual reply, which saves six reallocations */
     if (call_sees_announced_proxy(call))
         print_announced_info(&text);
     else

@@ -11,8 +11,8 @@
 #include <stdio.h>
 
 static const struct {
-    const char *mode;  /* in CLUSTER CONSENSUS */
-    const char *state; /* in CLUSTER INFO */
+    const char *mode;  /* the name that CLUSTER CONSENSUS shows for the mode */
+    const char *state; /* the name that CLUSTER INFO shows for the mode */
 } mode_names[] = {
     [MODE_CLASSIC] = { "classic", "off" },
     [MODE_PREPARING] = { "preparing", "preparing" },

@@ -10,7 +10,7 @@ static void reply_record(struct call *call, const struct event_record *record)
     const struct event_timeline *timeline = &record->timeline;
     const struct {
         const char *name;
-        const char *text; /* NULL: a number */
+        const char *text; /* the field's value; NULL if the value is `number` */
         int64_t number;
     } fields[] = {
         { "id", NULL, (int64_t)record->id },

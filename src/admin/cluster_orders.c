@@ -19,7 +19,8 @@ bool try_order(struct call *call, struct cluster_order *order, struct cluster_an
     order->ticket = pending_order_begin(call, answer);
     bus_order(node, order, answer);
     pending_order_end(call);
-    /* The replication core is not to be stepped while it hands out a command. */
+    /* A command from the primary runs while the replication core hands it out, and that core must
+     * not be entered again meanwhile. */
     if (call->session->kind != SESSION_PRIMARY) repl_perform(node);
     if (answer->is_pending) return false;
     if (answer->is_error) reply_error(call, answer->text);

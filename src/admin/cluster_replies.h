@@ -17,9 +17,9 @@ void cluster_reply_replicas(struct call *call, ptrdiff_t primary); /* by its ind
  * address, whatever cluster-preferred-endpoint-type says. */
 void cluster_reply_slots_of_one(struct call *call, const struct cluster_peer_view *primary);
 void cluster_reply_shards_of_one(struct call *call, const struct cluster_peer_view *primary);
-/* cluster_consensus.c */
+/* Replies to CLUSTER CONSENSUS (cluster_consensus.c). */
 void cluster_reply_consensus(struct call *call);
-/* slot_stats.c */
+/* Replies to CLUSTER SLOT-STATS (slot_stats.c). */
 void cluster_reply_slot_stats(struct call *call);
 
 #endif

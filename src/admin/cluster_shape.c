@@ -173,7 +173,8 @@ static void write_plan(struct resp_writer *writer, const struct plan *plan)
     for (size_t i = 0; i < plan->note_count; i++) resp_bulk(writer, bytes_text(plan->notes[i]));
 }
 
-/* The planner knows slots alone, and an operator knows an application by its database. */
+/* Tells in the plan which pinned database each hot slot holds. The planner knows only slots, but an
+ * operator knows an application by its database. */
 static void name_pinned_databases(const struct node *node, struct plan *plan)
 {
     for (unsigned slot = 0; slot < SLOT_COUNT && plan->note_count < PLAN_NOTES_MAX; slot++) {
@@ -186,7 +187,8 @@ static void name_pinned_databases(const struct node *node, struct plan *plan)
     }
 }
 
-/* A plan from old reports is of more use than the error of a survey that has failed. */
+/* Replies to CLUSTER PLAN. If asking the members for new reports has failed, a plan from their old
+ * reports is of more use than the error. */
 static void reply_plan(struct node *node, struct resp_writer *writer,
                        const struct cluster_answer *survey)
 {

@@ -228,7 +228,8 @@ static void print_eir_fields(const struct node *node, const struct cluster_statu
         [GUARANTEE_CLASSIC] = "classic",
         [GUARANTEE_NONE] = "none",
     };
-    /* Of five or more classic voters, one that was replaced unawares can keep up a lease. */
+    /* With five or more classic voters, a voter that does not know of its own replacement can keep
+     * a primary's lease alive. So only the classic guarantee is reported then. */
     bool has_gap = status->guarantee == GUARANTEE_LEASE && status->has_classic_voters &&
                    status->size >= 5;
     const char *guarantee = guarantee_names[has_gap ? GUARANTEE_CLASSIC : status->guarantee];

@@ -123,7 +123,7 @@ static void measure_latency(void *context, const char *name,
     histogram_counts_up_to(latencies, bounds_ns, counts, BOUNDS);
     double spread[BOUNDS + 3];
     for (unsigned i = 0; i < BOUNDS; i++) spread[i] = (double)counts[i];
-    spread[BOUNDS] = spread[BOUNDS + 2] = count; /* "+Inf" */
+    spread[BOUNDS] = spread[BOUNDS + 2] = count; /* the "+Inf" bucket equals the total count */
     spread[BOUNDS + 1] = sum;
     metric_add_spread(page, &histogram, printing->bounds, spread);
 }

@@ -14,7 +14,7 @@ static void print_certificate(const struct node *node, struct info_sink *sink,
         { "ca", "tls_ca_cert_serial", "tls_ca_cert_expires_in_seconds" },
     };
     bool is_there = one->serial[0] != 0;
-    /* No metric for an unused certificate, or an alert on "expires within a week" would fire. */
+    /* An unused certificate gets no metric, or an alert on "expires within a week" would fire. */
     if (!is_there && sink->page != NULL) return;
     const struct info_row rows[] = {
         { names[use].serial, TEXT(is_there ? one->serial : "none") },

@@ -19,25 +19,26 @@ struct metric_sample {
     struct slice labels;
     struct slice own;
     struct metric_value value;
-    struct metric_points points; /* none: a single value; else its values start at `spread` */
+    /* A summary or histogram has quantiles or bounds, whose values start at the index `spread`. */
+    struct metric_points points;
     uint32_t spread;
-    uint32_t next; /* of the same family, or NONE */
+    uint32_t next; /* index of the next sample with the same metric name, or NONE */
     bool is_replaced;
 };
 
 struct family {
-    uint32_t first, last; /* samples */
+    uint32_t first, last; /* indexes of the first and last sample with one metric name */
 };
 
 struct metric_page {
-    struct buffer samples; /* struct metric_sample */
-    struct buffer text;    /* of labels */
-    struct buffer points;  /* struct slice: the label of each */
-    struct buffer spreads; /* double */
+    struct buffer samples; /* an array of struct metric_sample */
+    struct buffer text;    /* the text of all labels on the page */
+    struct buffer points;  /* a struct slice for the label of each quantile or bucket */
+    struct buffer spreads; /* the values of summaries and histograms, as doubles */
     struct slice labels;   /* for the samples added next */
 
     /* The remaining fields are used only while the page is printed. */
-    struct buffer families; /* struct family */
+    struct buffer families; /* a struct family for each metric name */
     uint32_t hint;          /* the family found last; repeated metrics usually keep their order */
 };
 
@@ -167,7 +168,7 @@ static uint32_t family_count(const struct metric_page *page)
     return (uint32_t)(page->families.size / sizeof(struct family));
 }
 
-/* NULL: this is the first sample of its family. */
+/* Finds the family of samples with this metric name. Returns NULL if there is none yet. */
 static struct family *find_family(struct metric_page *page, const char *name)
 {
     uint32_t count = family_count(page);

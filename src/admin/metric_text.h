@@ -28,7 +28,7 @@ struct metric_value {
         int64_t integer;
         double real;
     };
-    uint32_t parts; /* divisor of the number; 0: none */
+    uint32_t parts; /* the metric's value is divided by this when printed, unless this is 0 */
     bool is_real;
 };
 

@@ -5,7 +5,7 @@
 #include "cluster/state/inputs.h"
 
 struct acquaintance {
-    bool is_known;      /* under this id, and not in a handshake. This node knows itself */
+    bool is_known;      /* the id is this node's own, or that of a peer past its handshake */
     bool was_found;     /* the node has answered at its address, or nodes.conf has named it */
     bool runs_this_eir; /* the node answers at its address, as this release or a later one */
     bool is_dialed; /* this node has opened the link to the node, or to whoever has its address */

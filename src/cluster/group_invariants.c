@@ -1,5 +1,6 @@
-/* What holds of one node's group between any two steps. Only the simulators call this, after each
- * step, so nothing here walks over members or slots; metadata_read checks those once a value. */
+/* The invariants of a node's consensus state, which hold between any two steps. The simulators call
+ * this after each step, so nothing here walks over members or slots; metadata_read checks those
+ * once for each version of the metadata. */
 #include "cluster/group/internal.h"
 #include "cluster/group_view.h"
 
@@ -13,7 +14,8 @@ static void check_without_core(const struct group *group)
     ensure(group->kept_count == 0);
 }
 
-/* The node acts on the values of its store, and holds an accepted one only as a voter. */
+/* The metadata that the node acts on are those in its store. Only a voter also holds the metadata
+ * that it has accepted. */
 static void check_values(const struct cluster *cluster, const struct consensus_store *store)
 {
     const struct group *group = cluster->group;
@@ -30,7 +32,8 @@ static void check_values(const struct cluster *cluster, const struct consensus_s
         ensure(group->applied_version >= store->committed->stamp.version);
 }
 
-/* Only a started primary holds a lease, and only a voter that no rescue has closed grants one. */
+/* Only a primary whose tenure has started holds a lease, and only a voter that a rescue has not
+ * shut out grants a lease. */
 static void check_lease(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;

@@ -74,7 +74,8 @@ void cluster_group_view(const struct cluster *cluster, struct group_view *view)
     if (view->has_quorum) view->leader = view->metadata->leader;
     view->term = value->stamp.term;
     view->version = value->stamp.version;
-    /* A proposal that was never committed names the voters that must return. */
+    /* Without a quorum, the view shows the voters that must return to elect a leader. They may come
+     * from a proposal that was never committed. */
     const struct voter_config *config =
         view->has_quorum ? &value->config : group_electing_config(cluster);
     view->voter_count = config->count;

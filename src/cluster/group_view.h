@@ -13,7 +13,7 @@ struct group_view {
     enum cluster_mode mode;
     const char *reason; /* why this mode applies: a clause in lower case, without ':' or line end */
     bool is_applicant;  /* this node waits to be admitted to a group */
-    bool hears_leader;  /* this node is an applicant, and hears a voter that trusts a leader */
+    bool hears_leader;  /* this node awaits admission, and hears a voter that trusts a leader */
     /* The remaining fields are zero in classic mode. */
     uint64_t group_number;
     bool is_member;         /* the metadata name this node and its store */
@@ -21,7 +21,7 @@ struct group_view {
     bool is_started;        /* this process is the started primary of its shard */
     bool awaits_succession; /* a voter is gone, or this node has not yet taken a member's place */
     struct node_id leader;  /* none: unknown */
-    uint64_t term, version; /* of the committed value; 0: this node has none */
+    uint64_t term, version; /* the stamp of the committed metadata; 0: this node has none */
     time_ms silence_ms;
     unsigned voter_count, voters_reachable;
     struct {
@@ -33,7 +33,7 @@ struct group_view {
     /* The version of the paused primary's tenure, if this node's last request for promotion was a
      * planned failover; otherwise 0. The node then had all writes of that tenure. */
     uint64_t paused_tenure;
-    const struct consensus_store *store; /* in memory */
+    const struct consensus_store *store; /* the consensus store as it is in memory */
     const struct metadata *metadata;     /* of store->committed; NULL: none */
 };
 

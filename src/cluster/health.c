@@ -17,13 +17,15 @@ static const char acknowledge[] =
     "Restore the data if you need them, then run CLUSTER ACKNOWLEDGE-LOSS";
 static const char may_end[] = "If this lasts, " RECOVER;
 
-/* How much a report explains. Of those from one shard, the highest is shown. */
+/* How much a health report explains. Of one shard's reports, the weightiest is shown. */
 enum weight { WEIGHT_WARNING, WEIGHT_SYMPTOM, WEIGHT_CAUSE };
 
 static const struct {
     const char *name;
     enum weight weight;
-    const char *reason; /* %n is the node, %a the awaited one, %t the text, %s the lost slots */
+    /* In a problem's reason, %n stands for the node, %a for the awaited node, %t for the report's
+     * text, and %s for the lost slots. */
+    const char *reason;
     const char *remedy;
     const char *bounded_remedy; /* if the wait has a bound; NULL: use `remedy` */
     const char *own_reason;     /* if the node waits for itself; NULL: use `reason` */
@@ -201,7 +203,8 @@ static struct health_problem judge_shard(const struct health_facts *facts, size_
             ? is_all_down
             : facts->lacks_quorum && (told == PROBLEM_CUT_OFF || told == PROBLEM_NO_LEASE);
     const struct health_node *best = problem_kind_refuses(told) && !is_consequence ? primary : NULL;
-    /* Without its report, a primary that refuses looks as if it served: "ok" must not begin. */
+    /* Until its health report arrives, a primary that refuses requests looks as if it served. So
+     * the cluster's state must not turn to "ok" yet. */
     bool is_awaited = (primary->contact == CONTACT_UNHEARD && !facts->has_been_ok) ||
                       (primary->is_report_due && !facts->was_ok);
     if (best == NULL && primary->contact == CONTACT_HEARD && !is_awaited)
@@ -288,8 +291,8 @@ static void judge_shards(const struct health_facts *facts, bool is_all_down, str
     }
 }
 
-/* Since when even the shards that are well refuse; TIME_NEVER: they serve. A crash stops them only
- * when the primary is marked FAIL, which can be a node timeout later. */
+/* Returns since when even healthy shards refuse requests, or TIME_NEVER if they serve. A primary's
+ * crash stops them only when it is marked FAIL, which can be a node timeout later. */
 static time_ms find_all_down_ms(const struct health_facts *facts, unsigned unassigned)
 {
     time_ms since_ms = facts->lacks_quorum ? facts->quorum_ms : TIME_NEVER;
@@ -303,7 +306,7 @@ static time_ms find_all_down_ms(const struct health_facts *facts, unsigned unass
     return since_ms;
 }
 
-/* Several refusals add up to their number of slots only from the start of the last one. */
+/* Returns when the latest problem began: only since then is the present number of slots refused. */
 static time_ms find_last_refusal_ms(const struct health *health)
 {
     time_ms since_ms = INT64_MIN;
@@ -364,8 +367,8 @@ static void judge_risks(const struct health_facts *facts, struct health *health)
     }
 }
 
-/* A short refusal does not end "ok", or every planned failover would. But "ok" does not begin
- * during one: whoever waits for it is about to write. */
+/* cluster_state stays "ok" while slots are briefly refused, or every planned failover would end it.
+ * But it does not turn to "ok" then, because whoever waits for that is about to write. */
 static bool is_ok(const struct health_facts *facts, const struct health *health)
 {
     if (facts->is_refusing) return false;
@@ -480,7 +483,8 @@ void problem_print_reason(const struct health_problem *problem, struct buffer *i
         else
             print_node(*at == 'n' ? &problem->node : &problem->awaited, into);
     }
-    if (into->size > 0 && into->data[into->size - 1] == '.') into->size--; /* of a quoted error */
+    /* A quoted error may end with a full stop, which the result must not have. */
+    if (into->size > 0 && into->data[into->size - 1] == '.') into->size--;
 }
 
 const char *problem_remedy(const struct health_problem *problem)

@@ -55,8 +55,8 @@ struct health_facts {
     bool lacks_quorum;
     time_ms quorum_ms;   /* since when this node lacks a quorum */
     time_ms assigned_ms; /* when all slots last had an owner, or this node started */
-    bool was_ok;         /* by the last verdict */
-    bool has_been_ok;    /* by any verdict of this run */
+    bool was_ok;         /* the last health verdict was "ok" */
+    bool has_been_ok;    /* some health verdict of this process was "ok" */
 };
 
 enum health_state { HEALTH_SERVING, HEALTH_AT_RISK, HEALTH_PARTLY_DOWN, HEALTH_DOWN };
@@ -68,21 +68,22 @@ enum { SLOTS_UNASSIGNED = -1, SLOTS_NONE = -2, SLOTS_ALL = -3 };
 struct health_problem {
     enum problem_kind kind;
     bool refuses;
-    ptrdiff_t slots;             /* those of the node with this index, or SLOTS_* */
-    struct event_node node;      /* that has the problem; its id may be NULL */
+    ptrdiff_t slots;             /* the affected slots: the index of their owner, or SLOTS_* */
+    struct event_node node;      /* the node that has the problem; its id may be NULL */
     struct event_node awaited;   /* the node that is waited for; its id may be NULL */
-    const struct slot_set *lost; /* of a loss, in place of `slots` */
+    const struct slot_set *lost; /* for a loss of data: the affected slots, in place of `slots` */
     const char *text;
-    time_ms since_ms, until_ms; /* TIME_NEVER: no bound */
+    time_ms since_ms, until_ms; /* when the problem began and will end; TIME_NEVER: no known end */
 };
 
 /* A health verdict borrows the names and texts that the facts point to, but not the facts'
  * arrays. */
 struct health {
     enum health_state state;
-    bool is_ok;             /* cluster_state */
-    unsigned slots_refused; /* now */
-    time_ms since_ms; /* since when so many slots are refused; if none is, of the worst problem */
+    bool is_ok;             /* CLUSTER INFO shows cluster_state:ok */
+    unsigned slots_refused; /* the number of slots that are not served now */
+    /* The time since which so many slots are refused or, if none is, the worst problem exists. */
+    time_ms since_ms;
     bool is_excluded; /* this node knows nothing current of the cluster */
     /* These counts are for CLUSTER INFO. Refused slots count as failed after the heartbeat
      * timeout. */

@@ -42,8 +42,9 @@ static bool has_new_voter(const struct cluster *cluster, time_ms timeout_ms)
     return false;
 }
 
-/* A report precedes the first PONG on the outbound link, but the peer's other links can overtake
- * it. Their age bounds the wait, since a peer may be reachable in one direction only. */
+/* Whether a peer's health report may still be on its way. It precedes the first PONG on the
+ * outbound link, but the peer's other links can overtake it. The age of those links bounds the
+ * wait, since a peer may be reachable in one direction only. */
 static bool is_report_due(const struct cluster *cluster, const struct peer *peer, bool is_voter_new)
 {
     if (peer->outbound != NULL && peer->outbound->has_pong) return false;

@@ -20,10 +20,11 @@ struct cluster;
 struct in_sync_view {
     /* cluster-sync-copies as committed; it counts the primary. 0: off, or not in consensus mode. */
     unsigned copies;
-    /* `copies` is not 0, and this process is the started primary. Its lease is another matter. */
+    /* cluster-sync-copies is on, and this process is a primary whose tenure has started. It may
+     * still lack a lease. */
     bool is_primary;
     uint64_t tenure;  /* if is_primary: a barrier must complete in the tenure in which it began */
-    bool is_changing; /* a change is in doubt, and another order would be refused */
+    bool is_changing; /* a change of the in-sync set is in doubt; another would be refused */
     /* No barrier completes while the committed set has fewer than `copies` processes. */
     struct processes committed;
     /* A barrier must be acknowledged by the committed set, and by the processes whose addition is
@@ -40,11 +41,11 @@ struct process cluster_process(const struct cluster *cluster);
 bool cluster_may_add_in_sync(const struct cluster *cluster, const struct process *process);
 /* The size of the committed set of the shard that this node id is in; 0 if there is none. */
 unsigned cluster_in_sync_count(const struct cluster *cluster, const struct node_id *node);
-/* nodes.conf may say that the AOF has all that this process acknowledges, whatever the options say
- * by now. This may change in any step. */
+/* Whether nodes.conf may still claim that the AOF has every write that this process acknowledges,
+ * whatever the options say by now. This may change in any step. */
 bool cluster_vouches_for_aof(const struct cluster *cluster);
-/* For /ready: this node has a copy to keep, and is not in the in-sync set although there is
- * room. */
+/* For /ready: whether this node should be in its shard's in-sync set, and is not yet, although the
+ * set has room. */
 bool cluster_awaits_in_sync(const struct cluster *cluster);
 
 #endif

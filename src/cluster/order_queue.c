@@ -40,7 +40,7 @@ void order_queue_destroy(struct cluster *cluster)
     memory_free(cluster->orders);
 }
 
-/* True if the first order has its answer. */
+/* Advances the first order in the queue. Returns true once `answer` holds its outcome. */
 static bool step_first(struct cluster *cluster, struct cluster_answer *answer)
 {
     struct group_order *pending = &cluster->orders->first->pending;

@@ -13,13 +13,14 @@ static bool is_absent(const struct cluster *cluster, const struct peer *peer)
     return peer != cluster->me && !peer_is_heard(peer);
 }
 
-/* A primary that has served all along has probably lost nothing, so operators are not alarmed. The
- * record still makes a returning node save what it has. */
+/* Records a possible loss of data. A primary that has served all along has probably lost nothing,
+ * so operators are not alarmed. The record still makes a returning node save what it has. */
 static void record_loss(struct cluster *cluster, struct peer *primary, bool has_served)
 {
     struct node_id absent[LOSS_NODES_MAX];
     size_t count = 0;
-    if (is_absent(cluster, primary)) absent[count++] = primary->id; /* reports name the first */
+    /* The primary comes first, because reports of the loss name the first absent node. */
+    if (is_absent(cluster, primary)) absent[count++] = primary->id;
     PEERS_EACH(cluster, peer)
     {
         bool is_in_shard = peer != primary && peers_share_shard(peer, primary);

@@ -25,7 +25,8 @@ bool cluster_awaits_metadata(const struct cluster *cluster)
            cluster->now_ms < group->awaited_until_ms;
 }
 
-/* A member of a group follows each PING with its status. */
+/* A peer in consensus mode sends its status after each PING. A peer that has sent none for a node
+ * timeout is taken to be in classic mode. */
 static bool is_in_classic_mode(const struct cluster *cluster, const struct peer *peer)
 {
     if (peer->answered_ms == 0) return false;

@@ -17,11 +17,12 @@
 #define NO_MODULE      "the module that it configures is not supported"
 #define NO_RDB_CHANNEL "a full sync uses one connection"
 
-/* Bounds are not checked, since no value is used. */
+/* The bounds of options that only Redis has are not checked, since their values are not used. */
 #define NUMBER .kind = &config_int, .min = INT64_MIN, .max = INT64_MAX
 #define MEMORY .kind = &config_memory, .max = INT64_MAX
 #define SWITCH .kind = &config_bool
-/* Modules define their own kinds of value, and some have taken passwords. */
+/* A module's option is read as secret text: modules define their own kinds of value, and some have
+ * taken passwords. */
 #define OF_MODULE .kind = &config_text, .flags = CONFIG_SECRET, .unused = NO_MODULE
 
 /* clang-format off */
@@ -174,7 +175,7 @@ static bool slot_stats_translate(struct config_translation *into, struct bytes v
 static const struct {
     const char *option;
     bool (*translate)(struct config_translation *into, struct bytes value);
-    bool takes_many; /* words, which `translate` gets joined by spaces */
+    bool takes_many; /* the option takes several words, which `translate` gets joined by spaces */
 } translators[] = {
     { "maxmemory-policy", policy_translate, false },
     { "notify-keyspace-events", events_translate, false },

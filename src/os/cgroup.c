@@ -17,9 +17,9 @@
 #include <unistd.h>
 
 #define PATH_SIZE 4096
-#define TEXT_SIZE (4 * PATH_SIZE) /* a dozen hierarchies, of which few have long names */
+#define TEXT_SIZE (4 * PATH_SIZE) /* fits /proc/self/cgroup: a dozen lines, few of them long */
 
-/* The result is zero-terminated, and empty if the file does not exist. */
+/* Reads a file into `text`, zero-terminated. The text is empty if the file does not exist. */
 static void read_text(const char *path, char *text, size_t capacity)
 {
     size_t size = 0;

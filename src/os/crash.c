@@ -38,9 +38,9 @@ static const int signals[] = { SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT };
 static struct {
     const struct crash_watcher *watcher;
     pthread_t thread;   /* the thread that called crash_watch */
-    pthread_t reporter; /* while is_reporting */
+    pthread_t reporter; /* the thread that writes the crash report, while is_reporting */
     volatile sig_atomic_t is_reporting;
-    volatile sig_atomic_t signal; /* of the first crash */
+    volatile sig_atomic_t signal; /* the signal of the first crash, if the report crashes too */
 } crash;
 
 /* ---- lines, without printf ---------------------------------------------------------------- */

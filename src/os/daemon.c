@@ -58,7 +58,7 @@ static _Noreturn void parent_wait(pid_t child, int pipe_fd)
     if (code != 0 && output.size == 0)
         buffer_append_text(&output, "The server exited before it was ready. Check its log.\n");
     enum err err = process_write_all(STDERR_FILENO, output.data, output.size);
-    (void)err; /* there is nowhere else to report it */
+    (void)err; /* a failed write to standard error cannot be reported anywhere */
     _exit(code);
 }
 

@@ -18,14 +18,14 @@ struct name {
     struct name *next; /* owned */
     char *text;        /* owned */
     enum name_state state;
-    const char *real; /* borrowed from a name: where the real disk has the file */
-    ino_t inode;      /* of `text` when it was first opened; else 0 */
+    const char *real; /* the file's path on the real disk; borrowed from a struct name */
+    ino_t inode;      /* the file's inode when it was first opened; 0 before that */
 };
 
 struct dry_disk {
     struct disk disk;
     struct disk *real;  /* owned */
-    struct name *names; /* owned: all that were asked about */
+    struct name *names; /* all file names that the dry run has used; owned */
 };
 
 struct dry_file {
@@ -91,7 +91,7 @@ static struct dry_disk *dry_of(struct disk *disk)
     return CONTAINER_OF(disk, struct dry_disk, disk);
 }
 
-/* A name that cannot be looked up counts as real, so that opening it gives the reason. */
+/* A file that cannot be looked up counts as existing, so that opening it gives the real error. */
 static struct name *name_of(struct disk *disk, const char *text)
 {
     struct dry_disk *dry = dry_of(disk);
@@ -137,7 +137,7 @@ static bool is_kept_by_sticky_bit(const char *parent, const char *text)
     return geteuid() != 0 && lstat(text, &about) == 0 && about.st_uid != geteuid();
 }
 
-/* May this name be made, replaced or removed? */
+/* Checks whether the real disk would let this file be created, replaced or removed. */
 static enum err check_change(struct disk *disk, const struct name *name)
 {
     char *parent = directory_parent(name->text);

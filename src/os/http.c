@@ -23,13 +23,13 @@
 #define HEAD_SIZE_MAX (64 * KIB)
 
 #define CLIENTS_MAX        64
-#define CLIENTS_MIN        4 /* the two probes and two monitors */
+#define CLIENTS_MIN        4 /* room for the liveness and readiness probes, and two monitors */
 #define EVENTS_MAX         64
-#define REQUEST_TIMEOUT_MS 5000  /* to send the request */
-#define SEND_TIMEOUT_MS    10000 /* to read the response */
-#define CLOSE_TIMEOUT_MS   1000  /* to end its input */
-#define PAGE_TIMEOUT_MS    2000  /* for a page, if the client gave no timeout */
-#define TAG_LISTENER       0     /* other tags: the client's index plus 1 */
+#define REQUEST_TIMEOUT_MS 5000  /* the time that a client has to send its request */
+#define SEND_TIMEOUT_MS    10000 /* the time that a client has to read the response */
+#define CLOSE_TIMEOUT_MS   1000  /* the time that a client has to close after the response */
+#define PAGE_TIMEOUT_MS    2000  /* the wait for a page to be built, if the client gave none */
+#define TAG_LISTENER       0 /* tags the listener's events; a client's tag is its index plus 1 */
 
 /* When the table is full, clients are evicted in the order of these states. */
 enum client_state {
@@ -37,15 +37,15 @@ enum client_state {
     CLIENT_CLOSING, /* response sent; input is drained, or a reset might discard the response */
     CLIENT_READING,
     CLIENT_SENDING,
-    CLIENT_WAITING, /* for http_deliver */
+    CLIENT_WAITING, /* another thread builds the page, and will call http_deliver */
 };
 
 struct http_client {
     enum client_state state;
     loop_handle handle;
     time_ms since_ms;   /* when the client entered its state */
-    time_ms timeout_ms; /* of the client's state, in running time (base/pauses.h) */
-    unsigned source;    /* of the page that the client waits for */
+    time_ms timeout_ms; /* how long the client may stay in its state, without process pauses */
+    unsigned source;    /* identifies the page that the client waits for */
     bool wants_head_only;
     bool has_more_input; /* more input may follow the request head */
     struct buffer input;
@@ -61,9 +61,10 @@ struct http {
     struct pauses pauses;
     struct http_client clients[CLIENTS_MAX];
     atomic_size_t clients_allowed;
-    atomic_size_t ceiling; /* of the descriptors of all but the first CLIENTS_MIN */
+    atomic_size_t ceiling; /* clients beyond the first CLIENTS_MIN need a descriptor below this */
     atomic_bool is_ending;
-    _Atomic(void *) delivered[HTTP_SOURCES_MAX]; /* owned; NULL: nothing new */
+    /* Other threads have built these pages. Each is owned, or NULL if there is no new page. */
+    _Atomic(void *) delivered[HTTP_SOURCES_MAX];
 };
 
 /* ---- answers ------------------------------------------------------------------------------ */
@@ -287,8 +288,8 @@ static void serve(void *context)
     while (!atomic_load(&http->is_ending)) {
         struct loop_event events[EVENTS_MAX];
         int due_in_ms = end_overdue(http);
-        /* A longer sleep would count as a pause of the process. That is harmless only while there
-         * are no HTTP clients. */
+        /* The HTTP thread sleeps only briefly while it has clients, because a longer sleep would be
+         * taken for a pause of the whole process. */
         int timeout_ms = MIN(due_in_ms, PAUSE_MIN_MS / 2);
         size_t count = loop_wait(http->loop, timeout_ms, events, COUNT_OF(events));
         pauses_on_turn(&http->pauses, clock_now_ms());
@@ -320,7 +321,7 @@ void http_destroy(struct http *http)
     worker_destroy(http->thread);
     for (size_t i = 0; i < CLIENTS_MAX; i++)
         if (http->clients[i].state != CLIENT_NONE) client_close(http, &http->clients[i]);
-    /* No client waits; this frees the pages. */
+    /* All clients are closed by now, so answering them only frees the delivered pages. */
     answer_waiting(http);
     loop_destroy(http->loop);
     memory_free(http);

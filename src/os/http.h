@@ -16,9 +16,9 @@ struct http;
 /* A request and all that it points to are borrowed for the callback. */
 struct http_request {
     struct bytes path;
-    struct bytes host;     /* as in struct http_head */
+    struct bytes host;     /* the requested host with its port; empty: none, or more than one */
     const char *remote_ip; /* empty: unknown */
-    bool is_forwarded;     /* as in struct http_head */
+    bool is_forwarded;     /* the request has a header field that proxies add */
 };
 
 struct http_answer {
@@ -26,7 +26,7 @@ struct http_answer {
     const char *type;   /* Content-Type; NULL: plain text */
     const char *fields; /* further header lines, each with its CRLF; NULL: none */
     struct buffer text;
-    unsigned source; /* of a page that is awaited */
+    unsigned source; /* identifies the page, if another thread has to build it */
 };
 
 /* Callbacks, all called on the HTTP thread. */
@@ -51,9 +51,10 @@ void http_destroy(struct http *http); /* closes open connections; NULL is allowe
 NODISCARD enum err http_listen(struct http *http, const struct socket_address *address);
 void http_start(struct http *http);
 /* Thread-safe. Sets how many spare file descriptors the server may use, all below `ceiling`. Beside
- * those it uses only four, from the process's reserve. */
+ * those it uses only four, which the process reserves for it. */
 void http_set_spare_files(struct http *http, size_t count, size_t ceiling);
-/* Does for the HTTP server's loop what loop_take_shortage does. It is thread-safe. */
+/* Returns the resource that the kernel has lacked for the HTTP server since the last call, or
+ * ERR_NONE. It is thread-safe. */
 enum err http_take_shortage(struct http *http);
 
 /* Thread-safe. Delivers the object that waiting clients need. Returns the previously delivered

@@ -6,7 +6,7 @@
 
 #include "base/number.h"
 
-/* Takes a line off the input, without its end: CRLF, or LF alone, as section 2.2 allows. */
+/* Takes a line off the input, without its end: CRLF, or LF alone, as RFC 9112, 2.2 allows. */
 static bool take_line(struct bytes input, size_t *at, struct bytes *line)
 {
     struct bytes rest = bytes_from(input, *at);
@@ -31,7 +31,8 @@ static struct bytes before(struct bytes bytes, char end)
     return at < 0 ? bytes : bytes_of(bytes.data, (size_t)at);
 }
 
-/* "/path?query", or "http://host/path?query", which every server must accept (section 3.2.2). */
+/* Reads the target of a request: "/path?query", or "http://host/path?query", which every server
+ * must accept (RFC 9112, 3.2.2). */
 static void read_target(struct bytes target, struct http_head *head)
 {
     static const struct bytes scheme = { .data = "http://", .size = 7 };
@@ -44,7 +45,7 @@ static void read_target(struct bytes target, struct http_head *head)
     head->path = before(target, '?');
 }
 
-/* "METHOD target HTTP/1.x", with one space between them. */
+/* Reads the request line: "METHOD target HTTP/1.x", with one space between the parts. */
 static bool read_first_line(struct bytes line, struct http_head *head)
 {
     head->method = before(line, ' ');
@@ -114,7 +115,7 @@ enum http_verdict http_head_parse(struct bytes input, struct http_head *head)
     struct bytes line;
     do {
         if (!take_line(input, &head->size, &line)) return HTTP_PARTIAL;
-    } while (line.size == 0); /* leading empty lines are ignored (section 2.2) */
+    } while (line.size == 0); /* leading empty lines are ignored (RFC 9112, 2.2) */
     if (!read_first_line(line, head)) return HTTP_MALFORMED;
     struct hosts hosts = { .count = 0 };
     for (;;) {

@@ -101,7 +101,7 @@ static size_t place_read(struct loop *loop, loop_handle handle, char *into,
 {
     struct place *place = &loop->places[handle];
     event->handle = LOOP_HANDLE_NONE;
-    if (place->read_in == loop->wait_number) { /* the ring has already read it in this iteration */
+    if (place->read_in == loop->wait_number) { /* io_uring has read this socket in this turn */
         read_later(loop, handle);
         return 0;
     }

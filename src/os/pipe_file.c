@@ -30,7 +30,7 @@ struct read_pipe {
 static struct read_pipe *read_pipes;
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 
-/* The descriptor that the name stands for, or -1. */
+/* Returns the descriptor that a name such as /dev/stdin or /dev/fd/3 stands for, or -1. */
 static int descriptor_of(const char *name)
 {
     static const char *const directories[] = { "/dev/fd/", "/proc/self/fd/" };

@@ -39,7 +39,8 @@ static enum program_state read_stat(int64_t pid, int64_t *start_time)
         if (!bytes_next_part(&rest, ' ', &fields[i])) return PROGRAM_ENDED;
     if (!number_parse(fields[STAT_START_TIME], start_time)) return PROGRAM_ENDED;
     if (bytes_equal(fields[STAT_STATE], BYTES("T"))) return PROGRAM_STOPPED;
-    /* The first thread is a zombie while the others still hold the sockets and files. */
+    /* A process shows as a zombie once its first thread ends, but other threads may still hold its
+     * sockets and files. */
     int64_t threads;
     bool is_dead = bytes_is_word(fields[STAT_STATE], "z") || bytes_is_word(fields[STAT_STATE], "x");
     bool has_threads = number_parse(fields[STAT_THREADS], &threads) && threads > 1;
@@ -82,7 +83,7 @@ enum err program_signal(struct program program, int signal)
     if (program_state(program) == PROGRAM_ENDED) return ERR_NOT_FOUND;
     long result = -1;
 #ifdef SYS_pidfd_open
-    /* The descriptor stays with its process, so the id cannot change hands after the check. */
+    /* A pidfd stays with its process, so the signal cannot reach a later process with that id. */
     int fd = (int)syscall(SYS_pidfd_open, (pid_t)program.pid, 0);
     if (fd >= 0 && program_state(program) != PROGRAM_ENDED)
         result = syscall(SYS_pidfd_send_signal, fd, signal, NULL, 0);
@@ -128,7 +129,8 @@ static void become(char *const *argv, const char *directory, int output, pid_t p
 {
     if (parent != 0 && (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent)) return;
     int input = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    /* A bare chroot has no /dev/null; reading from the output then fails, which does as well. */
+    /* A bare chroot has no /dev/null. Standard input is then the output's descriptor, on which
+     * reads fail, and that is good enough. */
     if (setsid() < 0 || dup2(input >= 0 ? input : output, STDIN_FILENO) < 0) return;
     if (dup2(output, STDOUT_FILENO) < 0 || dup2(output, STDERR_FILENO) < 0) return;
     if (directory != NULL && chdir(directory) < 0) return;
@@ -155,7 +157,8 @@ static bool passes(int gate)
 
 static enum err spawn(const struct program_start *start, int output, pid_t *child)
 {
-    /* The child waits for a byte from the parent. A successful exec closes its end. */
+    /* On this socket pair the child waits for the parent's byte before it runs the program. A
+     * successful exec closes the child's end. */
     int ends[2], reason = 0;
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0) return err_from_errno(errno);
     pid_t parent = start->ends_with_caller ? getpid() : 0;

@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* The linker defines these at the start of the program and at the end of its code. */
+/* The linker defines these symbols at the start of the program and at the end of its code. */
 extern const char program_start[] __asm__("__ehdr_start");
 extern const char program_code_end[] __asm__("etext");
 

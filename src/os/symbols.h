@@ -6,7 +6,7 @@
 
 /* The program's own file, mapped for its symbol table. A stripped program has none. */
 struct symbols {
-    const char *image; /* of the file; NULL: it could not be read */
+    const char *image; /* the program's file, mapped into memory; NULL: it could not be read */
     size_t size;
     uintptr_t base; /* where the program was loaded */
 };

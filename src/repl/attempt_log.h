@@ -8,11 +8,11 @@
 
 /* All zero: nothing was logged yet. */
 struct attempt_log {
-    bool may_log;           /* the failure of the current attempt */
-    time_ms begun_ms;       /* of the last attempt that could be logged */
+    bool may_log;           /* a failure of the current attempt to connect may be logged */
+    time_ms begun_ms;       /* when the last attempt to connect that could be logged began */
     uint64_t failure;       /* the CRC of the last reason that was logged */
     time_ms quiet_until_ms; /* until then, the last logged reason is not logged again */
-    uint64_t passing;       /* the CRC of the last reason that was expected to pass */
+    uint64_t passing;       /* the CRC of the last reason for a failure that is usually transient */
 };
 
 /* Notes that an attempt to connect to the primary begins, and returns whether to log it. */

@@ -15,8 +15,8 @@
 
 /* All zero: nothing has failed yet. */
 struct resync {
-    time_ms due_ms;   /* 0: none is planned */
-    time_ms delay_ms; /* of the last planned sync */
+    time_ms due_ms;   /* when to request the next full sync; 0: none is planned */
+    time_ms delay_ms; /* the back-off delay of the last planned full sync */
     time_ms done_ms;  /* when the last planned sync ended */
 };
 

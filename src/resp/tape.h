@@ -35,7 +35,7 @@ struct tape_reader {
     struct buffer whole; /* owned: a text that spanned blocks */
 };
 void tape_begin(struct tape_reader *reader, struct output *output);
-/* A next value must exist; the counts of aggregates say how many there are. */
+/* Reads the next value of the reply, which must exist. An array or map says how many follow it. */
 void tape_next(struct tape_reader *reader, struct tape_value *value);
 /* Drops the unread rest of the tape. */
 void tape_end(struct tape_reader *reader);

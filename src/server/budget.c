@@ -16,7 +16,7 @@
 /* These inbound bus connections are reserved for nodes that are about to join. */
 #define OTHER_CALLERS 8
 /* This many descriptors are asked for beyond maxclients, so that lingering and refused connections
- * seldom have to go. */
+ * seldom have to be closed early. */
 #define SPARE_WANTED 2048
 #define SURPLUS_MIN  16
 #define SURPLUS_MAX  1024
@@ -34,16 +34,16 @@ static size_t callers_needed(const struct budget_needs *needs)
     return needs->has_bus ? LINKS_EACH_PEER * needs->peer_count + OTHER_CALLERS : 0;
 }
 
-/* The links are counted twice, because open ones mostly have low numbers, and leave their reserve
- * unused. */
+/* Links between nodes are counted twice, because open links mostly have low descriptors, and leave
+ * unused the high descriptors that are reserved for them. */
 size_t budget_wanted(const struct budget_needs *needs)
 {
     size_t links = links_needed(needs) + callers_needed(needs);
     return needs->maxclients + MAX(SPARE_WANTED, 2 * links);
 }
 
-/* However low the limit is, clients and what is already open have half of it. Below the wanted
- * limit the reserves for links are small, because the links that are open need room too. */
+/* However low the limit of open files is, clients and what is already open get half of it. Below
+ * the wanted limit, few descriptors are reserved for new links, since open links need room too. */
 struct budget budget_divide(const struct budget_needs *needs, size_t limit)
 {
     size_t files = FILES_KEPT + BUDGET_EACH_THREAD * needs->threads_to_start;

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define BUDGET_EACH_THREAD ((size_t)3) /* of an I/O thread: epoll, eventfd and ring */
+#define BUDGET_EACH_THREAD ((size_t)3) /* an I/O thread's descriptors: epoll, eventfd, io_uring */
 
 enum budget_use {
     BUDGET_CLIENT, /* accepted on a port for applications, or opened on behalf of such a client */
@@ -32,8 +32,9 @@ struct budget_needs {
 struct budget {
     size_t limit;
     size_t ceilings[BUDGET_USE_COUNT]; /* a descriptor of that use is below this number */
-    size_t refused_max;                /* clients that wait for a handshake to get their error */
-    size_t callers_max; /* a bus connection must be a peer's once so many newer ones exist */
+    /* At most this many refused clients may await a TLS handshake to get their error. */
+    size_t refused_max;
+    size_t callers_max; /* a bus connection of no known peer is closed once so many newer exist */
 };
 
 /* Returns the limit of open files to ask the system for. */

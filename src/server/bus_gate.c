@@ -9,8 +9,11 @@
 #include "base/log.h"
 #include "server/internal.h"
 
-#define REQUIRES_TLS_MS 10000 /* longer than the node takes to reconnect */
-#define REPLACEMENT_MS  2000  /* a peer that hangs must not keep the plain links open */
+/* A peer is remembered as requiring TLS for this long, which is more than a reconnect takes. */
+#define REQUIRES_TLS_MS 10000
+/* Closed plaintext links get this long to return with TLS before the next ones are closed, so that
+ * a hung peer cannot stop the switch. */
+#define REPLACEMENT_MS 2000
 
 struct tls_only_peer {
     uint32_t peer;

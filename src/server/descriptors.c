@@ -20,7 +20,7 @@
 
 /* ---- the budget ---- */
 
-/* A client over the system's limit would be refused anyway, so fewer are promised. */
+/* maxclients is lowered to fit the limit of open files, since further clients would be refused. */
 bool descriptors_init(struct server *server, struct config *config)
 {
     size_t clients = (size_t)config->maxclients;

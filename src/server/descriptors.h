@@ -25,8 +25,8 @@ void descriptors_fini(struct server *server);
 /* Divides the limit of open files anew. */
 void descriptors_review(struct server *server);
 void descriptors_after_turn(struct server *server);
-/* Takes a socket that was accepted in the reserve (loop_reserve). True: it has found room, and *fd
- * is its new descriptor. False: it is closed, after `refusal` was sent. */
+/* Takes an accepted socket whose descriptor is in the range reserved for other uses. True: it may
+ * stay, and *fd is its new descriptor. False: it is closed, after `refusal` was sent. */
 bool descriptors_admit(struct server *server, enum budget_use use, struct bytes refusal, int *fd);
 /* Whether a connection may be opened now. */
 bool descriptors_make_room(struct server *server, enum budget_use use);

@@ -15,7 +15,7 @@
 #include "os/worker.h"
 
 #define EVENTS_MAX 256
-#define SWEEP_MS   5000 /* for idle links of nodes that were forgotten */
+#define SWEEP_MS   5000 /* how often the thread wakes to close idle links of forgotten nodes */
 
 struct responder_link {
     struct list_link in_list;

@@ -59,7 +59,8 @@ static bool try_to_leave(struct server *server, struct connection *connection, u
 {
     struct io_peer *peer = &server->io->peers[to];
     if (!loop_settle(server->loop, connection->handle) || connection->is_sending) return false;
-    if (peer->overflow.size > 0) return false; /* an order to close its place may wait there */
+    /* A postponed order may have yet to close the connection that last had this table entry. */
+    if (peer->overflow.size > 0) return false;
     struct io_socket socket = { .allows_half_close = connection_is_of_client(connection),
                                 .is_held = connection->is_held };
     struct io_message *order =
@@ -156,7 +157,7 @@ static void begin_period(struct server *server, time_ms passed_ms)
     for (unsigned i = 0; i < io->started_count; i++) {
         struct io_peer *peer = &io->peers[i];
         /* Load is measured in CPU time, because most of a request's cost is in the kernel, inside
-         * the wait. */
+         * loop_wait. */
         uint64_t cpu_ns =
             i == 0 ? clock_cpu_of_thread(pthread_self()) : io_thread_cpu_ns(peer->thread);
         loads[i].busy_percent = (unsigned)((cpu_ns - peer->cpu_ns) / 10000 / (uint64_t)passed_ms);

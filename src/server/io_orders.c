@@ -10,7 +10,8 @@
 
 #include "base/ensure.h"
 
-/* All that a thread has encrypted stays with it until the peer reads. */
+/* An I/O thread gets at most this much output to encrypt at once, because it must keep all of it
+ * until the peer reads. */
 #define ENCRYPTED_AHEAD_MAX (64 * KIB)
 
 static struct io_peer *peer_of(struct server *server, const struct connection *connection)
@@ -57,7 +58,8 @@ static bool copy_output(struct io_peer *peer, connection_number number, const st
     return true;
 }
 
-/* Adds the next order of a connection without a send pending. False: there is no room. */
+/* Queues the I/O thread's next order for a connection that has no send pending. Returns false if
+ * the queue is full. */
 static bool try_next(struct server *server, struct io_peer *peer, struct connection *connection)
 {
     const struct output *output = node_output(server->node, connection->number);
@@ -84,7 +86,7 @@ void io_order_send(struct server *server, struct connection *connection)
 void io_order_hold(struct server *server, const struct connection *connection)
 {
     /* A connection that is returning to the main thread is not read meanwhile, and the main loop
-     * learns of the hold on its arrival. */
+     * learns on its arrival whether reading is suspended. */
     if (!connection->is_moving) order(server, connection, IO_HOLD, connection->is_held);
 }
 

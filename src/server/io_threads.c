@@ -93,7 +93,8 @@ int io_threads_before_wait(struct server *server, int wait_ms)
     struct io_threads *io = server->io;
     if (io->leaving.size > 0) wait_ms = MIN(wait_ms, 1);
     for (unsigned i = 1; i < io->started_count && wait_ms > 0; i++) {
-        /* Orders such as IO_CLOSE make room without a report. */
+        /* A full queue of orders is polled: an I/O thread may make room, as after IO_CLOSE, without
+         * a report that would wake the main thread. */
         if (io->peers[i].overflow.size > 0) wait_ms = 1;
         if (!io_queue_may_sleep(io->peers[i].reports)) wait_ms = 0;
     }
@@ -128,7 +129,7 @@ static void take_report(struct server *server, struct connection *connection,
         connection->has_said_goodbye = report->value != 0;
         number_list_add(&server->encryption.ending, connection->number);
         return;
-    case IO_TLS_WROTE: /* rare, so the connection comes back for it */
+    case IO_TLS_WROTE: /* TLS rarely has output of its own, so the main thread sends it */
         connection->must_return = true;
         io_order_send(server, connection);
         return;
@@ -184,7 +185,7 @@ void io_threads_before_turn(struct server *server)
     bool is_active = false;
     for (unsigned i = 0; i < count; i++) {
         struct io_peer *peer =
-            &io->peers[1 + (io->iteration + i) % count]; /* each is first in turn */
+            &io->peers[1 + (io->iteration + i) % count]; /* the threads take turns to be first */
         budget = take_reports(server, peer, budget);
         is_active |= peer->connection_count > 0;
     }

@@ -20,10 +20,10 @@ struct server;
 struct io_peer {
     struct io_thread *thread;          /* owned; NULL: the main thread, or not started yet */
     struct io_queue *orders, *reports; /* borrowed from `thread` */
-    struct buffer overflow; /* heads of orders that found no room yet, the oldest first */
+    struct buffer overflow; /* orders, without their data, that await queue space; oldest first */
     size_t connection_count;
-    unsigned active_count; /* in this period */
-    uint64_t cpu_ns;       /* at the start of this period */
+    unsigned active_count; /* connections that sent something in this period of load balancing */
+    uint64_t cpu_ns;       /* the thread's CPU time at the start of this period of load balancing */
     time_ms stalled_ms;
 };
 
@@ -31,15 +31,15 @@ struct io_threads {
     struct io_peer peers[NODE_IO_THREADS_MAX];
     unsigned started_count; /* the main thread included; they start in the order of their indexes */
     unsigned limit;         /* the most threads to use, the main thread included */
-    int64_t asked_count;    /* io-threads, for which the limit was found */
+    int64_t asked_count;    /* the value of io-threads from which `limit` was computed */
     bool is_always_active;
     uint32_t iteration;
 
     /* The remaining fields belong to io_moves.c. */
     struct io_balance balance;
-    struct io_move move;     /* what is left of this period's move */
+    struct io_move move;     /* the connections that have yet to change threads in this period */
     unsigned recalled_count; /* connections of `move` that were called back to the main thread */
-    unsigned next_in_turn;   /* with io-threads-always-active */
+    unsigned next_in_turn;   /* picks threads round-robin, with io-threads-always-active */
     struct buffer leaving;
     uint32_t period;
     time_ms period_start_ms;
@@ -50,7 +50,7 @@ struct io_threads {
 /* Applies the options for I/O threads. `server->io` stays NULL until they first ask for a
  * thread. */
 void io_threads_configure(struct server *server);
-/* The threads send what they have, close their connections, and end. */
+/* The I/O threads send what they have, close their connections, and end. */
 void io_threads_destroy(struct server *server);
 /* How long the main loop may wait, if the node allows `wait_ms`. */
 int io_threads_before_wait(struct server *server, int wait_ms);

@@ -48,14 +48,16 @@ static const char *what_is_missing(const struct config *config)
            "tls-replication or tls-auth-clients are enabled!";
 }
 
-/* One attempt to load the files. */
+/* One attempt to load the TLS certificate files. */
 struct keyring_reload {
     struct node_job job;
     struct config *config; /* owned; a copy, since the loop may change the original */
     uint64_t generation;
     int64_t now_s;
     bool must_fit[TLS_FIT_COUNT];
-    uint64_t digest;         /* in: of the loaded files, or 0 to force a load; out: as found */
+    /* The job gets the digest of the loaded certificate files, or 0 to force a load, and stores the
+     * digest of the files that it finds. */
+    uint64_t digest;
     struct tls_setup *setup; /* owned; NULL: nothing has changed, or see `why` */
     struct buffer why;
 };
@@ -92,8 +94,8 @@ static void reload_run(struct node_job *job)
 {
     struct keyring_reload *reload = CONTAINER_OF(job, struct keyring_reload, job);
     struct tls_options options = options_of(reload->config);
-    /* The digest comes first, so that files which change during the load are loaded again next
-     * time. */
+    /* The digest of the certificate files is taken first, so that files which change during the
+     * load are loaded again next time. */
     uint64_t digest = tls_files_digest(&options);
     if (reload->digest != 0 && digest == reload->digest) return;
     reload->digest = digest;
@@ -135,8 +137,8 @@ static struct keyring_reload *reload_create(const struct keyring *keyring,
         .generation = keyring->generation,
         .now_s = clock.wall_ms / 1000,
     };
-    /* Only checks that the current setup passes are required. Some servers have a public
-     * certificate and a CA only for their clients, and never pass the CA check. */
+    /* New certificates must pass only the checks that the current ones pass. Some servers have a
+     * public certificate and a CA only for their clients, and never pass the CA check. */
     for (enum tls_fit fit = 0; fit < TLS_FIT_COUNT; fit++)
         reload->must_fit[fit] =
             keyring->setup != NULL && tls_setup_check(keyring->setup, fit) == NULL;
@@ -241,7 +243,8 @@ static void take_result(struct keyring *keyring, struct keyring_reload *reload)
                    keyring->shown.of[CERTIFICATE_SERVER].serial);
         return;
     }
-    /* Rejected files are retried every time, since they may become valid later, but logged once. */
+    /* Rejected certificate files are retried every time, since they may become valid later, but
+     * logged once. */
     char why[sizeof(keyring->shown.refusal)] = "";
     print_why(reload, why, sizeof(why));
     if (why[0] != 0 && strcmp(why, keyring->shown.refusal) != 0)

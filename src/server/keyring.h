@@ -10,7 +10,7 @@ struct worker_queues;
 /* All zero: TLS is off. */
 struct keyring {
     struct tls_setup *setup;   /* owned; NULL: TLS is off */
-    struct certificates shown; /* the node reads it for INFO */
+    struct certificates shown; /* what INFO shows about the loaded certificates */
     uint64_t digest;           /* of the files that the setup was made from */
     uint64_t generation;       /* counts reconfigurations; older reloads are discarded */
     bool is_reloading;

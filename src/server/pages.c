@@ -23,7 +23,7 @@
 #define FACTS_PERIOD_MS 100
 /* The loop runs at least once a second, so after this long it is blocked. */
 #define BLOCKED_MS 5000
-/* /status.json is served again for so long, so the loop's cost does not grow with the number of
+/* /status.json is cached for this long, so the loop's cost does not grow with the number of
  * viewers. The page polls once a second, and always gets a new one. */
 #define STATUS_REUSE_MS 750
 
@@ -31,15 +31,15 @@ enum source { SOURCE_METRICS, SOURCE_STATUS };
 
 struct readiness {
     bool is_ready;
-    char reason[512]; /* why it is not ready, or what a ready node waits for before it serves */
+    char reason[512]; /* why the node is not ready, or what a ready node awaits before it serves */
 };
 
 struct pages {
     struct http *http;  /* owned */
-    struct loop *loop;  /* borrowed: of the server */
+    struct loop *loop;  /* the server's main event loop; borrowed */
     atomic_uint wanted; /* a bit for each enum source */
     _Atomic enum status_audience audience;
-    struct buffer status_json; /* used only by the HTTP thread, like the next */
+    struct buffer status_json; /* the cached /status.json; only the HTTP thread uses the cache */
     time_ms status_until_ms;
     pthread_mutex_t mutex; /* for readiness; held only to copy it */
     struct readiness readiness;
@@ -164,7 +164,8 @@ struct pages *pages_create(struct server *server)
     pages->loop = server->loop;
     pthread_mutex_init(&pages->mutex, NULL);
     pages->readiness = (struct readiness){ .reason = "the server is starting" };
-    pages->audience = AUDIENCE_LOOPBACK; /* until the first turn */
+    /* Only this machine may see the status page until the first turn has read the options. */
+    pages->audience = AUDIENCE_LOOPBACK;
     const struct http_pages answers = {
         .answer = answer_page,
         .overdue = answer_overdue,

@@ -113,7 +113,7 @@ void secure_put_link(struct connection *connection, struct tls_link *link)
     connection->secure->link = link;
 }
 
-/* Returns NULL while a worker has the link. */
+/* Returns the connection's TLS link, or NULL while a worker thread runs its handshake. */
 static struct tls_link *link_if_local(const struct secure *secure)
 {
     if (secure->handshake == NULL) return secure->link;
@@ -145,7 +145,8 @@ void secure_begin(struct server *server, struct connection *connection,
  * Otherwise slow nodes would abandon every handshake, and the retries would slow them further. */
 bool secure_delays_connected(const struct connection *connection)
 {
-    /* Bus links and the proxy's hops tell a busy process from a lost host by the TCP connection. */
+    /* Bus links and the proxy's hops count as connected before the TLS handshake, because the TCP
+     * connection tells them a busy process from a lost host. */
     bool is_told_at_once = connection->kind == CONNECTION_BUS || connection->kind == CONNECTION_HOP;
     return connection->secure != NULL && connection->is_ours && !is_told_at_once;
 }
@@ -156,7 +157,7 @@ bool secure_is_in_handshake(const struct connection *connection)
     return secure != NULL && secure->handshake != NULL && secure->handshake->names.is_tls;
 }
 
-/* `first` is plaintext that precedes `bytes`. */
+/* Decrypts `bytes` as input for the node. `first` is plaintext that precedes them. */
 static void decrypt(struct server *server, struct connection *connection, struct bytes first,
                     struct bytes bytes)
 {
@@ -306,8 +307,8 @@ void secure_end_overdue(struct server *server)
 
 /* ---- sending ---- */
 
-/* Fills each record, since its fixed cost equals that of a kilobyte of payload. Returns false if
- * there is nothing to send. */
+/* Fills each TLS record, since its fixed cost equals that of a kilobyte of payload. Returns false
+ * if there is nothing to send. */
 static bool encrypt_record(struct server *server, struct connection *connection)
 {
     const struct output *output = node_output(server->node, connection->number);

@@ -15,8 +15,8 @@ struct encryption {
     struct worker_queues *queues; /* owned; for TLS jobs, which the node never sees */
     bool is_used;                 /* TLS is or was enabled; if not, the loop skips all TLS work */
     struct list handshakes;       /* in progress, the oldest first */
-    struct list finished;         /* owned; this iteration's inputs borrow from them */
-    struct buffer plain;          /* all bytes decrypted in this iteration */
+    struct list finished; /* finished TLS handshakes, owned; this turn's inputs point into them */
+    struct buffer plain;  /* all bytes decrypted in this iteration */
     struct number_list ending;    /* connections to close once the node has their last bytes */
     struct buffer tls_only_peers; /* bus_gate.c: peers that have refused a plain link */
     time_ms plain_ended_ms;       /* bus_gate.c: when plain links were last closed */
@@ -48,7 +48,7 @@ void secure_sent(struct secure *secure, size_t count);
 bool secure_lingers(struct connection *connection);
 /* Called before the socket is closed. Sends an alert or close_notify if that does not block. */
 void secure_shutdown(struct server *server, struct connection *connection);
-/* Detaches the link of a connection that is up and has sent all its output. */
+/* Detaches the TLS link of a connection that is up and has sent all its output. */
 struct tls_link *secure_take_link(struct secure *secure);
 /* Gives an established TLS link to a connection that has none. The connection takes ownership. */
 void secure_put_link(struct connection *connection, struct tls_link *link);

@@ -39,7 +39,7 @@ bool status_may_show_keys(const struct node *node)
     if (options_has_password(node) || config->port == 0) return false;
     if (engine_permit(node->engine)->not_admitting != NULL) return false;
     if (command_table_find(acl_terms_of(node->engine).table, BYTES("hotkeys")) == NULL)
-        return false; /* rename-command */
+        return false; /* rename-command has renamed or removed HOTKEYS */
     const struct acl_user *user = engine_acl(node->engine)->default_user;
     if (!acl_allows_subcommand(node->engine, user, "hotkeys", "get")) return false;
     if (status_audience_of(node) == AUDIENCE_LOOPBACK) return true;

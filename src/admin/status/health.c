@@ -200,9 +200,11 @@ static struct judgement judge_refusal(const struct status_node *node)
 
 static const struct finding {
     enum health_level level;
-    const char *remedy; /* NULL: the verdict or the refusal has its own */
+    const char *remedy; /* advice for the operator; NULL: the verdict or the refusal gives it */
     bool (*say)(const struct status *status, struct buffer *summary);
-    node_test test; /* in place of `say`, with the predicates for one node and for several */
+    /* A finding without a `say` function applies this test to each node, and has one wording for a
+     * single match and another for several. */
+    node_test test;
     const char *one, *several;
 } findings[] = {
     /* clang-format off */

@@ -6,7 +6,7 @@ enum impact { IMPACT_NONE, IMPACT_HINDERED, IMPACT_NO_WRITES, IMPACT_SILENT, IMP
 
 static const struct {
     const char *whole;
-    const char *subject, *predicate; /* around a share of the slots */
+    const char *subject, *predicate; /* the words before and after the affected share of slots */
 } sentences[] = {
     /* clang-format off */
     [IMPACT_NONE] = { "All requests are served", NULL, NULL },

@@ -35,9 +35,9 @@ struct status_node {
     ptrdiff_t primary; /* the index of a replica's primary; -1: none or unknown */
     unsigned slot_count;
     bool is_eir, is_voter, is_leader, is_draining;
-    bool is_handshake; /* only an address that is being tried: it keeps its index, and is not shown
-                        */
-    bool refuses_slots, refuses_writes; /* by the verdict */
+    /* The node is only an address that is being tried. It keeps its index, but is not shown. */
+    bool is_handshake;
+    bool refuses_slots, refuses_writes; /* what the health verdict says of this node */
     time_ms refusing_wall_ms;           /* since when the node refuses writes; 0: unknown */
     time_ms missing_wall_ms; /* since when the node does not answer; 0: it does, or unknown */
     bool has_lag;
@@ -54,7 +54,7 @@ struct status_verdict {
     unsigned slots_refused;
     bool is_forming; /* there is no cluster yet, and no operator is needed for one */
     status_text summary, remedy;
-    time_ms since_wall_ms, until_wall_ms; /* 0: none */
+    time_ms since_wall_ms, until_wall_ms; /* when the problem began and will end; 0: unknown */
 };
 
 struct status_cluster {
@@ -76,7 +76,7 @@ struct status_cluster {
 #define STATUS_HOT_KEYS_MAX 10
 
 struct status_hot_key {
-    status_text name; /* printable ASCII, with escapes */
+    status_text name; /* the hot key's name, escaped to printable ASCII */
     uint32_t db;
     uint64_t per_s;
 };
@@ -105,13 +105,14 @@ enum health_level { LEVEL_OK, LEVEL_CHANGING, LEVEL_WARNING, LEVEL_CRITICAL };
 struct judgement {
     enum health_level level;
     const char *remedy;    /* borrowed from the status; empty: nothing is to be done */
-    time_ms since_wall_ms; /* of the finding; 0: unknown */
+    time_ms since_wall_ms; /* when the reported problem began; 0: unknown */
 };
 
 /* status_judge prints the worst finding, and status_print_impact what clients experience. Each
  * prints one sentence without its full stop. */
 struct judgement status_judge(const struct status *status, struct buffer *summary);
-/* Returns since when the impact holds, 0 if that is unknown, or `otherwise_ms` if there is none. */
+/* Returns since when clients are affected, 0 if that is unknown, or `otherwise_ms` if they are not
+ * affected. */
 time_ms status_print_impact(const struct status *status, time_ms otherwise_ms, struct buffer *into);
 void status_print_address(const struct status *status, const struct status_node *node,
                           struct buffer *into);

@@ -219,8 +219,8 @@ bool auth_take_ticket(struct auth *auth, struct bytes ticket)
     return true;
 }
 
-/* The text's digest is signed. A digest is longer than the number in a ticket, so no signature can
- * pass for a ticket's HMAC. */
+/* The text's digest is signed. A digest is longer than the number in a login ticket (auth.h), so no
+ * signature can pass for a ticket's HMAC. */
 void auth_sign(const struct auth *auth, struct bytes text, uint8_t signature[SHA256_SIZE])
 {
     ensure(auth->is_proved);

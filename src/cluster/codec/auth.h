@@ -28,10 +28,11 @@
 /* This node's credentials, shared by all its links. */
 struct authenticator {
     size_t count;
-    uint8_t secrets[SECRETS_MAX][SHA256_SIZE]; /* digests; the first is proved, all are accepted */
+    /* These are the digests of the secrets. This node proves the first, and accepts any of them. */
+    uint8_t secrets[SECRETS_MAX][SHA256_SIZE];
     struct node_id id;
     struct {
-        uint64_t seed; /* random, for this run */
+        uint64_t seed; /* a random seed for the nonces of this process */
         uint64_t count;
     } nonces;
 };
@@ -48,11 +49,11 @@ struct auth_side {
 struct auth {
     enum auth_kind kind;
     bool is_caller;
-    bool is_proved; /* by the last round that ended */
+    bool is_proved; /* the last finished authentication round has succeeded */
     bool wants_another;
     uint8_t matched; /* the index of the secret that the last successful round has proved */
     enum auth_phase phase;
-    struct auth_side caller, called; /* of the current round */
+    struct auth_side caller, called; /* the two ends in the current authentication round */
     struct node_id peer;             /* the authenticated node */
     uint8_t key[SHA256_SIZE]; /* derived in each round; both ends know it, and neither sends it */
     uint64_t ticket_count;    /* the highest ticket number that was made or accepted */

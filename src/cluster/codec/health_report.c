@@ -10,7 +10,7 @@
 #include "cluster/codec/cursor.h"
 
 #define HEADER_SIZE   16
-#define HEADER_TAIL   0x00010000c5740000 /* the header's bytes from the version on */
+#define HEADER_TAIL   0x00010000c5740000 /* the bus header's bytes after the length */
 #define CANNOT_SAVE   0x80u              /* a bit of the kind's byte */
 #define DURATION_SIZE 6
 #define UNBOUNDED_MS  (((time_ms)1 << 8 * DURATION_SIZE) - 1)

@@ -19,7 +19,7 @@ enum problem_kind {
     PROBLEM_NONE,
     PROBLEM_NOT_SERVING, /* the report's text gives the reason */
     PROBLEM_LOADING,
-    PROBLEM_CUT_OFF, /* from the voters */
+    PROBLEM_CUT_OFF, /* the node cannot reach enough voters */
     PROBLEM_NO_LEASE,
     PROBLEM_SEES_DOWN, /* the node refuses requests because it sees the cluster as down */
     PROBLEM_AWAITS_LOADING,
@@ -27,7 +27,7 @@ enum problem_kind {
     PROBLEM_DATA_LOST,
     PROBLEM_NO_FAILOVER,
     PROBLEM_PROMOTES,
-    PROBLEM_NOT_REPLACED, /* a replica names the obstacle in its text */
+    PROBLEM_NOT_REPLACED, /* a primary is not replaced; its replica's report says why */
     PROBLEM_REFUSES_WRITES,
     PROBLEM_CANNOT_SAVE,
     PROBLEM_REPORTED_COUNT,
@@ -43,7 +43,9 @@ enum problem_kind {
     PROBLEM_GIVEN_UP,
     PROBLEM_NODE_DOWN,
     PROBLEM_NODE_SUSPECTED,
-    PROBLEM_NOT_REPLICATING, /* this and the next come from `unacked` in the primary's report */
+    /* A replica is not replicating, or is syncing, if its primary reports that it acknowledges
+     * nothing. */
+    PROBLEM_NOT_REPLICATING,
     PROBLEM_SYNCING,
     PROBLEM_NO_REPLICA,
     PROBLEM_KIND_COUNT

@@ -8,7 +8,7 @@
 #include "cluster/codec/cursor.h"
 
 #define HEADER_SIZE 16
-#define HEADER_TAIL 0x00010000c5750000 /* the header's bytes from the version on */
+#define HEADER_TAIL 0x00010000c5750000 /* the bus header's bytes after the length */
 #define BODY_SIZE   33
 
 void proxy_report_write(const struct proxy_report *report, struct buffer *into)

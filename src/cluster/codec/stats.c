@@ -15,7 +15,7 @@
 #include "cluster/codec/cursor.h"
 
 #define HEADER_SIZE 16
-#define HEADER_TAIL 0x00010000c5730000 /* the header's bytes from the version on */
+#define HEADER_TAIL 0x00010000c5730000 /* the bus header's bytes after the length */
 /* Counts are capped at 2^53, up to which JavaScript represents every integer exactly. */
 #define COUNT_MAX ((uint64_t)1 << 53)
 

@@ -53,14 +53,15 @@ struct move_stats {
     } ranges[STATS_RANGES_MAX];
 };
 
-/* What nodes tell each other since release 0.4. */
+/* The further statistics that nodes exchange since release 0.4. */
 struct node_details {
     char version[STATS_VERSION_MAX];
     uint64_t errors_per_s;
     uint64_t command_ns;    /* the mean duration of recent commands; 0: there were none */
     uint64_t last_backup_s; /* Unix time; 0: none is known */
     bool has_aof, has_save_points;
-    uint16_t page_port; /* of its status page; 0: none. Release 0.4 drops an answer that has one */
+    /* The sender's status page has this port, or 0. Release 0.4 drops an answer with a port. */
+    uint16_t page_port;
 };
 
 struct stats_question {
@@ -72,7 +73,7 @@ struct node_stats {
     uint64_t used_bytes;
     uint64_t maxmemory_bytes; /* 0: no limit */
     uint64_t key_count;
-    uint64_t commands_per_s; /* of clients; release 0.3 counts all */
+    uint64_t commands_per_s; /* clients' commands only; release 0.3 counts all commands */
     uint32_t client_count;
     uint32_t uptime_s;
     bool evicts; /* the node evicts keys, so full memory is normal */

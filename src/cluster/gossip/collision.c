@@ -17,7 +17,7 @@ void epochs_on_collision(struct cluster *cluster, struct peer *sender,
 {
     struct peer *me = cluster->me;
     if (!peer_is_primary(sender) || !peer_is_primary(me)) return;
-    if (formation_is_open(cluster)) return; /* the plan gives each its epoch */
+    if (formation_is_open(cluster)) return; /* the formation gives each primary its own epoch */
     if (sender->config_epoch != me->config_epoch) return;
     bool is_rival = !IS_CLASSIC(cluster) && peers_share_shard(sender, me) &&
                     (claims_slots_of_mine(cluster, message) || sender->eir_flags & EIR_IMPORTS);
@@ -37,7 +37,7 @@ void epochs_on_collision(struct cluster *cluster, struct peer *sender,
     bool is_first = node_id_compare(&sender->id, &me->id) > 0;
     if (!is_first && !(is_rival && lease_holds(cluster))) return;
     COVERAGE_MARK("rival-with-lease-ends-collision", !is_first);
-    /* A new epoch would claim the departing slots back. */
+    /* While slots leave this node, a new config epoch would claim them back. */
     if (cluster->facts.gives_slots || cluster->transfer.role != TRANSFER_NONE) return;
     /* If two nodes were promoted in one shard, one must raise its epoch even without votes. */
     if (!(is_first && is_rival && is_promoted)) {

@@ -88,7 +88,7 @@ bool duplicate_id_on_message(struct cluster *cluster, struct link *link, struct 
         return false;
     }
     struct link *first = link_of_first(cluster, sender);
-    if (first == NULL) { /* the sender is the node now */
+    if (first == NULL) { /* the id's earlier process is gone, so the sender is accepted */
         link->incarnation = incarnation;
         contest_end(sender);
         return false;
@@ -119,11 +119,13 @@ void duplicate_id_on_link_lost(struct cluster *cluster, struct peer *peer)
         if (!peer->contest->is_decided) ask_first(cluster, peer->contest, first);
         return;
     }
-    /* Closing makes the second process connect again, and its messages then count. */
+    /* The second process with this node id is accepted now. Closing its link makes it connect
+     * again, and its messages then count. */
     struct link *link = links_find(cluster, peer->contest->link);
     contest_end(peer);
     if (link != NULL && link->peer != peer) link_close(cluster, link);
-    if (peer_is_connected(peer)) peer_ping_soon(cluster, peer); /* its PONG was ignored too */
+    /* The peer's PONG was ignored while two processes used its id, so it is asked again. */
+    if (peer_is_connected(peer)) peer_ping_soon(cluster, peer);
 }
 
 /* --- the other side: this process may be the duplicate --- */

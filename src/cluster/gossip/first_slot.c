@@ -49,8 +49,8 @@ void first_slot_on_header(struct cluster *cluster, struct peer *sender)
     /* Only a primary can have been replaced. A replica shows the epoch of its primary, and that
      * epoch stays with it for a while. */
     if (!peer_is_primary(mine) || !has_replaced(sender, mine)) return;
-    /* The import may have ended with the election. Only in other servers does a node that has left
-     * a shard keep its id. */
+    /* The slot import may have ended with the election. An Eir sender counts as elected all the
+     * same, because only in other servers does a node keep the id of a shard that it has left. */
     bool is_elected = first_slot_is_awaited(cluster) || position_is_spoken_by(sender);
     if (sender->slot_count == 0 && !is_elected) return;
     role_follow(cluster, sender, EVENT_FOLLOWS_SUCCESSOR);

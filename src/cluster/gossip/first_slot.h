@@ -12,7 +12,7 @@ bool first_slot_is_awaited(const struct cluster *cluster);
 /* Makes this primary count as an owner (peer_is_owner) while it imports its first slot, and
  * announces a change to the voters. */
 void first_slot_review(struct cluster *cluster);
-/* A header of this known node was applied: it may have replaced a primary without slots. */
+/* Checks, after a known node's header was applied, if it has replaced a primary without slots. */
 void first_slot_on_header(struct cluster *cluster, struct peer *sender);
 
 #endif

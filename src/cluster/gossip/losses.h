@@ -14,7 +14,9 @@ struct losses {
     struct loss_records records; /* oldest first */
     uint32_t version;            /* counts the changes of the records in this process */
     bool is_given_up;            /* a record names this node, which must not sync yet */
-    unsigned set_aside_awaited;  /* set_aside_count once the data are set aside; 0: not asked for */
+    /* `set_aside_count` reaches this value once a copy of the data is on disk. It is 0 if no copy
+     * was asked for. */
+    unsigned set_aside_awaited;
 };
 
 /* Records a loss. Call it in the step in which this node begins to serve as primary. Writes that

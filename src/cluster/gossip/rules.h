@@ -17,7 +17,7 @@ void gossip_on_entries(struct cluster *cluster, struct peer *sender,
                        const struct cluster_message *message);
 /* Sends a PING on the link that an Eir peer has opened to this node. */
 void gossip_ping_inbound(struct cluster *cluster, struct peer *peer);
-/* Sends a PONG to all nodes, or only to the group for which one is due. */
+/* Sends a PONG to all nodes, or only to those for which a broadcast is due. */
 void gossip_broadcast_pong(struct cluster *cluster);
 
 /* --- collision.c --- */
@@ -29,10 +29,11 @@ void epochs_on_collision(struct cluster *cluster, struct peer *sender,
 
 /* --- slots.c --- */
 
-struct slot_move *move_find(const struct cluster *cluster, unsigned slot); /* NULL: stable */
+/* Returns the migration or import of the slot, or NULL if the slot is stable. */
+struct slot_move *move_find(const struct cluster *cluster, unsigned slot);
 void move_set(struct cluster *cluster, unsigned slot, enum slot_state state, struct peer *partner);
 void move_clear(struct cluster *cluster, unsigned slot);
-/* A primary claims these slots with this epoch. */
+/* Handles a primary's claim that it owns `slots` at the config epoch `epoch`. */
 void slots_claim(struct cluster *cluster, struct peer *claimer, uint64_t epoch,
                  const struct slot_set *slots);
 /* A transfer of these slots has ended in favour of `owner`: their keys are deleted here. */
@@ -52,7 +53,8 @@ void slots_correct_sender(struct cluster *cluster, struct peer *sender,
 
 /* --- extensions.c: announced texts, shard ids, forgotten nodes --- */
 
-struct extensions *extensions_for_packet(struct cluster *cluster); /* shared: adds a reference */
+/* Returns a new reference to the extensions that this node's bus packets share. */
+struct extensions *extensions_for_packet(struct cluster *cluster);
 /* False if this receiver may drop a packet that carries Eir's own extensions. */
 bool extensions_are_read(const struct cluster *cluster, const struct peer *receiver);
 /* After a restart: may the first packet to this peer carry the addresses for clients? */

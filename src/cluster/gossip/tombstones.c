@@ -146,7 +146,7 @@ void tombstone_on_eir(struct cluster *cluster, const struct link *link, struct p
         }
         const struct eir_tombstone *known = find(cluster, &heard[i].id);
         if (known != NULL && known->count >= heard[i].count) continue;
-        /* A node never removes itself. A later MEET corrects the sender. */
+        /* A node ignores a tombstone with its own id. A later MEET corrects the sender. */
         if (node_id_equal(&heard[i].id, &cluster->me->id)) continue;
         if (node_id_equal(&heard[i].id, &sender->id)) continue;
         put(cluster, &heard[i]);

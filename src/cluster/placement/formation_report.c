@@ -8,7 +8,8 @@
 
 /* Nodes that start together pass through many states within a second: those are not logged. */
 #define LOG_AFTER_MS 1000
-/* A caller with another secret calls again several times a second. */
+/* A node that has connected with the wrong secret is reported for this long. While it runs, it
+ * connects again several times a second. */
 #define UNPROVED_MS 5000
 
 struct report_text {
@@ -114,7 +115,8 @@ static bool is_worth_naming(const struct cluster *cluster, const struct seed_pro
                             enum seed_state state)
 {
     if (seeds_state(cluster, probe) != state) return false;
-    if (probe->is_guess && state < SEED_SILENT) return false; /* its seed is named already */
+    /* A failed guess of a bus port is left out, because the report names its seed already. */
+    if (probe->is_guess && state < SEED_SILENT) return false;
     if (state != SEED_REFUSES && state != SEED_UNREACHABLE) return true;
     return !seeds_is_other_family(cluster, probe);
 }
@@ -270,7 +272,7 @@ void formation_report_update(struct cluster *cluster)
     print_reason(cluster, &report);
     char text[sizeof(kept->text)] = "";
     for (size_t i = 0; i < MIN(report.text.size, sizeof(text) - 1); i++) {
-        /* The names of seeds are the user's, and the line is part of replies. */
+        /* Control characters are replaced: the user's names of seeds end up in replies. */
         text[i] = report.text.data[i];
         if ((unsigned char)text[i] < ' ') text[i] = '?';
     }

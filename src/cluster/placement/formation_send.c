@@ -13,12 +13,12 @@
 
 #include "cluster/placement/rules.h"
 
-#define FANOUT    5 /* among six nodes every message has the lists */
+#define FANOUT    5 /* peers that get the lists of nodes in a gossip round: all, among six nodes */
 #define ROUND_MS  200
 #define SILENT_MS 3000
 /* ROUND_MS and SILENT_MS are added once more for every MEMBERS_PER_STEP members, so that what a
  * waiting node sends in a second has a bound. Otherwise nodes that share a machine fall behind,
- * take each other for silent, and never settle on a set. */
+ * take each other for silent, and never settle on the new cluster's members. */
 #define MEMBERS_PER_STEP 16
 
 static time_ms scaled_ms(time_ms ms, uint32_t member_count)
@@ -26,7 +26,8 @@ static time_ms scaled_ms(time_ms ms, uint32_t member_count)
     return ms * (1 + member_count / MEMBERS_PER_STEP);
 }
 
-/* The timeout scales with the wanted shape, because all nodes agree on that. */
+/* The formation's timeout for silent peers scales with the wanted shape, because all nodes agree on
+ * that. */
 time_ms formation_silent_ms(const struct cluster *cluster)
 {
     return scaled_ms(SILENT_MS, plan_size(&cluster->formation.agreement.shape));
@@ -109,8 +110,8 @@ static void send_to(struct cluster *cluster, struct peer *peer, bool has_lists,
                     struct payloads *payloads)
 {
     ensure(cluster->formation.has_agreement);
-    /* "Formed" without the members means that they are forgotten. A member that has locked the set
-     * would then join as a latecomer, and leave its planned slots unserved. */
+    /* A message that says "formed" and lists no members means that the sender has forgotten them. A
+     * founding member would then join as a latecomer, and leave its planned slots unserved. */
     ensure(has_lists || formation_is_open(cluster));
     has_lists |= is_earlier_release(peer);
     struct buffer *payload = has_lists ? &payloads->with_lists : &payloads->brief;
@@ -136,7 +137,8 @@ static uint32_t count_reached(const struct cluster *cluster)
     return count;
 }
 
-/* The first member of this node's set; NULL without a set, or while that node is unknown. */
+/* Returns the first of the members with which this node is forming a cluster; NULL if none are
+ * chosen, or while that node is unknown. */
 static const struct peer *find_first_member(const struct cluster *cluster)
 {
     const struct agreement *agreement = &cluster->formation.agreement;
@@ -144,18 +146,18 @@ static const struct peer *find_first_member(const struct cluster *cluster)
     return set != NULL ? peers_find(cluster, &set->members[0].id) : NULL;
 }
 
-/* Lists go to the next FANOUT peers when a round is due. The others get a brief message if there is
- * a change, or it is time to repeat the last one. */
+/* Sends formation messages. When a gossip round is due, the next FANOUT peers get the lists of
+ * nodes. The others get a message without lists after a change, or when a repeat is due. */
 static void send_round(struct cluster *cluster, bool is_change)
 {
     struct formation *formation = &cluster->formation;
     ensure(formation->said_ms <= cluster->now_ms);
     uint32_t count = count_reached(cluster);
-    /* A node that knows few others yet has short lists, and asks often. */
+    /* While a node knows few others, its formation messages are short, so it sends them often. */
     bool is_round = is_change || cluster->now_ms - formation->said_ms >= scaled_ms(ROUND_MS, count);
     bool is_open = formation_is_open(cluster);
     const struct peer *first = find_first_member(cluster);
-    /* Nodes know each other in a similar order, and must not all choose the same peers. */
+    /* Each node starts its gossip at another peer, since all list the peers in a similar order. */
     if (formation->said_ms == 0) memcpy(&formation->list_turn, cluster->me->id.hex, 4);
     uint32_t place = count > 0 ? formation->list_turn % count : 0;
     struct payloads payloads;
@@ -195,8 +197,8 @@ void formation_send_answer(struct cluster *cluster, struct peer *sender,
 {
     bool has_lists = heard->heard_count > 0 || heard->member_count > 0;
     if (!formation_is_open(cluster)) {
-        /* Brief messages get no answer with the list of members: a member that has just formed
-         * still receives the last brief message of every other. */
+        /* A formation message without lists is not answered with the list of members, because a
+         * member that has just formed still receives such a message from every other. */
         bool is_short = find_first_member(cluster) == NULL;
         if (heard->phase < FORMATION_FORMED && (has_lists || is_short))
             send_to_one(cluster, sender, true);

@@ -29,7 +29,8 @@ static void describe_me(const struct cluster *cluster, struct eir_introduction *
     bool is_whole = bytes_to_text(bytes_text(has_set ? shape->name : options->name), me->name,
                                   sizeof(me->name));
     ensure(is_whole);
-    /* A witness that has joined by its options has compared names, though it may have no shape. */
+    /* A witness that has joined by its options has checked the cluster's name, even if it has no
+     * shape. */
     bool has_compared = options->is_witness && formation->membership == MEMBERSHIP_JOINED;
     if (options->is_witness) me->flags |= INTRODUCTION_WITNESS;
     if (formation_is_open(cluster))
@@ -84,7 +85,8 @@ void introduction_announce(struct cluster *cluster, struct peer *peer)
     if (peer->eir_capabilities & EIR_CAN_INTRODUCTION) introduce_on(cluster, peer->outbound);
 }
 
-/* The peer's answer to a PING decides what to do, as with a seed. Until then nothing is formed. */
+/* A peer says that it has found a cluster. This node PINGs it like a seed, and forms no cluster
+ * until it has the answer. */
 static void on_announcement(struct cluster *cluster, const struct cluster_message *message)
 {
     struct peer *peer = peers_find(cluster, &message->sender);

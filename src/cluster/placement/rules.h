@@ -13,7 +13,7 @@ static inline bool formation_only_waits(const struct cluster *cluster)
 
 /* --- formation_report.c --- */
 
-/* Rebuilds formation.report. */
+/* Rebuilds the text that says why this node neither forms nor joins a cluster. */
 void formation_report_update(struct cluster *cluster);
 /* Logs the formation report once, when it has stayed the same for a moment. */
 void formation_report_log(struct cluster *cluster);
@@ -22,13 +22,15 @@ void formation_report_log(struct cluster *cluster);
 
 /* Whether this node is a primary without slots, and no witness. */
 bool spare_is_me(const struct cluster *cluster);
-/* PINGs running nodes whose role is unknown. True: an answer is pending, so choose later. */
+/* PINGs running nodes whose role is unknown. Returns true while an answer is pending, so that this
+ * spare chooses its primary later. */
 bool spare_ask_round(struct cluster *cluster);
 /* Notes which primaries have gained slots since the last call. */
 void spare_watch_slots(struct cluster *cluster);
 /* The primary that lacks this node as a replica, or NULL. */
 struct peer *spare_find_place(struct cluster *cluster);
-/* Asks the primaries whose imports would make this node wait. True: an answer is due. */
+/* Asks primaries whether they import slots, where that would keep this spare from following
+ * `primary`. Returns true while an answer is pending. */
 bool spare_ask_about_imports(struct cluster *cluster, const struct peer *primary);
 /* Whether an operator is or may be filling the shard of `primary` with slots. A spare must not
  * follow that primary yet. */

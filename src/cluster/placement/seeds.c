@@ -15,8 +15,8 @@
 
 #define FIRST_PAUSE_MS 200
 #define PAUSE_MAX_MS   2000
-#define SEARCH_MS      5000 /* two tries at the longest pause, in case a name fails to resolve */
-#define ANSWER_MS      1000 /* a seed that has answered before is not silent sooner */
+#define SEARCH_MS      5000 /* a member's search tries the seeds twice, in case a look-up fails */
+#define ANSWER_MS      1000 /* the time that a seed gets to answer again before it is silent */
 #define CHECK_MS       2000 /* a check of a client port is given up after so long */
 #define UNRESOLVED_MS  60000
 
@@ -93,8 +93,8 @@ static bool has_client_address(const struct address *node, const struct address 
     return is_same_port && strcmp(node->ip, seed->ip) == 0;
 }
 
-/* Whether the seed's bus has been found at another port: by a guess, or because that node has
- * called this one. */
+/* Whether the seed's bus has been found at another port than the probed one: by guessing, or
+ * because that node has connected to this node. */
 static bool is_found_elsewhere(const struct cluster *cluster, const struct seed_probe *probe)
 {
     const struct seeds *seeds = &cluster->formation.seeds;
@@ -147,7 +147,7 @@ static bool needs_seeds(struct cluster *cluster)
     return agreement->voice_count + 1 < plan_size(&agreement->shape);
 }
 
-/* Names are resolved again at each try: they outlive addresses. */
+/* The host names of seeds are resolved again at each try, because their addresses may change. */
 void seeds_try(struct cluster *cluster)
 {
     struct seeds *seeds = &cluster->formation.seeds;
@@ -301,10 +301,11 @@ static void probe_refused(struct cluster *cluster, struct seed_probe *probe, enu
     } else if (cause == CLOSE_BY_PEER || cause == CLOSE_RESET) {
         probe_accepted(cluster, probe); /* the port is open; the TLS handshake was rejected */
     } else if (probe->state != SEED_SILENT && probe->state != SEED_OTHER_SECRET) {
-        /* Only a refusal proves that a silent process is gone. */
+        /* A silent seed stays silent: only a refused connection proves that its process is gone. */
         probe->state = SEED_UNREACHABLE;
     }
-    if (probe->check_link == 0) check_client_port(cluster, probe); /* repeated at each try */
+    /* This is the first check of the seed's client port; each try of the seeds repeats it. */
+    if (probe->check_link == 0) check_client_port(cluster, probe);
 }
 
 void seeds_on_link_event(struct cluster *cluster, const struct cluster_event *event)
@@ -338,7 +339,8 @@ void seeds_on_link_event(struct cluster *cluster, const struct cluster_event *ev
     }
 }
 
-/* Whether this node, or a peer that a new node would meet through it, has locked its members. */
+/* Whether this node, or a peer that a new node would meet through it, has committed itself to the
+ * members of the cluster that is forming. */
 static bool is_set_locked(const struct formation *formation)
 {
     const struct agreement *agreement = &formation->agreement;
@@ -348,7 +350,8 @@ static bool is_set_locked(const struct formation *formation)
     return agreement->phase >= FORMATION_LOCKED;
 }
 
-/* SEED_ANSWERED: the node that has answered a placeholder may become known. */
+/* Judges an unknown node that has answered a handshake. Only with the result SEED_ANSWERED may it
+ * become a known peer. */
 static enum seed_state judge_stranger(const struct cluster *cluster, const struct peer *placeholder,
                                       const struct cluster_message *message)
 {
@@ -360,14 +363,16 @@ static enum seed_state judge_stranger(const struct cluster *cluster, const struc
         return SEED_OTHER_NAME;
     if (!placeholder->is_own_idea) return SEED_ANSWERED;
     if (said->flags & INTRODUCTION_REMOVED) return SEED_REMOVED;
-    /* A cluster that was built by hand has no id, and its spares would take any other's. */
+    /* A member meets no seed with another cluster id. A cluster that was built by hand has no id,
+     * and its spares would adopt that of any other cluster. */
     bool is_member = !is_open && cluster->slots_assigned > 0;
     if (is_member && message->eir.is_present && message->eir.cluster_id != cluster->cluster_id &&
         introduction_shows_past(message))
         return SEED_OTHER_NAME;
-    if (message->eir.is_present) return SEED_ANSWERED; /* identity_is_foreign guards both sides */
-    /* Nothing would keep a Valkey node from believing the claims of a cluster that formed, or is
-     * about to form, while that node was down. */
+    /* Between Eir nodes, identity_is_foreign keeps two clusters from merging. */
+    if (message->eir.is_present) return SEED_ANSWERED;
+    /* A Valkey seed is not met once a cluster has formed, or is about to form, without it: nothing
+     * would keep that node from believing the new cluster's slot claims. */
     if (is_set_locked(formation) || cluster->cluster_id != 0) return SEED_NOT_EIR;
     return is_open && !introduction_shows_past(message) && message->gossip_count == 0
                ? SEED_NOT_EIR
@@ -404,7 +409,7 @@ enum seed_state seeds_state(const struct cluster *cluster, const struct seed_pro
     /* A seed that is starting opens its bus port last. */
     if (probe->listens_ms != 0)
         return cluster->now_ms - probe->listens_ms >= ANSWER_MS ? SEED_NO_BUS : SEED_CONNECTING;
-    /* A host that drops every packet is given as long as a member would be. */
+    /* A seed that drops every packet is given up after the node timeout, as a member would be. */
     bool is_given_up = cluster->now_ms - probe->created_ms >= cluster->options.node_timeout_ms;
     bool awaits_check = probe->state == SEED_REFUSES && !probe->is_guess && !probe->is_checked;
     if (awaits_check && !is_given_up) return SEED_CONNECTING;
@@ -430,8 +435,8 @@ bool seeds_is_other_family(const struct cluster *cluster, const struct seed_prob
     return other_family_reaches(cluster, probe, SEED_SILENT);
 }
 
-/* Named nodes restart without their files. Enough of them would form a second cluster while the
- * member that has the data is down or cut off for a moment. */
+/* Nodes with a cluster-member-name restart without their files. Enough of them would form a second
+ * cluster while the member that has the data is down or cut off for a moment. */
 bool seeds_hold_named_node(const struct cluster *cluster)
 {
     const struct seeds *seeds = &cluster->formation.seeds;
@@ -445,9 +450,9 @@ bool seeds_hold_named_node(const struct cluster *cluster)
     return false;
 }
 
-/* A node that is not started yet often has no name. But if no name resolves, the answers may come
- * from a stale cache. That doubt ends, since a name may be published only once its node is ready;
- * except for a named node, whose cluster may keep its data in memory alone. */
+/* A seed that is not started yet often has no DNS name. But if no seed resolves, a stale cache may
+ * hide a running cluster. That suspicion expires, since a name may be published only once its node
+ * is ready. It lasts with cluster-member-name, where the data may be in memory alone. */
 time_ms seeds_unheard_ms(const struct cluster *cluster)
 {
     const struct formation *formation = &cluster->formation;

@@ -34,18 +34,18 @@ struct seed_probe {
     enum seed_state state;
     const char *unproved; /* SEED_OTHER_SECRET: names the password or the secret; static */
     time_ms created_ms;
-    time_ms accepted_ms; /* of the first connection since its last answer; 0: none */
-    bool is_guess;       /* at this node's own bus port, beside the probe at the default one */
+    time_ms accepted_ms; /* when the seed first accepted a connection since its last answer, or 0 */
+    bool is_guess;       /* the probe tries this node's own bus port at the seed, not the default */
     /* The seed's client port is checked while its bus port accepts no connection. */
-    link_number check_link; /* the latest check; it may have ended */
-    bool is_checked;        /* a check has had a result */
-    time_ms listens_ms;     /* since when the checks succeed; 0: they do not */
+    link_number check_link; /* the link that last checked the client port; it may have ended */
+    bool is_checked;        /* a check of the seed's client port has had a result */
+    time_ms listens_ms;     /* since when the seed's client port accepts connections, or 0 */
 };
 
 struct seeds {
     struct seed_probe *probes; /* owned; kept only while the formation is open */
     size_t probe_count;
-    time_ms due_ms; /* of the next try */
+    time_ms due_ms; /* when the seeds are tried next */
     unsigned tries;
     unsigned addressless_count; /* known nodes without an address, at the last look */
     time_ms search_until_ms;    /* a member tries its seeds until then, even if it has peers */

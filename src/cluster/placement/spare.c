@@ -8,8 +8,8 @@
 /* A Valkey node names three other nodes in a packet, so one round of answers misses a given replica
  * with a chance of up to e^-3. Two further rounds make that negligible. */
 #define GOSSIP_ROUNDS_MS 3000
-/* A spare earlier in the order that has not moved for this long never will: it may be an empty
- * primary that was added by hand. */
+/* Spares pick their primaries in the order of their ids. One that has not done so for this long is
+ * skipped: it may be an empty primary that was added by hand. */
 #define TURN_MS 5000
 /* A shard counts as being filled for this long after it gained a slot. The pause between two moves
  * of a resharding tool is far shorter. */
@@ -33,7 +33,7 @@ bool spare_is_me(const struct cluster *cluster)
 }
 
 /* Only a node's own header names its primary, and that counts only once the primary is known here.
- * Until then its place looks vacant, and the node itself may look like a spare. */
+ * Until then its shard seems to lack a replica, and the node may look like a spare. */
 static bool is_part_unknown(const struct peer *peer)
 {
     ensure(!peer->is_removed);
@@ -45,7 +45,8 @@ bool spare_ask_round(struct cluster *cluster)
 {
     const struct formation *formation = &cluster->formation;
     ensure(cluster->shown.is_formation_done);
-    /* The replica of a primary that all others have forgotten would be asked for ever. */
+    /* Asking peers for their roles ends after a node timeout. Otherwise the replica of a primary
+     * that all others have forgotten would be asked for ever. */
     time_ms waited_ms = cluster->now_ms - MAX(formation->started_ms, formation->joined_ms);
     if (waited_ms >= cluster->options.node_timeout_ms) return false;
     bool has_asked = false;
@@ -78,8 +79,8 @@ static unsigned missing_replicas(const struct cluster *cluster, const struct pee
     if (!peer_has_slots(primary) || !peer_is_healthy(primary)) return 0;
     PEERS_EACH(cluster, peer)
     {
-        /* Gossip leaves out a node without an address, so a newcomer never hears of its FAIL. In
-         * classic mode it does not know that node at all; the metadata must not make it wait. */
+        /* A replica without an address counts as gone even if only the metadata name it. Gossip
+         * leaves out such a node, so a new spare would never hear of its FAIL. */
         bool is_only_named = peer->is_member && peer->answered_ms == 0;
         bool is_gone = (peer->flags & NODE_NOADDR) && (peer_is_suspect(peer) || is_only_named);
         if (peer->primary == primary && !peer_is_failed(peer) && !is_gone) has++;
@@ -131,7 +132,9 @@ struct peer *spare_find_place(struct cluster *cluster)
     }
     PEERS_EACH(cluster, peer)
     {
-        if (is_filling(cluster, peer)) formation->place_open_ms = 0; /* the others wait too */
+        /* While a shard is being filled with slots, the other spares wait too, so none is
+         * skipped. */
+        if (is_filling(cluster, peer)) formation->place_open_ms = 0;
     }
     if (formation->place_open_ms == 0) formation->place_open_ms = cluster->now_ms;
     unsigned place = my_place_among_spares(cluster);
@@ -139,7 +142,8 @@ struct peer *spare_find_place(struct cluster *cluster)
     return find_place(cluster, place - (unsigned)MIN(skipped, (time_ms)place));
 }
 
-/* A replica that is promoted gains slots too, but nobody is filling it. */
+/* Only a node that was a primary before counts as receiving moved slots: a promoted replica gains
+ * slots too. */
 void spare_watch_slots(struct cluster *cluster)
 {
     ensure(spare_is_me(cluster));
@@ -163,7 +167,7 @@ static bool concerns(const struct peer *primary, const struct peer *peer)
     return !had_replica && peer_is_primary(peer);
 }
 
-/* A node says that it imports only when it is asked (introduction.c). */
+/* A node says that it imports slots only when it is asked (introduction.c). */
 bool spare_ask_about_imports(struct cluster *cluster, const struct peer *primary)
 {
     bool has_asked = false;

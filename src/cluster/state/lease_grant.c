@@ -22,7 +22,7 @@ struct lease_grant {
     _Atomic time_ms granted_ms;
     /* The responder thread stores a heartbeat's time and offsets before the promise that rests on
      * them. */
-    _Atomic time_ms asked_ms; /* by the sender's clock */
+    _Atomic time_ms asked_ms; /* when the newest heartbeat was sent, by its sender's clock */
     _Atomic uint64_t successor_offset, present_offset;
 };
 

@@ -16,15 +16,16 @@ struct lease_grant;
 /* --- the core's side --- */
 
 struct lease_grant *lease_grant_create(void);
-/* Sets the length of future promises (0: none). After `due_ms` answers report the event loop as
- * busy. If `due_ms` is 0, nothing is answered. */
+/* Sets the length of future lease grants (0: none). After `due_ms`, answers to heartbeats report
+ * the event loop as busy. If `due_ms` is 0, no heartbeat is answered. */
 void lease_grant_instruct(struct lease_grant *grant, time_ms promise_ms, time_ms due_ms);
 time_ms lease_grant_promised_until_ms(const struct lease_grant *grant);
-/* From now on promises are grants to the tenure with this token (group/tenure.c), and are given
- * only to heartbeats that name it. 0: they are classic ones. A change stops promises until the next
- * instruction. */
+/* From now on leases are granted only to heartbeats that name the tenure with this token
+ * (group/tenure.c); 0 stands for classic mode. A new token stops the grants until the next
+ * lease_grant_instruct. */
 void lease_grant_set_tenure(struct lease_grant *grant, uint64_t token);
-/* From now on a promise is also a long one (promise.c), of this length. */
+/* From now on each lease grant also binds this voter for `long_ms`, until the primary names a
+ * successor (promise.c). */
 void lease_grant_set_long_promise(struct lease_grant *grant, time_ms long_ms);
 /* When a heartbeat was last answered with a promise (0: never), and the offsets that it carried. */
 time_ms lease_grant_granted_ms(const struct lease_grant *grant, struct heartbeat_offsets *named);
@@ -33,7 +34,7 @@ time_ms lease_grant_asked_ms(const struct lease_grant *grant);
 /* Like lease_grant_promised_until_ms, but the result is final: nothing more is promised until the
  * next lease_grant_instruct. */
 time_ms lease_grant_stop_promising(struct lease_grant *grant);
-/* Makes the responder close its links. */
+/* Makes the thread that answers heartbeats close the links that use this grant. */
 void lease_grant_revoke(struct lease_grant *grant);
 
 /* --- either side --- */
@@ -44,8 +45,8 @@ void lease_grant_destroy(struct lease_grant *grant);              /* NULL is all
 /* --- the responder thread --- */
 
 bool lease_grant_is_revoked(const struct lease_grant *grant);
-/* The first message on a link. The other end waits for it, so no byte is in flight while the link
- * passes to the thread. */
+/* Returns the first message on a heartbeat link. The other end waits for it, so no byte is in
+ * flight while the link passes to the thread. */
 struct cluster_message *lease_grant_welcome(void);
 /* Returns the answer to a heartbeat, or NULL if it gets none. `now_ms` must be read after the
  * heartbeat arrived. */

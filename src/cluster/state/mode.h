@@ -1,4 +1,4 @@
-/* A mode: who decides about owners, and how. Steps that classic mode, consensus mode and the
+/* A mode: who decides who owns slots, and how. Steps that classic mode, consensus mode and the
  * switch from one to the other do in different ways are functions of `cluster->mode`. For smaller
  * differences, shared rules test its flags or the state of the group. The three rows are in
  * group/modes.c. */
@@ -15,8 +15,8 @@ struct peer;
 
 struct mode {
     enum cluster_mode kind;
-    /* Roles, slots and config epochs follow from message headers, AUTH_REQUEST and ballots are
-     * answered, and slots change owner without a commit. */
+    /* If this is set, roles, slots and config epochs follow from message headers, AUTH_REQUEST and
+     * ballots are answered, and slots change owner without a commit. */
     bool follows_claims;
     /* The primaries with slots are the voters, and give lease grants with their PONGs. */
     bool has_classic_voters;
@@ -36,9 +36,9 @@ struct mode {
     const char *(*election_obstacle)(const struct cluster *cluster, bool is_automatic);
     void (*stand)(struct cluster *cluster);
     bool (*has_quorum)(const struct cluster *cluster); /* only in consensus mode */
-    /* This node is shutting down, and has no slots to hand over any more. */
+    /* This hook runs when this node is shutting down, and has no slots to hand over any more. */
     void (*on_handed_over)(struct cluster *cluster);
-    /* A spare or a surplus replica moves to this primary. */
+    /* Makes this node, a spare or a surplus replica, replicate `primary`. */
     void (*follow)(struct cluster *cluster, struct peer *primary, enum event_kind why);
 
     /* begin_transfer handles ORDER_GRANT_SLOTS and ORDER_CLAIM_SLOTS. continue_transfer handles
@@ -47,10 +47,10 @@ struct mode {
     void (*continue_transfer)(struct cluster *cluster);
 };
 
-/* What the group has decided, as far as the rules below it need that. Zero in classic mode. */
+/* The decisions of consensus mode that the core's lower layers need. All zero in classic mode. */
 struct group_terms {
     time_ms silence_ms;    /* the heartbeat timeout of all members */
-    uint64_t tenure_token; /* for this primary's heartbeats; 0: it has no tenure */
+    uint64_t tenure_token; /* names this primary's tenure in its heartbeats; 0: it has none */
     bool may_be_removed;   /* this replica has restarted, and may no longer be a member */
     bool may_be_promoted;  /* a commit may make this replica the primary at any moment */
 };

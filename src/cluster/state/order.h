@@ -9,7 +9,7 @@
 enum cluster_order_type {
     ORDER_MEET,
     ORDER_FORGET,
-    ORDER_REPLICATE, /* id; none: REPLICATE NO ONE, a replica becomes an empty primary */
+    ORDER_REPLICATE, /* replicate node `id`; without an id, a replica becomes an empty primary */
     ORDER_FAILOVER,  /* id: the replica that shall run a planned failover; none: this node */
     ORDER_ADD_SLOTS,
     ORDER_DEL_SLOTS,
@@ -20,23 +20,27 @@ enum cluster_order_type {
     ORDER_RESET,
     ORDER_SAVE_CONFIG,
     ORDER_SERVE_EMPTY, /* an owner that lost its data shall serve without it */
-    ORDER_TAKE_SLOTS,  /* the end of a migration: `slots` are mine, by a new epoch above `epoch` */
+    ORDER_TAKE_SLOTS,  /* ends a migration: this node takes `slots` with an epoch above `epoch` */
     ORDER_GRANT_SLOTS, /* a transfer with votes, at the source: node `id` may claim `slots` */
     ORDER_CLAIM_SLOTS, /* at a transfer's target: `id` granted `slots` at config epoch `epoch` */
     ORDER_ABANDON,     /* ends consensus mode without a commit */
-    ORDER_SCALE,       /* shards, replicas */
-    ORDER_DRAIN,       /* id */
-    ORDER_UNDRAIN,     /* id */
-    ORDER_PAUSE_PLAN,  /* pause_s */
-    ORDER_PIN,         /* slots */
-    ORDER_UNPIN,       /* slots */
-    ORDER_SURVEY,      /* changes nothing: done when the members have reported, for cluster_plan */
-    ORDER_SHARE,       /* change, change_id; it was computed from `revision` of `group_number` */
-    ORDER_NOTE_FILES,  /* change: the note of this node (consensus/shared_files.h) */
-    ORDER_SET_IN_SYNC, /* in_sync: by the node itself, see in_sync_view.h */
+    ORDER_SCALE,       /* sets the cluster's shape to `shards` and `replicas` */
+    ORDER_DRAIN,       /* the planner shall drain the node `id` */
+    ORDER_UNDRAIN,     /* ends the draining of the node `id` */
+    ORDER_PAUSE_PLAN,  /* pauses the planner for `pause_s` seconds */
+    ORDER_PIN,         /* forbids the planner to move `slots` */
+    ORDER_UNPIN,       /* lets the planner move `slots` again */
+    ORDER_SURVEY, /* asks all members for the reports that cluster_plan uses; changes nothing */
+    /* This applies `change`, named by `change_id`, to the shared settings. The change was computed
+     * from `revision` of `group_number`. */
+    ORDER_SHARE,
+    /* This records `change` as this node's note: the digests of the shared settings in its files
+     * (consensus/shared_files.h). */
+    ORDER_NOTE_FILES,
+    ORDER_SET_IN_SYNC, /* the node itself asks to make `in_sync` its shard's in-sync set */
 
-    ORDER_ACKNOWLEDGE_LOSS, /* all that loss_view.h shows; it needs no quorum */
-    ORDER_RECOVER,          /* id: a primary whose slots this node serves, without absent nodes */
+    ORDER_ACKNOWLEDGE_LOSS, /* marks all shown losses of data as seen; it needs no quorum */
+    ORDER_RECOVER, /* this node serves the slots of primary `id`, and gives up absent nodes */
     ORDER_TYPE_COUNT
 };
 
@@ -55,10 +59,10 @@ struct cluster_order {
     unsigned slot;
     enum set_slot_kind set_slot;
     enum failover_kind failover;
-    uint64_t ticket;    /* repeated in CLUSTER_ANSWER; 0: nobody waits for the outcome */
+    uint64_t ticket;    /* identifies the order in CLUSTER_ANSWER; 0: nobody waits for that */
     uint64_t offset;    /* CLAIM_SLOTS: where the imported keys end in this node's stream */
     bool is_hard;       /* RESET HARD */
-    uint64_t epoch;     /* SET-CONFIG-EPOCH */
+    uint64_t epoch;     /* the config epoch, as for CLUSTER SET-CONFIG-EPOCH */
     bool has_keys;      /* RESET, REPLICATE: the node holds keys */
     bool slot_has_keys; /* SETSLOT NODE, DELSLOTS: the slot holds keys */
     bool is_replicated; /* SETSLOT that came through the primary's stream: a replica obeys */
@@ -66,8 +70,8 @@ struct cluster_order {
     int replicas;       /* SCALE: up to SHAPE_REPLICAS_MAX; -1: as before */
     uint32_t pause_s;   /* PAUSE_PLAN: 0 ends a pause; it may be PAUSE_FOR_EVER */
 
-    struct bytes change; /* borrowed until the answer */
-    uint64_t change_id;  /* random, and not 0 */
+    struct bytes change; /* the payload of SHARE or NOTE_FILES; borrowed until the answer */
+    uint64_t change_id;  /* identifies a change of the shared settings; random, and not 0 */
     uint64_t group_number, revision;
     const struct processes *in_sync; /* borrowed for the call */
 };

@@ -8,21 +8,21 @@
 struct link;
 
 struct heartbeat_peer {
-    struct link *link;  /* owned by cluster->links; to its responder; NULL: none */
-    struct link *trial; /* owned by cluster->links; still connecting; will replace `link` */
+    struct link *link;  /* the heartbeat link to the peer, or NULL; owned by cluster->links */
+    struct link *trial; /* a link that is connecting to replace `link`; owned by cluster->links */
     time_ms dialed_ms;
-    time_ms waiting_ms;   /* since when an answer is pending; 0: none is */
-    bool is_busy;         /* its last answer reported a blocked event loop */
-    bool is_wait_emitted; /* EVENT_FAILURE_DELAYED, since its last answer */
+    time_ms waiting_ms;   /* since when a heartbeat is unanswered; 0: none is */
+    bool is_busy;         /* the peer's last heartbeat answer reported a blocked event loop */
+    bool is_wait_emitted; /* EVENT_FAILURE_DELAYED was emitted since the peer last answered */
 };
 
 /* A second process uses a peer's id while the first one may still be alive. */
 struct contest {
-    uint64_t incarnation; /* of the second process */
-    uint64_t link;       /* of the second process: its first link, or the last that it has opened */
-    struct address from; /* of the second process, whose link may close before the decision */
-    uint32_t sequence;   /* of the PING that the first process has to answer */
-    bool is_decided;     /* the first process has answered, so the second is refused */
+    uint64_t incarnation; /* identifies the second process that uses the peer's id */
+    uint64_t link;        /* the duplicate process's first link, or the last that it has opened */
+    struct address from;  /* the duplicate process's address, kept in case its link closes */
+    uint32_t sequence;    /* numbers the PING that tests whether the id's first process lives */
+    bool is_decided;      /* the first process with the id has answered, so the second is refused */
 };
 
 #endif

@@ -22,8 +22,8 @@ static uint64_t offset_as_shown(const struct position *position)
 
 int position_compare(const struct position *a, const struct position *b)
 {
-    /* A node that knows only offsets compares those in the headers, and all nodes must come to the
-     * same order. */
+    /* If a node reports no data epoch, only the offsets in bus headers are compared. That node does
+     * so too, and all nodes must rank the replicas alike. */
     if (a->is_offset_only || b->is_offset_only)
         return compare_numbers(offset_as_shown(a), offset_as_shown(b));
     if (!a->exists || !b->exists) return compare_numbers(a->exists, b->exists);
@@ -141,7 +141,8 @@ void position_on_facts(struct cluster *cluster)
     positions->has_facts = !facts->is_loading;
     if (facts->link_is_up) positions->attachment = ATTACHMENT_SYNCED;
     if (facts->is_in_full_sync) positions->attachment = ATTACHMENT_NONE;
-    /* The primary's header is no older than the link: primary_check.c has waited for it. */
+    /* The offset known of the primary is no older than the replication link, because
+     * primary_check.c has waited for a new bus header. */
     const struct peer *primary = cluster->me->primary;
     if (primary != NULL && positions->attachment == ATTACHMENT_SYNCED)
         positions->has_caught_up |= facts->offset >= primary->offset;

@@ -12,7 +12,7 @@ struct peer;
 
 /* Whether a replica's data are those of its present primary. */
 enum attachment {
-    ATTACHMENT_AS_LOADED, /* nothing has happened since the start: the files decide */
+    ATTACHMENT_AS_LOADED, /* the replica's data are still those that it loaded from its files */
     ATTACHMENT_NONE,      /* the replica has another primary now, or a full sync has begun */
     ATTACHMENT_SYNCED,    /* the primary has continued its stream, or finished its full sync */
 };
@@ -21,37 +21,40 @@ enum attachment {
 struct position_report {
     const struct peer *peer; /* borrowed */
     struct position position;
-    bool is_eligible; /* the node may start an election; to its primary: it has not restarted */
+    /* The node may start an election. In a report to its primary, this means that the node has not
+     * restarted. */
+    bool is_eligible;
     bool may_recover; /* the node would stand for election if the recovery chose it */
     bool is_loading;
-    bool has_priority; /* earlier releases tell none */
+    bool has_priority; /* the report has a replica priority; earlier releases send none */
     uint32_t priority;
 };
 
 /* Whether the replication connection leads to this replica's primary (election/primary_check.c). */
 struct primary_check {
-    uint64_t connection; /* the facts' `unchecked_connection` that the PING below is about */
-    link_number link;    /* on which the checking PING went out; 0: not sent yet */
+    uint64_t connection; /* the replication connection that is being checked */
+    link_number link;    /* the bus link on which the primary was PINGed; 0: not yet */
     uint32_t sequence;
     bool has_passed;
 };
 
 struct positions {
     enum attachment attachment;
-    bool has_facts;                  /* loading has finished, so the facts are valid */
-    bool is_age_waived;              /* set by election_waive_age */
-    bool has_caught_up;              /* with the present primary, at some time */
-    bool is_behind_stop;             /* set by election_note_stop */
-    bool is_recent;                  /* set by election_note_recent */
+    bool has_facts;      /* loading has finished, so cluster->facts is valid */
+    bool is_age_waived;  /* a recovery has chosen this replica, however old its data are */
+    bool has_caught_up;  /* this replica has at some time had all of its present primary's data */
+    bool is_behind_stop; /* the primary was stopped before this replica had caught up */
+    bool is_recent;      /* the voters count this replica's data as recent enough for a failover */
     struct position_report *reports; /* owned */
     uint32_t report_count;
-    /* When this node, paused, gave its slots to its present primary; else 0. It then had all that
-     * the shard had, like a replica whose link broke at that moment. */
+    /* The time at which this node, with writes paused, gave its slots to its present primary; else
+     * 0. It then had all of the shard's data, like a replica whose link broke at that moment. */
     time_ms handed_over_ms;
-    time_ms draining_until_ms; /* read by election_is_draining */
+    /* Until then this replica may still be applying what its primary's former process has sent. */
+    time_ms draining_until_ms;
 };
 
-/* Positive if `a` holds more than `b`, 0 if they hold the same. */
+/* Compares two positions: positive if `a` has newer data than `b`, and 0 if they are equal. */
 int position_compare(const struct position *a, const struct position *b);
 struct position position_of_me(const struct cluster *cluster);
 /* Returns the position that the peer has reported or, without a report, the position that its

@@ -6,7 +6,7 @@
 
 enum recovery_reason {
     RECOVERY_NONE,           /* the primary serves, or an ordinary election replaces it */
-    RECOVERY_NEEDS_QUORUM,   /* no bound runs without a majority of the voters */
+    RECOVERY_NEEDS_QUORUM,   /* most voters are missing, and no wait times out without them */
     RECOVERY_AWAITS_LOADING, /* `node` loads its files */
     RECOVERY_AWAITS_NODE,    /* `node` is not heard, and may have newer data */
     RECOVERY_DATA_LOST,      /* all nodes are heard or gone, and none has the data */
@@ -18,7 +18,7 @@ enum recovery_reason {
 struct recovery_wait {
     enum recovery_reason reason;
     struct node_id node; /* none if the reason names no node */
-    time_ms until_ms;    /* monotonic: then the shard stops waiting. TIME_NEVER: no bound */
+    time_ms until_ms;    /* when the shard stops waiting (monotonic), or TIME_NEVER */
 };
 
 #endif

@@ -11,28 +11,28 @@ struct cluster_effect *effects_add(struct cluster *cluster, enum cluster_effect_
 /* Makes the state durable before anything that follows in this step: epochs asked for, votes,
  * config epochs, demotions, locks, ids. Change the state first, then call this, then send. */
 void cluster_save_first(struct cluster *cluster);
-/* Saves when the step ends: for changes that no message depends on. */
+/* Saves nodes.conf when the step ends: for changes that no message depends on. */
 void cluster_save_later(struct cluster *cluster);
 /* Like cluster_save_later, but without the delay. No packet depends on this save, so a failure
  * holds nothing back. */
 void cluster_save_now(struct cluster *cluster, enum save_manner manner);
-/* A failed save is retried in front of the next packet. This function retries it too, since no
- * packet may be due. */
+/* A failed save of nodes.conf is retried in front of the next packet. This function retries it too,
+ * since no packet may be due. */
 void cluster_retry_save(struct cluster *cluster);
-/* A message of this node: sender, epochs, offset, slots, flags, Eir header are filled in. */
+/* Creates a bus message with this node's id, epochs, offset, slots, flags and Eir header. */
 struct cluster_message *message_start(const struct cluster *cluster, enum message_type type);
-/* Takes the message and sends it on the outbound link. False, and it is dropped, if that is
- * down. */
+/* Takes the message and sends it on the peer's outbound link. If that link is down, it drops the
+ * message and returns false. */
 bool send_to_peer(struct cluster *cluster, struct peer *peer, struct cluster_message *message);
 void send_on_link(struct cluster *cluster, struct link *link, struct cluster_message *message);
 /* Sends to every placed node with a link. The call takes the message, and the receivers share
  * it. */
 void send_to_all(struct cluster *cluster, struct cluster_message *message);
-/* A MESSAGE_EIR with this payload (copied); nothing is sent to a node that is not Eir. */
+/* Sends a MESSAGE_EIR with a copy of the payload, unless the peer is no Eir node. */
 bool send_eir(struct cluster *cluster, struct peer *peer, enum eir_type type, struct bytes payload);
 void send_eir_on_link(struct cluster *cluster, struct link *link, enum eir_type type,
                       struct bytes payload);
-/* Roles, slots, state or addresses changed: one CLUSTER_CHANGED when the step ends. */
+/* Notes a change of roles, slots, state or addresses. The step ends with one CLUSTER_CHANGED. */
 void cluster_changed(struct cluster *cluster);
 /* TIME_NEVER cancels the deadline. */
 void cluster_deadline_set(struct cluster *cluster, enum deadline_kind kind, time_ms due_ms);
@@ -51,7 +51,8 @@ struct event_slots event_slot_set(const struct slot_set *set);
 
 /* --- peers.c: the table of known nodes --- */
 
-/* NULL when unknown. Placeholders of a handshake are found by their random id only. */
+/* Returns the peer with this id, or NULL. A peer in a handshake has a random id until it
+ * answers. */
 struct peer *peers_find(const struct cluster *cluster, const struct node_id *id);
 /* peers_find_batch looks up the ids of up to this many gossip entries at once. */
 #define PEERS_BATCH_MAX 16
@@ -73,7 +74,8 @@ struct peer_texts *peer_texts_for_write(struct peer *peer);
 struct peer *peer_shard_primary(struct peer *peer);
 bool peers_share_shard(const struct peer *a, const struct peer *b);
 struct peer *slot_owner(const struct cluster *cluster, unsigned slot); /* NULL: unassigned */
-/* Binds a slot, or frees it when `owner` is NULL; epochs, saves and notices are the caller's. */
+/* Gives a slot to `owner`, or to nobody if that is NULL. The caller sees to epochs, to saving and
+ * to notifying others. */
 void slot_bind(struct cluster *cluster, unsigned slot, struct peer *owner);
 void slots_unbind_all(struct cluster *cluster, struct peer *owner);
 /* `role` is NODE_PRIMARY or NODE_REPLICA. Who replicates whom is set in roles.c. */
@@ -98,7 +100,7 @@ void peer_share_slots(struct peer *peer, struct slot_map *map);
 /* Records that `reporter` sees `subject` as failing; true if the report is new. */
 bool report_put(const struct cluster *cluster, struct peer *subject, struct peer *reporter);
 void report_remove(struct peer *subject, const struct peer *reporter);
-/* Counts the unexpired reports of nodes that are voters now. */
+/* Counts the unexpired failure reports about `subject` from nodes that are voters now. */
 unsigned reports_count(const struct cluster *cluster, const struct peer *subject);
 void reports_expire(const struct cluster *cluster, struct peer *subject);
 void reports_clear(struct peer *subject);
@@ -109,7 +111,7 @@ void reports_clear(struct peer *subject);
 
 /* --- roles.c --- */
 
-/* Another node is a replica of `primary` now, or a primary when that is NULL. */
+/* Records that another node now replicates `primary`, or is a primary if that is NULL. */
 void peer_set_primary(struct cluster *cluster, struct peer *peer, struct peer *primary);
 void peer_set_replica_of_unknown(struct cluster *cluster, struct peer *peer);
 /* Sets a role from nodes.conf, also this node's own. */
@@ -123,7 +125,7 @@ void role_lead(struct cluster *cluster);
 /* Takes over all slots of this node's primary with this config epoch: saves, then PONG to all. For
  * elections, TAKEOVER and forced failovers. */
 void role_promote(struct cluster *cluster, uint64_t config_epoch, const char *cause);
-/* Both functions serve the event of a promotion. role_takeover_cause gives the text of its cause.
+/* For the event that reports a promotion, role_takeover_cause gives the text of its cause.
  * role_note_takeover records that an attempt begins, after a FAIL or without. */
 const char *role_takeover_cause(enum takeover_reason reason);
 void role_note_takeover(struct cluster *cluster, bool is_failure);
@@ -152,8 +154,9 @@ uint64_t epochs_highest(const struct cluster *cluster);
 bool epochs_bump(struct cluster *cluster);
 /* Makes the current epoch, which was just raised, this node's config epoch. */
 void epochs_adopt(struct cluster *cluster);
-/* The header claims slots while only commits move them. Its config epoch must be ignored with them:
- * once this node has left the group, it would take an UPDATE with that epoch for old news. */
+/* Whether a header claims slots although only commits may move them. Its config epoch must then be
+ * ignored too: back in classic mode, this node would take an UPDATE with that epoch for old
+ * news. */
 bool epochs_is_claim_ignored(const struct cluster *cluster, const struct cluster_message *message);
 /* Raises the current epoch, and what is known of the sender's, to what its header shows. */
 void epochs_on_header(struct cluster *cluster, struct peer *sender,

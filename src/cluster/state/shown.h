@@ -1,6 +1,5 @@
-/* What the higher rules show of their state in every message header.
- *
- * Those rules write it, and the code that builds messages, which lies below them, reads it. */
+/* The state that this node shows in every bus header. The core's upper layers write it, and the
+ * code that builds messages, which lies below them, reads it. */
 #ifndef EIR_CLUSTER_STATE_SHOWN_H
 #define EIR_CLUSTER_STATE_SHOWN_H
 
@@ -16,8 +15,8 @@ struct shown {
     bool is_mute;         /* this primary answers no PING, so that a Valkey replica takes over */
 
     /* The formation (formation.c) sets the following fields. */
-    bool is_formation_wanted; /* fresh, with a shape: nothing is served until it is done */
-    bool is_formation_done;   /* committed in this run or before, or never wanted */
+    bool is_formation_wanted; /* this node is to form a cluster, and serves nothing until then */
+    bool is_formation_done; /* the cluster has formed, now or earlier, or no formation was wanted */
 };
 
 #endif

@@ -20,7 +20,7 @@ enum cluster_guarantee {
 
 /* Why this node took the place of its primary. */
 enum takeover_reason {
-    TAKEOVER_CRASH,     /* its host refused connections, or similar evidence */
+    TAKEOVER_CRASH,     /* the primary's host refused connections, or similar evidence */
     TAKEOVER_SILENCE,   /* heartbeat timeout */
     TAKEOVER_STOP,      /* graceful shutdown */
     TAKEOVER_ORDER,     /* CLUSTER FAILOVER */

@@ -9,10 +9,10 @@ enum transfer_role { TRANSFER_NONE, TRANSFER_SOURCE, TRANSFER_TARGET };
 
 enum transfer_phase {
     TRANSFER_IDLE,
-    TRANSFER_WAITING,    /* the source gives the target time to claim */
-    TRANSFER_VOTING,     /* asks the voters for a config epoch */
-    TRANSFER_CONFIRMING, /* owns the slots here, and asks whether the voters have saved that */
-    TRANSFER_INQUIRING,  /* the partner owns the slots here: asks whether that was confirmed */
+    TRANSFER_WAITING,    /* the source gives the target time to claim the slots */
+    TRANSFER_VOTING,     /* this node asks the voters for a config epoch */
+    TRANSFER_CONFIRMING, /* this node has the slots, and asks whether the voters have saved that */
+    TRANSFER_INQUIRING,  /* the other node has the slots; this node asks if that was confirmed */
 };
 
 struct transfer {
@@ -23,16 +23,18 @@ struct transfer {
     struct slot_set slots;
 
     bool is_in_doubt; /* either end may become the owner: no key is served or deleted */
-    bool wants_epoch; /* after a collision, or because a later ballot has overtaken this one */
-    time_ms until_ms; /* the source waits so long; others ask so long for their first epoch */
+    bool wants_epoch; /* a new config epoch is needed, after a collision or an overtaken ballot */
+    /* Until then a source waits for the target to claim the slots, and any other node asks the
+     * voters for its first epoch. */
+    time_ms until_ms;
     enum transfer_phase phase;
-    uint32_t round; /* identifies the request; 0: none was sent in this phase */
-    uint64_t epoch; /* that the request is about */
+    uint32_t round; /* identifies the request to the voters; 0: none was sent in this phase */
+    uint64_t epoch; /* the config epoch that the request to the voters is about */
     bool is_overtaken;
-    time_ms due_ms; /* of the next try */
+    time_ms due_ms; /* when the slot transfer is tried again */
     time_ms pause_ms;
 
-    uint64_t promoted_epoch; /* with which this node took over in this run */
+    uint64_t promoted_epoch; /* the config epoch with which this process became primary */
     uint64_t ballot_floor;   /* ballots up to here may have been voted for and forgotten */
 };
 

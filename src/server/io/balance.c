@@ -10,7 +10,7 @@
 
 #define BUSY_PERCENT 75
 #define EASY_PERCENT 50
-#define GAP_PERCENT  15 /* between two threads; less is noise */
+#define GAP_PERCENT  15 /* a smaller difference between the loads of two threads is noise */
 #define CALM_MS      2000
 /* A thread that is busy with fewer connections is busy with their commands, or with work of its
  * own, and another thread would only add latency. */

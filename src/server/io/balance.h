@@ -17,13 +17,13 @@ struct io_balance {
     time_ms calm_ms;     /* for how long fewer threads would have sufficed */
 };
 
-/* So many active connections are to move in the next period; usually none. */
+/* How many active connections shall move between two threads in the next period; usually none. */
 struct io_move {
     unsigned from, to, count;
 };
 
-/* `loads` has `limit` entries, or more. If `used_count` falls, the connections of the threads
- * beyond it are to return to the main thread. */
+/* Decides which connections move between threads. `loads` has at least `limit` entries. If
+ * `used_count` falls, the connections of the threads beyond it are to return to the main thread. */
 struct io_move io_balance_step(struct io_balance *balance, const struct io_load *loads,
                                unsigned limit, time_ms period_ms);
 

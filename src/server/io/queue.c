@@ -18,7 +18,7 @@
 #define TYPE_FILLER 0
 
 struct io_queue {
-    char *ring;            /* owned; not counted, since no key could make room for it */
+    char *ring; /* owned; not counted as used memory, since evicting keys would not help */
     struct loop *consumer; /* borrowed */
 
     _Alignas(CACHE_LINE) pthread_mutex_t mutex;
@@ -28,7 +28,8 @@ struct io_queue {
 
     _Alignas(CACHE_LINE) struct {
         uint64_t written, published, released;
-        uint64_t checked_published, checked_released; /* by io_queue_is_stalled */
+        /* The last call of io_queue_is_stalled saw the queue at these positions. */
+        uint64_t checked_published, checked_released;
     } producer;
 
     _Alignas(CACHE_LINE) struct {

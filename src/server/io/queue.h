@@ -12,7 +12,7 @@ struct io_message {
     uint64_t connection;
     uint32_t value;
     uint32_t size : 24; /* of the data */
-    uint32_t type : 8;  /* not 0 */
+    uint32_t type : 8;  /* the kind of message; 0 is reserved for the queue's padding */
 };
 
 static inline char *io_message_room(struct io_message *message)
@@ -41,7 +41,7 @@ struct io_message *io_queue_add(struct io_queue *queue, struct io_message head);
  * is closed. */
 struct io_message *io_queue_add_waiting(struct io_queue *queue, struct io_message head);
 bool io_queue_has_unpublished(const struct io_queue *queue);
-/* Lets the consumer see what was added. */
+/* Makes the messages that were added to the queue visible to the consuming thread. */
 void io_queue_publish(struct io_queue *queue);
 /* True if the consumer has released nothing since the last call, although it had messages then. */
 bool io_queue_is_stalled(struct io_queue *queue);
@@ -54,10 +54,10 @@ bool io_queue_may_sleep(struct io_queue *queue);
 /* The consumer calls this after its loop has waited, to see what has been published. False: the
  * queue is closed, so no more will follow. */
 bool io_queue_look(struct io_queue *queue);
-/* The next message that was seen, or NULL. It is valid until io_queue_release. */
+/* Returns the next message that io_queue_look has seen, or NULL. Valid until io_queue_release. */
 const struct io_message *io_queue_peek(struct io_queue *queue);
 void io_queue_pop(struct io_queue *queue);
-/* The room of all popped messages may be used again. */
+/* Lets the producer reuse the queue's space of all popped messages. */
 void io_queue_release(struct io_queue *queue);
 
 #endif

@@ -15,17 +15,17 @@
 #include <stdio.h>
 
 #define EVENTS_MAX 512
-/* A connection keeps so much for its encrypted output. Allocating for each reply would change this
- * thread's memory counter, which the main thread reads for each write. */
+/* A connection keeps a buffer of up to this size for its encrypted output. Allocating for each
+ * reply would change this thread's memory counter, which the main thread reads for each write. */
 #define WIRE_KEPT_MAX  (2 * KIB)
 #define PLAIN_KEPT_MAX (256 * KIB)
 
 struct served_socket {
-    connection_number number; /* 0: the place is free */
+    connection_number number; /* the node's number for the connection; 0: this entry is free */
     loop_handle handle;
     bool allows_half_close;
     bool is_sending;
-    uint32_t sent;         /* what IO_SENT will say, so far */
+    uint32_t sent;         /* the bytes sent so far, which IO_SENT will report to the main thread */
     struct tls_link *link; /* owned; NULL: the connection has no TLS */
     struct buffer wire;    /* encrypted; must not move until sent */
     size_t wire_sent;
@@ -37,7 +37,8 @@ struct io_thread {
     struct io_queue *orders, *reports; /* owned */
 
     /* The remaining fields belong to the I/O thread, on cache lines of their own. */
-    _Alignas(64) struct served_socket *served; /* owned; by the place of the number */
+    /* The thread owns this table of its sockets, in which a connection's number gives the index. */
+    _Alignas(64) struct served_socket *served;
     size_t served_capacity;
     struct number_list returning;
     struct buffer plain;
@@ -66,7 +67,7 @@ static struct io_message *report(struct io_thread *thread, struct io_message hea
 {
     struct io_message *message = io_queue_add(thread->reports, head);
     if (message != NULL) return message;
-    loop_flush(thread->loop); /* replies must not wait for the main thread too */
+    loop_flush(thread->loop); /* sends queued replies before this thread waits for queue space */
     return io_queue_add_waiting(thread->reports, head);
 }
 
@@ -119,7 +120,8 @@ static void send_wire(struct io_thread *thread, struct served_socket *served)
     send_done(thread, served);
 }
 
-/* The link's own buffer cannot be sent from: a record that is received may make it grow. */
+/* Encrypted output is not sent from the TLS link's own buffer, because a received record may make
+ * that buffer grow and move. */
 static void encrypt(struct served_socket *served, struct bytes plain)
 {
     struct buffer *wire = tls_wire(served->link);
@@ -279,7 +281,7 @@ static void on_event(struct io_thread *thread, const struct loop_event *event)
     case LOOP_ENDED: report_value(thread, served, IO_ENDED, 0); break;
     case LOOP_CLOSED:
         report_value(thread, served, IO_CLOSED, event->cause);
-        loop_flush(thread->loop); /* a send of this iteration may still point into its wire */
+        loop_flush(thread->loop); /* a queued send may still point into the socket's buffer */
         served_forget(served);
         break;
     default: ensure_unreachable();
@@ -293,7 +295,9 @@ static bool iterate(struct io_thread *thread)
     bool may_sleep = !thread->has_worked && io_queue_may_sleep(thread->orders);
     thread->has_worked = false;
     size_t count = loop_wait(thread->loop, may_sleep ? -1 : 0, events, EVENTS_MAX);
-    io_queue_release(thread->orders); /* the wait has submitted the sends that point into it */
+    /* Sends point into the queue of orders, so its space is freed only after loop_wait has
+     * submitted them. */
+    io_queue_release(thread->orders);
     bool is_open = io_queue_look(thread->orders);
     for (size_t i = 0; i < count; i++) on_event(thread, &events[i]);
     io_queue_publish(thread->reports); /* the main thread can work while this one sends */

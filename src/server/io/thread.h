@@ -10,19 +10,21 @@
 
 enum io_message_type {
     /* The main thread sends these orders to an I/O thread. */
-    IO_ADOPT = 1, /* data: struct io_socket */
-    IO_SEND,      /* data: bytes. IO_SENT follows, unless the connection ends; only one at a time */
-    IO_HOLD,      /* value: whether reading is suspended */
-    IO_CLOSE,     /* no report follows, but some may be on their way */
-    IO_RETURN,    /* with no send pending. IO_RETURNED follows, unless the connection ends */
+    IO_ADOPT = 1, /* take over the connection whose struct io_socket is in the data */
+    IO_SEND,  /* send the data, one send at a time; IO_SENT follows unless the connection ends */
+    IO_HOLD,  /* suspend reading the connection if `value` is set, or else resume it */
+    IO_CLOSE, /* close the connection; only reports that are already queued still arrive */
+    /* Give the connection, which has no send pending, back to the main thread. IO_RETURNED follows,
+     * unless the connection ends. */
+    IO_RETURN,
     /* An I/O thread sends these reports to the main thread. */
-    IO_RECEIVED,  /* data: bytes, decrypted */
-    IO_SENT,      /* value: so many of the bytes are gone; the rest is dropped */
-    IO_ENDED,     /* as LOOP_ENDED */
-    IO_TLS_ENDED, /* nothing more will be decrypted; value: whether the peer has said goodbye */
-    IO_TLS_WROTE, /* the link has output of its own, which only the main thread sends unasked */
-    IO_CLOSED,    /* value: the enum err of LOOP_CLOSED */
-    IO_RETURNED,  /* data: struct io_socket */
+    IO_RECEIVED,  /* the message's data are bytes from the connection, already decrypted */
+    IO_SENT,      /* `value` bytes of an IO_SEND were sent; the thread has dropped the rest */
+    IO_ENDED,     /* the peer sends no more, but may still read */
+    IO_TLS_ENDED, /* nothing more will be decrypted; `value`: the peer has sent close_notify */
+    IO_TLS_WROTE, /* TLS itself has output for the peer, which the main thread must send */
+    IO_CLOSED,    /* the connection has closed; `value` is the cause, an enum err */
+    IO_RETURNED,  /* the main thread gets a connection back, as a struct io_socket in the data */
 };
 
 /* A connection on its way between threads. Whoever takes the message owns it. */
@@ -46,7 +48,7 @@ struct io_thread *io_thread_create(struct loop *main_loop, unsigned index);
 /* Before the thread ends, it carries out the published orders and closes its connections. */
 void io_thread_destroy(struct io_thread *thread);
 
-/* For the main thread, which produces the orders and consumes the reports. */
+/* The main thread writes to an I/O thread's queue of orders, and reads its queue of reports. */
 struct io_queue *io_thread_orders(const struct io_thread *thread);
 struct io_queue *io_thread_reports(const struct io_thread *thread);
 uint64_t io_thread_cpu_ns(const struct io_thread *thread);
