@@ -19,7 +19,7 @@
 #include "script/scripts.h"
 
 struct cut {
-    connection_number holder; /* 0: no hold */
+    connection_number holder; /* the backup's connection, for which writes wait; 0: none */
     time_ms until_ms;
     /* The slots, the epoch and the count of changes at the time of the snapshot. */
     struct slot_set slots;

@@ -29,7 +29,7 @@ struct download {
     struct buffer ready;
     size_t memory_reported;
     uint64_t lag;     /* bytes left in the spool after the last batch */
-    uint64_t spilled; /* the spool's count, as last seen */
+    uint64_t spilled; /* the bytes that the spool has written to disk, as last seen */
 
     /* The remaining fields belong to the worker during a batch. */
     struct spool spool;
@@ -189,7 +189,8 @@ void backup_download_open(struct node *node, connection_number connection,
                                    .memory_usual = SPOOL_USUAL,
                                    .file_max = (uint64_t)node->config->repl_spill_limit_bytes,
                                    .memory_max = SPOOL_MAX };
-    /* The spools of full syncs are on the same thread, so the name is never in use twice. */
+    /* Full syncs use this name for their spill files too. They run on the same thread, so the name
+     * is never in use twice. */
     (void)snprintf(spool.name, sizeof(spool.name), "temp-%ld.spill", node->options.process_id);
     spool_init(&download->spool, &spool);
     download->connection = connection;

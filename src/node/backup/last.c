@@ -13,7 +13,7 @@
 
 struct last_backup {
     int64_t time_s;
-    int64_t submitted_s; /* the newest time that a job has got */
+    int64_t submitted_s; /* the newest backup time that was handed over to be saved */
     bool is_writing;
 };
 

@@ -31,7 +31,8 @@ static bool is_flush(const struct node *node, const struct request *request)
 static void forward_element(struct node *node, const struct propagation *element)
 {
     struct slot_jobs *jobs = &node->migrations->jobs;
-    if (list_is_empty(&jobs->exports) && element->argc > 2) return; /* no flush */
+    /* Without exports only flushes matter, and those have at most two words. */
+    if (list_is_empty(&jobs->exports) && element->argc > 2) return;
     struct request *request = &node->migrations->request;
     struct request_parser parser = { 0 };
     const struct request_limits limits = { .bulk_size_max = (int64_t)element->command.size };

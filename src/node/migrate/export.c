@@ -47,7 +47,7 @@ struct slot_export {
     bool is_eir;            /* the target is an Eir node */
     bool was_primary;       /* the target was a primary when the job began */
     bool is_requested;      /* the target has sent REQUEST-FAILOVER */
-    uint64_t applied_size;  /* of the stream, as far as is known */
+    uint64_t applied_size;  /* the bytes that the target has applied, as far as is known */
     uint64_t libraries_digest;
     struct login login;
     struct buffer given_auth; /* the AUTH command, if MIGRATESLOTS named a login */
@@ -55,7 +55,7 @@ struct slot_export {
     struct slot_throttle throttle;
     enum slot_lock lock;
     time_ms ack_due_ms;
-    time_us read_due_us; /* rdb-key-save-delay */
+    time_us read_due_us; /* when rdb-key-save-delay lets the next key be read */
 };
 
 struct slot_job *slot_export_start(struct node *node, const struct node_id *target,

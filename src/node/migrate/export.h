@@ -6,7 +6,8 @@
 
 struct link;
 
-/* The slots are this node's and in no other job; the target is known. Adopts the ranges. */
+/* Starts an export of slots, and adopts the ranges. The slots must be this node's and in no other
+ * job, and the target must be a known node. */
 struct slot_job *slot_export_start(struct node *node, const struct node_id *target,
                                    struct slot_ranges *ranges);
 /* Makes an export that has just started use this login in place of the node's own. */

@@ -145,8 +145,8 @@ bool slot_handover_may_give(const struct node *node)
 
 static bool give_with_votes(struct node *node, struct slot_job *job, uint64_t *epoch)
 {
-    /* To take these slots back this node would raise its epoch, and so claim those of the other job
-     * too. */
+    /* Only one export at a time may grant its slots. To take one export's slots back, this node
+     * would raise its epoch, and so claim those of the other export too. */
     if (slot_jobs_in_state(&node->migrations->jobs.exports, EXPORT_GRANTED) != NULL) return false;
     struct cluster_status status;
     cluster_status(node->cluster, &status);

@@ -41,14 +41,15 @@ struct slot_import {
     struct buffer received;    /* as received, possibly compressed */
     struct unpacker *unpacker; /* owned */
     struct buffer commands;    /* decompressed */
-    struct buffer alone;       /* a long command while it runs; its value may take the block */
+    /* A long command runs from this buffer, so that its value can be stored without a copy. */
+    struct buffer alone;
     struct request_parser parser;
     size_t memory_reported;
     bool has_more; /* more input may be ready to apply */
     bool is_eir;   /* the source sent CAPA eir */
     uint64_t applied_size, acked_size;
     time_ms ack_due_ms;
-    int64_t offset; /* of our stream: what replicas must have before the job goes on */
+    int64_t offset; /* the offset that this node's replicas must reach before the import goes on */
 };
 
 struct slot_job *slot_import_start(struct node *node, struct session *session,

@@ -93,7 +93,7 @@ struct slot_jobs {
     struct list all;              /* newest first */
     struct list exports, imports; /* running jobs */
     size_t ended_count;           /* of those in `all` */
-    uint64_t ends[2][END_COUNT];  /* since the start, by is_export */
+    uint64_t ends[2][END_COUNT];  /* counts of ended jobs, by is_export and outcome */
 };
 
 void slot_jobs_init(struct slot_jobs *jobs);

@@ -383,7 +383,7 @@ static void wait_again(struct node *node, struct key_migration *migration, struc
     if (migration->error[0] == '\0')
         snprintf(migration->error, sizeof(migration->error),
                  "-IOERR Not every replica of the target has acknowledged the keys in time");
-    migration->removal_count = 1; /* all keys stay */
+    migration->removal_count = 1; /* no key is deleted here: only the word DEL remains */
 }
 
 /* An error, as for a user without permission to WAIT, does not fail the migration unless a replica

@@ -14,19 +14,20 @@ struct migrations {
     struct key_migrations keys;
     struct ask_barrier ask_barrier;
     struct slot_jobs jobs;
-    struct planned_export *planned; /* owned; of planned.c; NULL: none waits */
+    struct planned_export *planned; /* owned; the planner's export that waits to start, or NULL */
     struct quiesce quiesce;
-    struct list grants;                  /* of handover.c */
-    struct buffer import_aux, state_aux; /* of aux_write.c */
-    struct buffer synced_states;         /* of a full sync, for aux_read.c */
-    struct slot_set undecided_slots;     /* of undecided.c */
+    struct list grants;                  /* permissions to take slots, given to targets */
+    struct buffer import_aux, state_aux; /* a snapshot's fields on imports and open slots */
+    struct buffer synced_states;         /* the open slots that a full sync has named */
+    struct slot_set undecided_slots;     /* the slots whose change of owner is undecided */
     bool has_undecided;
-    struct slot_set orphans; /* of replica.c */
+    struct slot_set orphans; /* slots of other shards that may have left keys here */
     bool has_orphans;
-    unsigned arriving_count;     /* slots that are imported key by key */
-    bool is_started;             /* this node was a serving primary at the last check */
-    uint32_t orphans_generation; /* the permit in which the remaining orphans had no owner */
-    struct request request;      /* scratch space for parsing one request */
+    unsigned arriving_count; /* slots that are imported key by key */
+    bool is_started;         /* this node was a serving primary at the last check */
+    /* The permit's generation at which leftover keys were kept because their slots had no owner. */
+    uint32_t orphans_generation;
+    struct request request; /* scratch space for parsing one request */
 };
 
 /* Answers a propagated call with OK when the replicas have it, or after the timeout. */

@@ -55,7 +55,7 @@ static bool migrate_keys(const struct bytes *argv, uint32_t argc, struct key_pla
 static void migrate(struct call *call)
 {
     struct key_migration_plan plan;
-    call_propagate_nothing(call); /* a DEL follows, of the keys that arrive */
+    call_propagate_nothing(call); /* replicas get a DEL later, of the keys that reach the target */
     const char *error = read_options(call->argv, call->argc, call, &plan);
     if (error != NULL) {
         reply_error(call, error);

@@ -16,10 +16,10 @@ struct slot_stream {
     struct buffer scratch;
     struct output front;          /* the snapshot, and messages that may overtake the changes */
     struct output changes;        /* sent when the snapshot is complete */
-    int64_t front_db, changes_db; /* selected last; -1: none */
+    int64_t front_db, changes_db; /* the database last selected in each queue; -1: none */
     struct sink *packer;          /* owned; NULL: not compressed */
-    struct sink sink;             /* into `to` */
-    struct output *to;            /* borrowed for slot_stream_send */
+    struct sink sink;             /* appends what is sent to the output `to` */
+    struct output *to;            /* the connection's output; borrowed during slot_stream_send */
     uint64_t changes_size;        /* bytes of all changes so far */
     uint64_t sent_size;
 };

@@ -10,8 +10,8 @@
 #include "node/migrate/throttle.h"
 
 #define SHARE 2
-/* Over CROWDED_BYTES the share is smaller: a snapshot of many gigabytes must not have half its size
- * queued behind it. */
+/* When the target is more than CROWDED_BYTES behind, clients may write less for each byte that it
+ * takes: a snapshot of many gigabytes must not have half its size queued behind it. */
 #define SHARE_CROWDED 16
 #define CROWDED_BYTES (64 * MIB)
 /* The excess that is tolerated until the handover: some tens of milliseconds of a target's work. */
@@ -19,7 +19,7 @@
 
 #define WAIT_FIRST_MS 4
 #define DOUBLINGS_MAX 8
-#define JUDGED_AFTER  32 /* waits */
+#define JUDGED_AFTER  32 /* the length of the writers' waits is reviewed after so many waits */
 #define JUDGED_MAX_MS 500
 #define STOPPED_MS    1000
 

@@ -7,8 +7,8 @@
 
 /* Byte counts of one export; the first two are totals since its start. */
 struct throttle_facts {
-    uint64_t written; /* by clients */
-    uint64_t taken;   /* by the target, including the snapshot */
+    uint64_t written; /* bytes that clients have written to the exported slots */
+    uint64_t taken;   /* bytes that the target has got, including the snapshot */
     uint64_t behind;  /* bytes that the target has not got yet */
     bool is_ending;   /* the target is ready for the handover */
 };
@@ -19,8 +19,8 @@ struct slot_throttle {
     uint64_t debt;        /* bytes written beyond the writers' share */
     time_ms progress_ms;  /* when the target last took bytes, or had them all */
     time_ms until_ms;     /* writers wait; 0: they do not */
-    unsigned doublings;   /* of the longest wait */
-    time_ms judged_ms;    /* when `doublings` was last reviewed */
+    unsigned doublings;   /* how often the longest wait of writers has been doubled */
+    time_ms judged_ms;    /* when the length of the writers' waits was last reviewed */
     uint64_t judged_debt; /* the debt at `judged_ms` */
 };
 

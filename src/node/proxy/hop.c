@@ -317,7 +317,8 @@ static bool take_reply(struct node *node, struct proxy_hop *hop, struct bytes re
     return false;
 }
 
-/* `bytes` are new, unless they are the link's input. */
+/* Passes on each whole reply in `bytes`, which have just arrived or are the link's buffered
+ * input. */
 static void take_replies(struct node *node, struct proxy_hop *hop, struct bytes bytes)
 {
     struct buffer *input = &hop->link->input;

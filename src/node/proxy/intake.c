@@ -117,8 +117,8 @@ static void add_own(struct node *node, struct proxy_client *client, enum reach r
     forward_add(node, client, request);
 }
 
-/* Sends the draft to several members as a lookup. The client's request is offered again with the
- * reply, as `found`. */
+/* Asks several members for something that the client's request needs, such as a script. The request
+ * waits, and is tried again with their reply in `found`. */
 static enum offer look_up(const struct intake *intake, enum reach reach, uint32_t flags,
                           enum merge merge)
 {

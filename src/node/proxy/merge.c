@@ -173,7 +173,8 @@ static bool write_by_key(const uint32_t *command, struct merge_reader *readers,
     return true;
 }
 
-/* `pieces` has room for a reply of each part. */
+/* Merges the replies to one command that was split by slot. `pieces` is scratch space, with room
+ * for one reply of each part. */
 static bool merge_command(const uint32_t *command, struct merge_reader *readers,
                           struct bytes *pieces, struct resp_writer *writer)
 {

@@ -19,7 +19,7 @@
 
 struct pipeline {
     struct list requests; /* owned; oldest first */
-    struct list unsent;   /* parts, in order; of no use while `must_resend` */
+    struct list unsent;   /* the parts still to send, in order; invalid while `must_resend` */
     struct list doubted;  /* parts that may have run. Nothing is sent while there are any */
     uint32_t part_count;
     uint32_t sent_count; /* of outstanding parts */
@@ -27,7 +27,7 @@ struct pipeline {
     uint64_t generation; /* of the slot map that the outstanding parts were sent by */
     const void *member;  /* the member with all outstanding parts; NULL: several have some */
     bool must_resend;
-    unsigned attempts; /* since a request was last answered */
+    unsigned attempts; /* the number of retries since a request was last answered */
     time_ms resend_ms;
     time_ms stalled_ms; /* since when a part has waited for a member; 0: none does */
 };
@@ -57,8 +57,8 @@ struct proxy_request *pipeline_take_answered(struct pipeline *pipeline);
 
 /* Begins a round of sending by the slot map of this generation. False: nothing may be sent now. */
 bool pipeline_may_send(struct pipeline *pipeline, uint64_t generation, time_ms now_ms);
-/* The next part of the round, or NULL. It is passed to one of the four functions below, unless the
- * round ends because pipeline_allows says no. */
+/* Returns the next part of a request to send, or NULL. The caller reports its outcome with a
+ * pipeline_on_* function, or stops sending if pipeline_allows says no. */
 static inline struct request_part *pipeline_next(const struct pipeline *pipeline)
 {
     return LIST_FIRST(&pipeline->unsent, struct request_part, link);

@@ -5,14 +5,18 @@
 
 enum proxy_plant {
     PROXY_PLANT_NONE,
-    PROXY_PLANT_RETRY_BY_TEXT,      /* 1: a reply that begins with MOVED counts as a not-run */
-    PROXY_PLANT_RETRY_IN_DOUBT,     /* 1: the loss of a hop counts as a not-run */
-    PROXY_PLANT_RUNS_AFTER_NOT_RUN, /* 2: the member goes on with the next request */
-    PROXY_PLANT_NEW_MAP_AT_ONCE,    /* 3: a new slot map is used while parts are outstanding */
-    PROXY_PLANT_WAIT_ANY_TENURE,    /* WAIT counts replicas although the write may be lost */
-    PROXY_PLANT_KEEPS_CACHE,        /* the end of a hop that tracks invalidates nothing */
-    PROXY_PLANT_INVALIDATES_EARLY,  /* an invalidation overtakes the kept reply that it is about */
-    PROXY_PLANT_KEEPS_SUBSCRIBERS,  /* subscribers stay although the bus has lost a message */
+    /* A test's bug against rule 1: a request is sent again if its reply begins with MOVED. */
+    PROXY_PLANT_RETRY_BY_TEXT,
+    /* A test's bug against rule 1: the requests of a lost hop count as not having run. */
+    PROXY_PLANT_RETRY_IN_DOUBT,
+    /* A test's bug against rule 2: a member that has not run a request runs the next. */
+    PROXY_PLANT_RUNS_AFTER_NOT_RUN,
+    /* A test's bug against rule 3: a new slot map is used while replies are outstanding. */
+    PROXY_PLANT_NEW_MAP_AT_ONCE,
+    PROXY_PLANT_WAIT_ANY_TENURE,   /* WAIT counts replicas although the write may be lost */
+    PROXY_PLANT_KEEPS_CACHE,       /* the end of a hop that tracks invalidates nothing */
+    PROXY_PLANT_INVALIDATES_EARLY, /* an invalidation overtakes the kept reply that it is about */
+    PROXY_PLANT_KEEPS_SUBSCRIBERS, /* subscribers stay although the bus has lost a message */
 };
 
 #endif

@@ -80,8 +80,10 @@ bool hop_message_read(const struct bytes *argv, uint32_t argc, struct hop_messag
 /* The first three frame types stand in place of a reply: the request has not run, and no later
  * request runs until the next HOP_STATE. */
 enum frame_type {
-    FRAME_NOT_RUN,   /* `text` says why; it is empty for the requests behind the first */
-    FRAME_UNBLOCKED, /* the request had blocked; `request`, if not empty, replaces it */
+    FRAME_NOT_RUN, /* `text` says why; it is empty for the requests behind the first */
+    /* A blocked request is given back to the proxy; `request`, if not empty, is sent in its
+     * place. */
+    FRAME_UNBLOCKED,
     FRAME_NO_SCRIPT, /* `text` is the digest of the script that the request needs */
     FRAME_CLOSING,   /* no request without an answer has run or will, and no message was lost */
     FRAME_SYNCED,    /* `text` is the number of a HOP_SYNC, `request` the metadata's version */
@@ -118,8 +120,8 @@ struct published_message {
 };
 bool published_message_read(struct bytes reply, struct published_message *message);
 
-/* Adds the slots from `first` to before `end`. Start with 0, and give the longest runs, in order.
- * The result is never 0. */
+/* Adds the slots from `first` to before `end` to the digest of a set of slots. Start with the
+ * digest 0, and give the longest ranges, in order. The result is never 0. */
 uint64_t slots_digest_add(uint64_t digest, unsigned first, unsigned end);
 
 #endif

@@ -96,8 +96,8 @@ static const char *why_in_doubt(const struct node *node)
     return group.has_quorum ? NULL : "this node has no quorum";
 }
 
-/* A node that is cut off hears of no failover. After a lasting doubt it lets its clients go, so
- * that they can try another node. */
+/* A node that is cut off hears of no failover. When it has not known the cluster's state for
+ * proxy-timeout, it closes its clients, so that they can try another node. */
 static void review_quorum(struct node *node)
 {
     struct proxy *proxy = node->proxy;

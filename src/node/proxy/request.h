@@ -24,29 +24,32 @@ enum merge {
     MERGE_TEXTS,
     MERGE_RANDOM,      /* any reply that is not null */
     MERGE_KEYSPACE,    /* the sum of INFO's keyspace sections */
-    MERGE_BY_KEY,      /* arrays, in the order of the keys. Only in a plan */
-    MERGE_PLAN,        /* one command that was split: split.h */
+    MERGE_BY_KEY,      /* the arrays of a split command are merged in the order of its keys */
+    MERGE_PLAN,        /* the replies to one command that was split by slot: split.h */
     MERGE_TRANSACTION, /* a transaction that was split: split.h */
 };
 
 enum forward_flag {
-    FORWARD_WRITES = 1 << 0,      /* the request may write: never sent twice, covered by WAIT */
-    FORWARD_ONCE = 1 << 1,        /* the request only reads, but is never sent twice */
-    FORWARD_BLOCKS = 1 << 2,      /* the request may wait for other clients */
-    FORWARD_ALONE = 1 << 3,       /* no other request of the client is on its way meanwhile */
-    FORWARD_PARALLEL = 1 << 4,    /* the request need not wait for other members' replies */
-    FORWARD_NAMES_SLOT = 1 << 5,  /* the request has no keys, so the member is told its slot */
-    FORWARD_MUTED = 1 << 6,       /* CLIENT REPLY suppresses the reply */
-    FORWARD_WATCHES = 1 << 7,     /* the request is a WATCH */
-    FORWARD_WATCHED = 1 << 8,     /* an EXEC for the hop whose number is the part's `detail` */
+    FORWARD_WRITES = 1 << 0,     /* the request may write: never sent twice, covered by WAIT */
+    FORWARD_ONCE = 1 << 1,       /* the request only reads, but is never sent twice */
+    FORWARD_BLOCKS = 1 << 2,     /* the request may wait for other clients */
+    FORWARD_ALONE = 1 << 3,      /* no other request of the client is on its way meanwhile */
+    FORWARD_PARALLEL = 1 << 4,   /* the request need not wait for other members' replies */
+    FORWARD_NAMES_SLOT = 1 << 5, /* the request has no keys, so the member is told its slot */
+    FORWARD_MUTED = 1 << 6,      /* CLIENT REPLY suppresses the reply */
+    FORWARD_WATCHES = 1 << 7,    /* the request is a WATCH */
+    /* The request is an EXEC that must use the hop of its WATCH, whose number is in `detail`. */
+    FORWARD_WATCHED = 1 << 8,
     FORWARD_VOID = 1 << 9,        /* a WAIT for writes that may be lost: it counts no copy */
     FORWARD_RAN_BEFORE = 1 << 10, /* some parts have run by an earlier slot map */
     FORWARD_FAILED = 1 << 11,     /* a part has found no primary */
     FORWARD_CACHING = 1 << 12,    /* CLIENT CACHING has preceded the request */
-    FORWARD_LOOKUP = 1 << 13,     /* the proxy's own: the reply is for the client's next request */
-    FORWARD_CONFIRMS = 1 << 14,   /* the proxy's own: the reply is that of CLIENT TRACKING */
-    FORWARD_ADDITION = 1 << 15,   /* a member of a release before 0.5 is left out */
-    FORWARD_ANYWHERE = 1 << 16,   /* the request has no keys, and any primary can run it */
+    /* The proxy itself asks the members for something that the client's next request needs. */
+    FORWARD_LOOKUP = 1 << 13,
+    /* The proxy asks the primaries to confirm tracking, and then answers CLIENT TRACKING. */
+    FORWARD_CONFIRMS = 1 << 14,
+    FORWARD_ADDITION = 1 << 15, /* a member of a release before 0.5 is left out */
+    FORWARD_ANYWHERE = 1 << 16, /* the request has no keys, and any primary can run it */
 };
 
 enum part_state { PART_UNSENT, PART_SENT, PART_ANSWERED };
@@ -58,8 +61,9 @@ struct request_part {
     struct proxy_request *request;
     struct bytes text;   /* in the request's block, or in its `replacement` */
     struct buffer reply; /* empty in an answered part if its member was left out */
-    /* REACH_PRIMARIES: the digest of the member's slots. REACH_WRITTEN: the tenure. Without a slot:
-     * the member's number. */
+    /* The meaning of `detail` depends on where the request goes. For all primaries, it is the
+     * digest of the member's slots; for a WAIT, the tenure of the writes; for a part without a
+     * slot, the member's number. */
     uint64_t detail;
     int32_t slot;
     uint8_t state;   /* enum part_state */
@@ -76,7 +80,7 @@ struct proxy_request {
     uint8_t reach, merge; /* enum reach, enum merge */
     uint32_t part_count;
     uint32_t open_count;  /* of parts that are not answered */
-    const uint32_t *plan; /* see split.h */
+    const uint32_t *plan; /* which part has the reply for each key of a split request: split.h */
     size_t plan_count;
     struct bytes text; /* of all parts together */
     struct buffer replacement;
@@ -98,7 +102,7 @@ struct request_draft {
 };
 
 struct draft_part {
-    size_t offset, size; /* in the text */
+    size_t offset, size; /* where this part lies in the text of the whole request */
     uint64_t detail;
     int32_t slot;
 };

@@ -8,15 +8,15 @@
 
 enum route_kind {
     /* Commands that this node answers: */
-    ROUTE_CONNECTION, /* even while this node loads or runs a script */
+    ROUTE_CONNECTION, /* answered here, even while this node loads or runs a script */
     ROUTE_HERE,
     ROUTE_PING,    /* as ROUTE_CONNECTION, unless the primary of a pinned database is away */
-    ROUTE_PUBLISH, /* even while this node runs a script */
+    ROUTE_PUBLISH, /* answered here, even while this node runs a script */
     ROUTE_TRACKING,
-    ROUTE_SUBSCRIBE, /* when the subscription links have the subscription */
-    ROUTE_USERS,     /* only if users are shared */
-    ROUTE_FUNCTIONS, /* only if functions are shared */
-    ROUTE_OPTIONS,   /* only if the options are shared */
+    ROUTE_SUBSCRIBE, /* answered here, once the subscription links have the subscription */
+    ROUTE_USERS,     /* changes users; allowed only if the cluster shares them */
+    ROUTE_FUNCTIONS, /* changes functions; allowed only if the cluster shares them */
+    ROUTE_OPTIONS,   /* changes options; allowed only if the cluster shares them */
     ROUTE_REFUSED,
     ROUTE_NO_CLUSTER, /* the command gets the error of a stand-alone server */
     ROUTE_SLOT_MAP,   /* as ROUTE_NO_CLUSTER, unless proxy-announce is set */
@@ -27,9 +27,9 @@ enum route_kind {
     ROUTE_EXEC,
     ROUTE_WAIT,
     ROUTE_MEMBERS,
-    /* In a pinned database the remaining routes are like ROUTE_KEYS. Elsewhere they go: */
+    /* In a pinned database, commands with the remaining routes go to the owner of its slot. */
     ROUTE_SCAN,     /* to the owner of the cursor's slot */
-    ROUTE_DATABASE, /* to all primaries */
+    ROUTE_DATABASE, /* the command goes to all primaries */
     ROUTE_FLUSH,    /* to all primaries, if each database concerned is pinned or split */
 };
 
@@ -38,7 +38,7 @@ struct command_route {
     uint8_t merge;    /* enum merge: of the replies of several members, or of several slots */
     uint8_t key_step; /* the words per key when the command is split; 0: it is never split */
     bool is_queued;   /* the command may stand in a transaction */
-    bool is_cache;    /* the command may stand in a transaction that is split */
+    bool is_cache;    /* the command is allowed in a transaction that is split by slot */
     bool has_source;  /* the first argument is a script */
     bool has_digest;  /* the first argument is a script's digest */
     bool is_known;

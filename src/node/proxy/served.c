@@ -35,7 +35,8 @@ struct served {
      * requests run. */
     const char *why_not;
     bool has_had_state; /* a HOP_STATE was accepted */
-    /* Where the reply begins that HOP_NO_SOURCE is about. Its request may be offered again. */
+    /* The output position of the reply to a request whose script the proxy lacks too
+     * (HOP_NO_SOURCE). The position identifies the request if it waits and is tried again. */
     uint64_t sourceless_reply;
     uint64_t digest, tenure;
 };

@@ -8,7 +8,7 @@
 
 /* One key of a command, or a command that stays whole. */
 struct split_item {
-    size_t planned_at; /* the item's place in the plan, and so in the request */
+    size_t planned_at; /* the item's index in the merge plan, which follows the request's order */
     uint32_t slot;
     uint32_t command;
     uint32_t argument; /* the key's index in argv; 0: the whole command */

@@ -12,8 +12,9 @@
 #include "node/relay/verdict.h"
 #include "resp/read.h"
 
-#define PROXY_WHY_SIZE 160 /* of a reason: a clause in lower case, or a member's error */
-#define EMPTIED_MAX    64
+#define PROXY_WHY_SIZE 160 /* buffer size for a reason: a lower-case clause, or a member's error   \
+                            */
+#define EMPTIED_MAX 64
 
 struct link;
 struct node;
@@ -25,15 +26,16 @@ struct shard_tenure {
 
 /* An unbroken series of requests that a member has not run. */
 struct refusals {
-    time_ms first_ms, last_ms; /* first_ms is 0 if there is no series */
+    time_ms first_ms, last_ms; /* the times of the first and last refusal; first_ms 0: none */
 };
 
 /* Slots that have changed hands, and of which a member may have had events. The member's
  * subscription link has yet to show that it has brought those events. */
 struct slot_doubt {
     struct slot_set slots;
-    uint64_t version;    /* of the metadata before the change */
-    uint64_t sync;       /* the HOP_SYNC whose answer ends the doubt; 0: not sent yet */
+    uint64_t version; /* the metadata's version before the slots changed their owner */
+    /* The number of the HOP_SYNC whose answer shows that no event was missed; 0: not sent yet. */
+    uint64_t sync;
     bool is_only_losing; /* the member had these slots before, and has not got any */
 };
 
@@ -60,7 +62,7 @@ struct proxy_peer {
     const char *why_not;  /* why nothing is sent to the node now; static. NULL: no reason */
     uint64_t incarnation;
     time_ms suspected_ms; /* since when the node is flagged PFAIL; 0: it is not */
-    time_ms asked_ms;     /* for login_find_key */
+    time_ms asked_ms;     /* spaces the requests for the key that signs hops to the node */
 
     enum verdict verdict;
     time_ms silent_ms; /* since when the node has owed an answer; 0: it owes none */
@@ -74,15 +76,17 @@ struct proxy_peer {
     uint64_t digest;            /* of the node's slots */
     struct shard_tenure tenure; /* the last tenure in which the node had slots */
     time_ms emptied_ms;         /* when the node lost its last slot */
-    uint64_t planned_version;   /* the node's tenure that clients know to lack no earlier write */
-    bool is_asked;              /* the node gets a part of the WAIT that is being built */
+    /* The last tenure that began by a planned failover and was noted in the clients' records for
+     * WAIT. */
+    uint64_t planned_version;
+    bool is_asked; /* the node gets a part of the WAIT that is being built */
 
     /* While attempts to open a hop fail, all clients together make one attempt at a time. */
     time_ms retry_ms; /* the time of the next attempt; 0: the last attempt succeeded */
     char failure[PROXY_WHY_SIZE];
 
     struct subscription_link subscription;
-    struct slot_doubt *doubt; /* owned; NULL: none */
+    struct slot_doubt *doubt; /* owned; moved slots whose events may still be missing, or NULL */
 };
 
 enum hop_end {
@@ -115,19 +119,21 @@ struct proxy_hop {
     time_ms active_ms;         /* when the hop was created, or last sent or received */
     struct resp_progress progress;
 
-    struct proxy_client *client;       /* NULL for a subscription link, a probe or a parked hop */
-    struct list_link in_client;        /* in the client's `hops`, or in the member's `parked` */
-    struct endpoint_names *parked_for; /* owned; the client that has left. NULL: not parked */
-    struct list sent;                  /* parts without an answer, in order */
-    uint64_t state_version;            /* of the client's state at the member; 0: send HOP_STATE */
-    struct shard_tenure tenure;        /* of the member, when the parts were sent */
-    size_t buffered_size;              /* as counted for the client */
+    struct proxy_client *client; /* NULL for a subscription link, a probe or a parked hop */
+    struct list_link in_client;  /* in the client's `hops`, or in the member's `parked` */
+    /* Owned. While the hop is kept for reuse, the addresses of its last client; otherwise NULL. */
+    struct endpoint_names *parked_for;
+    struct list sent;           /* parts without an answer, in order */
+    uint64_t state_version;     /* of the client's state at the member; 0: send HOP_STATE */
+    struct shard_tenure tenure; /* the member's tenure when the requests were sent */
+    size_t buffered_size;       /* bytes of a partial reply, counted for the client */
     bool is_watching;
     bool is_ending;     /* the hop's output has ended, so the member blocks no longer */
-    bool is_taken_over; /* from another client, which the member does not know yet */
+    bool is_taken_over; /* the hop serves a new client, and the member is not told yet */
     bool is_tracking;
-    bool guards_cache;   /* the client may have copies that only this hop would invalidate */
-    bool is_write_noted; /* fanout_note_write has noted `first_noted` to `last_noted` */
+    bool guards_cache; /* the client may have copies that only this hop would invalidate */
+    /* Writes to the slots `first_noted` to `last_noted` are already recorded for a later WAIT. */
+    bool is_write_noted;
     int32_t first_noted, last_noted;
 };
 
@@ -147,13 +153,14 @@ struct proxy_client {
     uint64_t state_version; /* rises when the session may have changed */
     /* The `state_version` at which the user was last found to be known on every member. */
     uint64_t checked_version;
-    unsigned loss_count; /* of hops with outstanding parts, since its last reply */
+    unsigned loss_count; /* hops lost with unanswered requests since the client's last reply */
     bool has_changed_settings;
     bool is_tracking;  /* the client tracks keys, as far as its hops know */
     bool is_sent_away; /* the client is closed behind the replies that are due */
     bool has_given_up; /* the input ended after a wait: no request waits for a hop again */
     bool knows_ready;  /* a reply or INFO has shown the client that its server is not loading */
-    bool has_found;    /* `found` is the reply to a FORWARD_LOOKUP */
+    /* `found` holds what the proxy has asked the members for, such as a script. */
+    bool has_found;
     struct buffer found;
     bool has_turn;            /* the client may open hops, until its next reply */
     char why[PROXY_WHY_SIZE]; /* why a part last came back */
@@ -162,8 +169,10 @@ struct proxy_client {
     connection_number watch_hop; /* the hop that has run the client's WATCH; 0: none */
     int32_t watch_slot;
 
-    struct buffer written;             /* of struct written_shard: fanout.c */
-    uint64_t written_moves;            /* `move_count` at the first write in `written` */
+    /* The shards that the client has written to, for WAIT; an array of struct written_shard. */
+    struct buffer written;
+    /* The proxy's count of slot moves at the first write that is recorded for WAIT. */
+    uint64_t written_moves;
     enum wait_outcome wait_outcome;    /* since the last write */
     int64_t wait_local, wait_replicas; /* what the last WAIT has asked for */
 };
@@ -176,7 +185,7 @@ struct proxy_subscriptions {
     uint64_t last_number;
     struct list subscribing; /* the clients that wait for the subscription links */
     bool has_news;           /* the subscribing clients should check the links again */
-    bool has_doubts;         /* a slot_doubt was added since the last turn */
+    bool has_doubts;         /* slots have changed their owner since the last turn */
     bool has_gap;            /* a primary without a subscription link has been removed */
     struct buffer key;       /* for looking up a name */
 };
@@ -198,7 +207,7 @@ struct proxy {
     uint64_t metadata_version; /* at the last refresh */
     bool has_late_member;
     time_ms reviewed_ms;
-    struct refusals unowned;      /* of requests for slots without an owner */
+    struct refusals unowned;      /* the refusals of requests for slots without an owner */
     uint64_t generation;          /* rises when a slot gets another owner */
     uint64_t move_count;          /* rises when a slot goes to another shard */
     struct shard_tenure *emptied; /* owned; the last EMPTIED_MAX shards that lost all slots */

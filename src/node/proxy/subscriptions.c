@@ -20,11 +20,14 @@
 
 struct subscribed_name {
     struct list_link link;
-    uint64_t number; /* a subscription link that is synced up to this number has the name */
+    /* The subscription's serial number; a subscription link synced up to it has subscribed. */
+    uint64_t number;
     time_ms kept_until_ms;
-    int32_t slot;           /* see gaps_slot_of_name */
-    uint64_t source;        /* the number of the member that has sent the name's last message */
-    uint64_t source_number; /* of the sync that was asked for when `source` changed */
+    int32_t slot;    /* the slot whose owner has all messages of the name; -1: none */
+    uint64_t source; /* the number of the member that has sent the name's last message */
+    /* The number of the HOP_SYNC that was asked for when the sender of the messages last
+     * changed. */
+    uint64_t source_number;
     size_t key_size;
     char key[]; /* the enum pubsub_kind, then the name */
 };
@@ -175,9 +178,9 @@ static void take_message(struct node *node, struct proxy_peer *peer,
                        message->payload);
 }
 
-/* Subscriptions were confirmed without this subscription link. The member may have had slots that
- * this node has yet to hear of, up to the version that it names. A member of release 0.4 names no
- * version. */
+/* Handles the first sync of a subscription link. Earlier subscribers may have missed the member's
+ * events: it may have had slots that this node has yet to hear of, up to the metadata version that
+ * it names. A member of release 0.4 names no version. */
 static void note_first_sync(struct node *node, struct proxy_peer *peer, struct bytes version)
 {
     if (!number_parse_unsigned(version, &peer->subscription.version))
@@ -260,15 +263,17 @@ static bool has_just_stopped(const struct node *node, const struct proxy_peer *p
            node_waited_ms(node, peer->subscription.stopped_ms) < proxy_timeout_ms(node);
 }
 
-/* A primary that has failed has no events, and its successor is among the others. */
+/* Whether a primary that may have keyspace events has no working subscription link. A failed
+ * primary has no events, and its successor is checked like any other member. */
 static bool lacks_link(const struct node *node, const struct proxy_peer *peer)
 {
     return peer->slot_count > 0 && !peer->is_failed && peer->subscription.synced == 0 &&
            !has_just_stopped(node, peer);
 }
 
-/* Any member may get the name's slot. A member without a subscription link need not be waited for,
- * since it will be doubted then. */
+/* Returns a member that a new subscription has to wait for, or NULL. Any member may get the
+ * channel's slot later. A member without a subscription link need not be waited for on that
+ * account: if it gets the slot, the proxy checks for missed events. */
 static const struct proxy_peer *find_lagging(const struct node *node,
                                              const struct subscribed_name *name)
 {

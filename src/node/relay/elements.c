@@ -21,7 +21,8 @@
 #define FRESH_MS 250
 /* Other clients keep their places for so long, while the ping is unanswered. */
 #define ANSWER_MS 250
-/* A node that answers later than this gets so much time to close what its clients have left. */
+/* A node that takes longer than PROMPT_MS to answer a ping gets WAKING_MS to close the hops of
+ * clients that have left. */
 #define PROMPT_MS 20
 #define WAKING_MS 100
 

@@ -107,7 +107,8 @@ static void introduce(struct node *node, struct relayed *relayed, struct bytes c
     relayed_move(node, relayed, RELAYED_INTRODUCED);
 }
 
-/* `replies` have come behind the primary's answer. */
+/* Starts relaying once the primary has accepted the hop. `replies` are bytes for the client that
+ * arrived together with that answer. */
 static void begin_passing(struct node *node, struct relayed *relayed, struct bytes replies)
 {
     struct link *hop = relayed->hop;

@@ -33,7 +33,7 @@ enum relayed_state {
     RELAYED_ARRIVING,   /* the relay's hello is awaited */
     RELAYED_CHALLENGED, /* the relay's introduction is awaited */
     RELAYED_ADMITTED,   /* the client waits until this node serves */
-    RELAYED_WATCHED,    /* after SERVED: it is closed when the relaying member is gone */
+    RELAYED_WATCHED,    /* the client is served here until its relaying member is gone */
     /* The states of both kinds of connection: */
     RELAYED_SERVED,  /* now a client of this node; the engine borrows its first bytes */
     RELAYED_CLOSING, /* what is left of its two connections closes when its output is sent */
@@ -44,7 +44,7 @@ enum relayed_state {
 struct client_ping {
     time_ms due_ms;
     bool is_sent, is_second;
-    bool is_late; /* the clients behind this one go ahead */
+    bool is_late; /* the ping's answer is overdue, so other blocked clients are served first */
 };
 
 /* One client on its way to the primary. */
@@ -53,11 +53,13 @@ struct relayed {
     struct list_link in_state;
     struct list_link in_held;
     struct list_link in_asked;
-    struct client_ping ping;              /* valid only while in `asked` */
-    struct link *client;                  /* borrowed; NULL: gone */
-    struct link *hop;                     /* borrowed; NULL: none */
-    struct link *probe;                   /* borrowed; NULL: none. Only while it is in `held` */
-    connection_number served;             /* SERVED, WATCHED: the client's connection */
+    struct client_ping ping; /* valid only while in `asked` */
+    struct link *client;     /* borrowed; NULL: gone */
+    struct link *hop;        /* borrowed; NULL: none */
+    /* A connection that asks the primary whether it still serves a stalled hop. It is borrowed, and
+     * NULL unless the client is in the list `held`. */
+    struct link *probe;
+    connection_number served;             /* the client's connection, once it is served here */
     struct node_id primary;               /* where the hop leads */
     char challenge[RELAY_CHALLENGE_SIZE]; /* the hop's name at the primary */
     struct node_id member;                /* the relaying member; none: no other node relays */
@@ -82,7 +84,7 @@ struct relayed {
 
 struct silence {
     time_ms since_ms; /* 0: the primary owes no answer */
-    time_ms gone_ms;  /* when this silence last ended a client's wait; 0: it has not */
+    time_ms gone_ms;  /* when a client last gave up on the silent primary; 0: none has */
 };
 
 struct relay {
@@ -90,13 +92,13 @@ struct relay {
     size_t counts[RELAYED_STATE_COUNT];
     struct list held; /* clients with one side not read, because the other side is slow */
     size_t probe_count;
-    struct list asked; /* WATCHED, and an element waits for the answer to a ping */
+    struct list asked; /* blocked clients that get an element once their node answers a ping */
 
     bool is_due;            /* the primary may have changed */
-    struct node_id primary; /* at the last look */
+    struct node_id primary; /* the shard's primary at the relay's last check */
     struct node_id run_id;  /* of the primary's process; none: not heard yet */
     time_ms doubted_ms;     /* since when the primary has been in doubt; 0: it is not */
-    time_ms asked_ms;       /* for login_find_key */
+    time_ms asked_ms;       /* spaces the requests for the key that signs hops */
     time_ms warned_ms;
     struct silence silence;
     struct auth own_key; /* for hops from this node to itself; made when first needed */
@@ -132,7 +134,8 @@ bool relay_may_warn(struct node *node);
 
 /* ---- silence.c ---- */
 
-/* `is_awaited`: some client waits for the primary. */
+/* Forgets the primary's silence, unless a client waits for the primary (`is_awaited`) or has just
+ * waited in vain. */
 void silence_review(struct node *node, bool is_awaited);
 /* Whether the client has waited in vain. `accepts`: the primary may only be busy. */
 bool silence_ends_wait(struct node *node, const struct relayed *relayed, bool accepts);

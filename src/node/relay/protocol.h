@@ -45,10 +45,10 @@
 
 struct relay_introduction {
     char challenge[RELAY_CHALLENGE_SIZE];
-    enum auth_kind kind;             /* of the key that signs it */
+    enum auth_kind kind;             /* the kind of key that signs the introduction */
     struct endpoint_names names;     /* the client's, at the relay; without `fd` */
-    enum config_tls_user user_field; /* of the certificate, from which `users` are */
-    struct bytes users;              /* a zero behind each; borrowed */
+    enum config_tls_user user_field; /* the certificate's field that names the users */
+    struct bytes users;              /* borrowed; user names, each ended by a zero byte */
     /* Set by introduction_read; both borrowed from its input. */
     struct bytes signed_text;
     const uint8_t *signature;

@@ -125,7 +125,8 @@ struct session *relay_take_hop(struct node *node, enum hop_trust *trust)
     EACH_IN(RELAYED_ADMITTED)
     {
         struct link *link = relayed->client;
-        if (link->output.size > 0) continue; /* the loop has not reported the challenge as sent */
+        /* The event loop has yet to report the handshake's challenge as sent. */
+        if (link->output.size > 0) continue;
         *trust = relayed->trust;
         serve_here(node, relayed);
         return link->session;
@@ -270,8 +271,8 @@ static bool note_process(struct relay *relay, const struct shard_primary *primar
     return has_changed;
 }
 
-/* A node that is cut off never hears of the successor. After a lasting doubt it lets its clients
- * go too, so that they can try another node. */
+/* A node that is cut off never hears of the primary's successor. So it also closes its clients when
+ * it has long been unsure of the primary, and they can try another node. */
 static void follow_primary(struct node *node, const struct shard_primary *primary)
 {
     struct relay *relay = node->relay;
@@ -329,7 +330,8 @@ static void close_overdue(struct node *node, enum relayed_state state, time_ms t
 {
     EACH_IN(state)
     {
-        if (!has_waited(node, relayed, timeout_ms)) return; /* the others came later */
+        /* The list is ordered by age, so the first client that is not overdue ends the search. */
+        if (!has_waited(node, relayed, timeout_ms)) return;
         relayed_close(node, relayed);
     }
 }

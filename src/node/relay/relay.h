@@ -26,8 +26,8 @@ const struct auth *relay_find_key(struct node *node, const struct node_id *peer,
 /* Answers the challenge with the signed introduction, and clears the hop's input. */
 void relay_introduce(struct node *node, struct link *hop, struct bytes challenge,
                      struct relay_introduction *introduction, const struct auth *key);
-/* The next hop of a proxy that has been introduced, or NULL. It is a client now, and awaits
- * RELAY_ACCEPTED unless it was refused as such. */
+/* Returns the session of the next hop from a proxy that has finished its handshake, or NULL. The
+ * hop is a client of this node now, and awaits RELAY_ACCEPTED unless it was refused as a client. */
 struct session *relay_take_hop(struct node *node, enum hop_trust *trust);
 
 /* For the engine's `find_taker`: whether the node of a relayed or forwarded client is there. */

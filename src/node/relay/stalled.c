@@ -44,7 +44,7 @@ void relay_check_stalled(struct node *node)
         else if (relayed->state == RELAYED_OPEN)
             probe_if_due(node, relayed);
         else
-            relayed_abort(node, relayed); /* DRAINING: its end is decided already */
+            relayed_abort(node, relayed); /* a draining connection would close anyway */
     }
     LIST_EACH(&node->relay->states[RELAYED_CLOSING], struct relayed, relayed, in_state)
     {

@@ -21,7 +21,7 @@ const char *client_mode_check_replica(struct node *node, const struct follower *
 {
     struct follower_view view;
     follower_look(follower, node->clock.now_ms, &view);
-    /* The replica is no member. */
+    /* A replica that is no member of the cluster needs no check. */
     if (node->cluster == NULL || view.node_id[0] == '\0') return NULL;
     bool hides = view.standalone_databases > 0;
     /* A replica in standalone client mode could take over, and would then serve nothing. */

@@ -23,7 +23,8 @@ struct failover {
     int64_t offset; /* the offset that the replica must reach */
     time_ms until_ms;
     char refusal[128]; /* ASKING: why the replica refused; empty: it has not */
-    /* Standalone client mode uses only this field: the replica that the cluster is yet to ask. */
+    /* The replica that the cluster has yet to ask to take over. FAILOVER in standalone client mode
+     * uses only this field. */
     struct node_id member;
 };
 

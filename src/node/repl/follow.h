@@ -37,7 +37,7 @@ struct follow {
     bool syncs_always; /* commit_syncs_always, as of the last turn */
     bool has_own_id; /* this node forked its replication id at startup, and was no replica since */
 
-    /* See json.c. */
+    /* State for keeping JSON documents from replicas that cannot hold them (json.c). */
     bool may_have_unfit_replica;
     uint64_t documents_reviewed; /* the count of created documents at the last review */
     uint64_t unportable_writes_reviewed;

@@ -6,12 +6,13 @@
 #include "persist/snapshot.h"
 #include "repl/primary.h"
 
-/* Each sync is owned by one of the first three lists, until a stream takes it over. */
+/* Each full sync is owned by the list `waiting`, `saving` or `sending`, until a diskless snapshot
+ * takes it over. */
 struct syncs {
     struct list waiting; /* syncs whose snapshot has not started */
     struct list saving;  /* the snapshot file is being saved */
     struct list sending; /* the file is being sent */
-    struct list streams; /* borrowed; of sync_stream.c */
+    struct list streams; /* borrowed; the snapshots of diskless syncs (sync_stream.c) */
     size_t stream_count;
 };
 
@@ -26,7 +27,7 @@ void sync_step_primary(struct node *node, struct primary_event event);
 /* Streams one point-in-time snapshot of the current data to all these jobs. */
 void sync_stream_begin(struct node *node, const struct snapshot_options *options,
                        const uint64_t *jobs, size_t count);
-/* Does nothing if the job belongs to no stream. */
+/* Stops the diskless full sync with this job number, if there is one. */
 void sync_stream_stop(struct node *node, uint64_t job);
 
 extern const struct service full_sync_service;

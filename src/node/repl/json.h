@@ -10,7 +10,8 @@ struct node;
 
 /* Whether a replica of this node, connected or not, keeps it from taking documents. */
 bool json_has_unfit_replica(const struct node *node);
-/* The engine's `refuses_json`. */
+/* The engine's callback that says whether a JSON write is refused, because a replica cannot hold
+ * documents. */
 bool json_is_refused(const struct call *call);
 /* Checks a replica at PSYNC. False: the replica cannot hold this node's documents, and the call is
  * answered. */

@@ -59,7 +59,7 @@ static void replication_lag_cron(struct node *node)
         lag->count = 0;
     }
     if (lag->count > 0 && lag->samples[lag->count - 1].offset == sample.offset)
-        lag->count--; /* no growth: the next byte will be younger than now */
+        lag->count--; /* the stream has not grown, so the new sample replaces the last */
     if (lag->count == LAG_SAMPLES) drop_every_other(lag);
     lag->samples[lag->count++] = sample;
     drop_confirmed(lag);

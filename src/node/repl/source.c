@@ -11,8 +11,9 @@
 #include "node/repl/follow.h"
 #include "repl/replica.h"
 
-/* Only a commit ends a source, and leaves an empty item. Metadata that are lost, or were begun
- * anew, do not open a primary for writes. */
+/* Returns the outside server that the cluster replicates. Only a commit removes that source, and
+ * leaves an empty item. So metadata that are lost, or were begun anew, do not open a primary for
+ * writes. */
 static struct source find_source(const struct node *node)
 {
     const struct metadata *metadata = cluster_shared_metadata(node->cluster);
@@ -57,7 +58,8 @@ void source_review(struct node *node)
     if (!config_hides_cluster(node->config)) return;
     struct source source = find_source(node);
     bool has_changed = !source_equal(&source, &follow->source);
-    /* What is written from now on must outrank the copies of the source, and lack its mark. */
+    /* Once the source is removed, new writes need a later epoch than the data copied from it, so
+     * that they outrank those copies and are not taken for them. */
     if (has_changed && source.port == 0) follow->restart_ms_min = follow->source.mark_ms + 1;
     follow->source = source;
 

@@ -4,7 +4,7 @@
 
 #include "base/number.h"
 
-/* The host is printed in INFO, and in errors. */
+/* A host must be printable and have no space or comma, because it appears in INFO and in errors. */
 static bool is_host(struct bytes host)
 {
     for (size_t i = 0; i < host.size; i++)

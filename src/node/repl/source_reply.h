@@ -16,8 +16,8 @@ struct source_reply {
     enum source_reply_type type;
     size_t size;       /* the reply's bytes in the input; 0 for MORE and INVALID */
     struct bytes text; /* borrowed from the input: the error, or the replication id in INFO */
-    bool is_primary;   /* INFO */
-    int64_t offset;    /* INFO */
+    bool is_primary;   /* in a reply to INFO: the source is a primary */
+    int64_t offset;    /* in a reply to INFO: the source's replication offset */
 };
 
 /* Reads the first reply. */

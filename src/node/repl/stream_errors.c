@@ -72,7 +72,8 @@ void stream_errors_note(const struct call *call, struct bytes error)
         behavior == CONFIG_PROPAGATION_PANIC || (behavior == CONFIG_PROPAGATION_PANIC_ON_REPLICAS &&
                                                  is_of_primary && node->config->replica_read_only);
     node->traffic.stream_errors++;
-    /* The rest of the turn still runs after a panic, and must not acknowledge this write. */
+    /* Even if the error ends the process, the rest of the turn still runs, and must not acknowledge
+     * the failed write. */
     if (is_of_primary && (panics || diverges(node->config, call, failure)))
         replica_refuse(node->replica, record->argv[0]);
     if (follow->has_panicked || (!panics && node->clock.now_ms < follow->log_error_ms)) return;

@@ -12,10 +12,11 @@
 
 #include <stdio.h>
 
-#define PORTION_BYTES (1 * MIB)  /* read from the spool in one batch */
+#define PORTION_BYTES (1 * MIB)  /* snapshot bytes that are fetched for a replica at a time */
 #define HANDED_BYTES  (16 * KIB) /* passed to a connection in one slice */
 #define SPOOL_USUAL   (8 * MIB)
-#define SPOOL_MAX     (1 * GIB) /* twice the longest string that is allowed by default */
+/* The memory limit for unsent snapshot bytes: twice the longest string allowed by default. */
+#define SPOOL_MAX (1 * GIB)
 /* The budget for writes that accumulate during a sync: the default soft output limit of replicas. A
  * higher limit does not raise it, since the writes still take memory. */
 #define PENDING_USUAL (64 * MIB)
@@ -25,7 +26,7 @@ struct receiver {
     struct buffer ready;
     size_t handed; /* bytes of `ready` passed to the connection */
     bool has_next;
-    uint64_t lag; /* bytes behind the spool's end after the last batch */
+    uint64_t lag; /* encoded bytes that the replica had yet to read after the last batch */
 
     /* These fields are set before a batch. During the batch the worker thread owns `at`, and `next`
      * if is_asking. */
@@ -38,7 +39,7 @@ struct sync_stream {
     struct snapshot_job snapshot;
     struct list_link link;
     struct spool spool; /* owned by the thread during a batch */
-    uint64_t spilled;   /* the spool's count of spilled bytes, as last seen */
+    uint64_t spilled;   /* the bytes that the spool has written to disk, as last seen */
     int64_t offset;     /* of the replication stream when the snapshot started */
     bool cannot_spill;
     size_t memory_reported;
@@ -266,7 +267,7 @@ void sync_stream_begin(struct node *node, const struct snapshot_options *options
                                    .memory_usual = SPOOL_USUAL,
                                    .file_max = (uint64_t)node->config->repl_spill_limit_bytes,
                                    .memory_max = SPOOL_MAX };
-    /* All streams share one thread, so the name is never in use twice. */
+    /* All diskless syncs share one thread, so the spill file's name is never in use twice. */
     (void)snprintf(spool.name, sizeof(spool.name), "temp-%ld.spill", node->options.process_id);
     spool_init(&stream->spool, &spool);
     stream->count = count;

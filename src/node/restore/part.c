@@ -24,8 +24,9 @@
 struct restore_parts {
     struct node *node; /* borrowed */
     bool is_dry_run;
-    /* Owned. In a dry run this keyspace has the key that is being measured; otherwise the names of
-     * the keys that the owners of open slots had. */
+    /* A scratch keyspace; owned. In a dry run it has the key that is being measured. Otherwise, for
+     * slots that were moving during the backup, it has the names of the keys that their owners
+     * had. */
     struct keyspace *scratch;
     struct footprint footprint;
     uint8_t first_keys[SLOT_COUNT]; /* each slot's keys, counted up to TABLE_FIRST_KEYS */
@@ -52,7 +53,7 @@ static bool wants_key(void *context, struct bytes key)
 {
     struct restore_part *part = context;
     const struct node *node = part->parts->node;
-    part->has_finished_value = true; /* the value before this key */
+    part->has_finished_value = true; /* a new key shows that the previous value is complete */
     if (part->is_whole && keyspace_is_clustered(node->keyspace)) {
         uint32_t db = snapshot_reader_database(part->reader);
         uint32_t slot_here = keyspace_slot_of(node->keyspace, db, key);

@@ -47,7 +47,7 @@
 
 struct dry_run {
     uint64_t session_id;         /* 0: there is no dry run */
-    struct restore_parts *parts; /* owned; NULL after FITS */
+    struct restore_parts *parts; /* owned; the files being measured; NULL after LOADBACKUP FITS */
     uint64_t used_bytes;         /* the node's memory at MEASURE */
     size_t held_bytes;           /* the dry run's own memory, besides unfinished values */
     bool has_fit;
@@ -64,7 +64,7 @@ struct node_restore {
     bool has_fit;                /* the backup has fit in the restorer's dry run */
     bool evicts;
 
-    struct restore_mark placed; /* the last mark whose place in the stream is known */
+    struct restore_mark placed; /* the last restore mark whose replication offset is known */
     int64_t offset;             /* a stream offset at or after the mark `placed` */
 };
 
@@ -423,7 +423,7 @@ static bool run_cancel(struct call *call, struct node_restore *restore)
     return true;
 }
 
-/* Which connections may take a step. */
+/* Which connections may run a subcommand of LOADBACKUP. */
 enum { FOR_RESTORER = 1, FOR_DRY_RUN = 2, FOR_OTHERS = 4, FOR_ALL = 7 };
 
 static const struct subcommand {
@@ -535,7 +535,8 @@ static void place_mark(struct node *node)
     if (!node->has_begun) return;
     if (restore_mark_is_closed(mark) != restore_mark_is_closed(&restore->placed)) {
         node_emit(node, restore_mark_is_closed(mark) ? EVENT_RESTORE_CLOSED : EVENT_RESTORE_OPENED);
-        /* Without an AOF, the snapshot decides whether the node starts closed. */
+        /* Without an AOF, the restore mark in the snapshot file decides whether a restarted node is
+         * closed to clients, so the file is renewed. */
         snapshots_renew(node);
     }
     restore->placed = *mark;

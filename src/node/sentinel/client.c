@@ -115,7 +115,7 @@ static void run_request(struct sentinel_call *call)
         row->run(call);
 }
 
-/* Runs the first request of `rest`, and takes it from there. Returns false if no request could
+/* Runs the first request in the input `rest`, and removes it. Returns false if no request could
  * run. */
 static bool run_next(struct sentinel_call *call, struct request *request, struct bytes *rest)
 {

@@ -24,7 +24,7 @@ struct sentinel_counters {
     uint64_t dropped;  /* for the limit of input or output */
     uint64_t commands;
     uint64_t wrong_passwords;
-    uint64_t unanswered; /* questions for the primary during a doubt */
+    uint64_t unanswered; /* requests for the primary while this node could name none */
     uint64_t failovers;  /* accepted requests */
 };
 
@@ -65,11 +65,13 @@ struct sentinel_client {
 
 /* Why sentinel_client_run has returned. */
 enum client_state {
-    CLIENT_IDLE,           /* every whole request is answered */
-    CLIENT_WAITS,          /* run it again when the doubt ends, or at sentinel_wait_ends_ms */
-    CLIENT_WANTS_FAILOVER, /* give the order, call sentinel_failover_reply, and run it again */
-    CLIENT_CLOSES,         /* when its output is sent */
-    CLIENT_IS_DROPPED,     /* close the client at once */
+    CLIENT_IDLE, /* every whole request is answered */
+    /* The client waits until a primary can be named, or until sentinel_wait_ends_ms. */
+    CLIENT_WAITS,
+    /* The caller orders a failover, calls sentinel_failover_reply, and runs the client again. */
+    CLIENT_WANTS_FAILOVER,
+    CLIENT_CLOSES,     /* when its output is sent */
+    CLIENT_IS_DROPPED, /* close the client at once */
 };
 
 /* `output` is borrowed for the client's life. */

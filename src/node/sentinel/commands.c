@@ -1,8 +1,9 @@
 /* The subcommands of SENTINEL.
  *
- * During a doubt the replies are errors, on which clients ask the next Sentinel. Nil or an empty
- * list would not do: many take these as final, and go-redis hands the nil on as a missing key. Nor
- * would a record with the flag s_down: node-redis stays with the first Sentinel that gives one. */
+ * While this node can name no primary, the replies are errors, on which clients ask the next
+ * Sentinel. Nil or an empty list would not do: many take these as final, and go-redis hands the nil
+ * on as a missing key. Nor would a record with the flag s_down: node-redis stays with the first
+ * Sentinel that gives one. */
 #include "base/ensure.h"
 #include "node/sentinel/internal.h"
 

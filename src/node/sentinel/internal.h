@@ -22,8 +22,8 @@ struct sentinel_call {
 
 enum sentinel_command_flag {
     BEFORE_AUTH = 1,
-    WHILE_SUBSCRIBED = 2, /* in RESP2 */
-    NEEDS_PRIMARY = 4,    /* waits during the beginning of a doubt */
+    WHILE_SUBSCRIBED = 2, /* the command is allowed to a RESP2 client with subscriptions */
+    NEEDS_PRIMARY = 4,    /* the command waits briefly if no primary can be named */
 };
 
 /* Arrays of rows end with a row without a name. */
@@ -68,7 +68,7 @@ extern const struct sentinel_command sentinel_commands[];
 /* info.c */
 void sentinel_run_info(struct sentinel_call *call);
 
-/* subscriptions.c: with `p` for patterns. */
+/* SUBSCRIBE and UNSUBSCRIBE, and their forms for patterns (subscriptions.c). */
 void sentinel_run_subscribe(struct sentinel_call *call);
 void sentinel_run_psubscribe(struct sentinel_call *call);
 void sentinel_run_unsubscribe(struct sentinel_call *call);

@@ -1,8 +1,8 @@
-/* The monitor: turns a series of views into Sentinel's events.
+/* The monitor: turns a series of views of the cluster into Sentinel's events.
  *
- * Most messages end in the primary's address, so during a doubt only the primary's own fate is
- * told. Everything else follows when a primary is trusted again, as the difference from the last
- * trusted view. */
+ * Most messages end in the primary's address, so while this node is unsure of the primary, only the
+ * primary's own fate is told. Everything else follows when a primary is trusted again, as the
+ * difference from the last trusted view. */
 #include "node/sentinel/monitor.h"
 
 #include "base/ensure.h"
@@ -139,8 +139,9 @@ static void trust(struct monitor *monitor, bool was_in_doubt)
     } else if (was_in_doubt) {
         if (monitor->has_told_sdown) tell(monitor, CHANNEL_SDOWN_ENDS, ROLE_PRIMARY, primary);
         if (monitor->has_told_odown) tell(monitor, CHANNEL_ODOWN_ENDS, ROLE_PRIMARY, primary);
-        /* A client may ask once when it subscribes, and then rely on this event. If it got no
-         * answer, it may still use a primary from before this node's start. */
+        /* A client may ask for the primary once when it subscribes, and then rely on
+         * +switch-master. If it got no answer, it may still use a primary from before this node's
+         * start. */
         tell(monitor, CHANNEL_SWITCH, ROLE_PRIMARY, primary)->is_repeat = true;
     }
     monitor->has_told_sdown = monitor->has_told_odown = false;

@@ -4,9 +4,9 @@
 
 #include "node/sentinel/view.h"
 
-/* Questions for the primary wait during the beginning of a doubt. That covers the failover after a
- * crash, which clients would otherwise see as an error, followed by their own pause. After this
- * time a node that is cut off sends them on to the next Sentinel. */
+/* When this node becomes unsure of the primary, requests for its address wait this long. That
+ * covers the failover after a crash, which clients would otherwise see as an error, followed by
+ * their own pause. After this time a node that is cut off sends them on to the next Sentinel. */
 #define SENTINEL_DOUBT_WAIT_MS 500
 
 /* All that is ever published on the Sentinel port. */
@@ -32,13 +32,15 @@ struct sentinel_event {
     enum sentinel_role role;
     const struct sentinel_node *subject; /* CHANNEL_SWITCH: the former primary */
     const struct sentinel_node *primary;
-    bool is_repeat; /* nothing has changed: only for those who subscribed during a doubt */
+    /* The event reports no change, and goes only to clients that subscribed while no primary could
+     * be named. */
+    bool is_repeat;
 };
 
 /* A zeroed struct is a valid monitor. */
 struct monitor {
-    struct sentinel_view view;    /* the latest */
-    struct sentinel_view trusted; /* the latest without a doubt; empty before the first */
+    struct sentinel_view view;    /* the latest view of the cluster */
+    struct sentinel_view trusted; /* the latest view that named a primary; empty at first */
     struct sentinel_view before;  /* the previous trusted view, to which events point */
     bool is_in_doubt;
     time_ms doubt_since_ms;
@@ -49,7 +51,8 @@ struct monitor {
 };
 
 void monitor_fini(struct monitor *monitor);
-/* Adopts the view, and replaces the events by those that lead to it. */
+/* Adopts a new view of the cluster, and replaces the monitor's events by those that describe the
+ * change. */
 void monitor_update(struct monitor *monitor, struct sentinel_view view, time_ms now_ms);
 /* The primary that clients may be sent to, or NULL. */
 const struct sentinel_node *monitor_primary(const struct monitor *monitor);

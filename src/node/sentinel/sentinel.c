@@ -34,7 +34,7 @@ struct sentinel_port {
     struct number_map by_number; /* struct sentinel_connection */
     struct list connections;
     struct list ready;   /* connections with input, or something to send */
-    struct list waiting; /* for the end of a doubt */
+    struct list waiting; /* connections that wait until a primary can be named */
     bool is_view_due;
     bool has_logged_refusal; /* the log last said that the port refuses connections */
 };
@@ -54,7 +54,7 @@ void sentinel_reset_counters(struct node *node)
     service_of(node)->sentinel.counters = (struct sentinel_counters){ 0 };
 }
 
-/* CONFIG SET may have replaced the texts since the last use. */
+/* Refreshes the Sentinel's name and password, which CONFIG SET may have replaced. */
 static struct sentinel *prepare(struct node *node)
 {
     struct sentinel *sentinel = &service_of(node)->sentinel;
@@ -253,8 +253,9 @@ static bool is_used(const struct node *node)
     return node->config->standalone.sentinel_port != 0 || sentinel_of(node)->client_count > 0;
 }
 
-/* A view is taken when somebody asks, when the cluster has changed, and by the cron. During a
- * doubt it is taken in every turn: a lease or a PONG may end that, and changes nothing else. */
+/* The view of the cluster is renewed when a client asks, when the cluster has changed, and by the
+ * cron. While no primary can be named, it is renewed in every turn: a lease or a PONG may end that
+ * state without any other change. */
 static void sentinel_turn(struct node *node)
 {
     struct sentinel_port *service = service_of(node);
@@ -284,9 +285,9 @@ static void sentinel_slots_changed(struct node *node, struct permit *permit)
     want_view(node);
 }
 
-/* As on the client port, subscribers may be silent for ever. They also outlast a doubt, whose end
- * they are told. Other clients then find no connection in their pool, and try the next node without
- * the retries that follow an error. */
+/* As on the client port, subscribers may be silent for ever. They also stay while the port refuses
+ * connections, and are told when a primary is known again. Other clients are closed then, so they
+ * try the next node without the retries that follow an error. */
 static void sentinel_cron(struct node *node)
 {
     want_view(node);

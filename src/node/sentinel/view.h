@@ -32,9 +32,10 @@ struct sentinel_node {
 struct sentinel_view {
     struct sentinel_node *nodes; /* owned; the first is this node */
     size_t count;
-    ptrdiff_t primary;    /* index; -1: no node has slots */
-    const char *doubt;    /* why the primary is not to be named; NULL: it is. A constant text */
-    bool is_doubt_shared; /* no other node knows better */
+    ptrdiff_t primary; /* index; -1: no node has slots */
+    /* A constant text that says why clients are told no primary; NULL: they are told. */
+    const char *doubt;
+    bool is_doubt_shared; /* no other node could name the primary either */
     uint64_t epoch;       /* the primary's config epoch */
     unsigned quorum;
     bool can_elect; /* the voters could replace the primary */

@@ -133,7 +133,8 @@ void own_files_review(struct node *node, const struct shared_items *items)
     buffer_fini(&names);
     /* Digests of passwords are not for an open bus. */
     if (!share_bus_is_protected(node->config)) buffer_clear(&files->note);
-    /* A note that has named a guarantee must be replaced when the file drops it. */
+    /* If this node's note has named an option of `shared_guarantees`, the note must be replaced
+     * when the configuration file drops that option. */
     bool notes_guarantees = files->note.size > 0 || shared_items_size(items, SHARED_NOTE) > 0 ||
                             are_guarantees_used(files->config, items);
     for (size_t i = 0; i < shared_guarantee_count; i++) {
@@ -196,7 +197,8 @@ static void propose_from_files(struct node *node, struct proposal *proposal,
     } else if (!sync_option_is_weaker(files->config, proposal->base, entry->setting)) {
         shared_option_propose(node, proposal, files->config, config_row_find(entry->setting)->name);
     }
-    /* Only the core refuses a sync option, and it is then proposed again and again. */
+    /* A cluster-sync-* option that the cluster core refuses is proposed again and again, so the
+     * repeats are not logged. */
     bool is_repeated = share_is_guarantee(entry->setting) && share_of(node)->is_refusal_logged;
     share_of(node)->is_refusal_logged = is_repeated;
     check(node, proposal, entry->setting);
@@ -206,8 +208,8 @@ static void propose_from_files(struct node *node, struct proposal *proposal,
     shared_change_settle(&proposal->change, entry->setting, entry->digest);
 }
 
-/* Proposes one setting at a time, but the sync options together. Those stay due while they are
- * refused. */
+/* Proposes the values that most members' files agree on: one setting at a time, but the two
+ * cluster-sync-* options together. Those two are tried again while they are refused. */
 static void propose_due(struct node *node, struct proposal *proposal)
 {
     bool has_sync_option = false;

@@ -23,7 +23,7 @@
 
 /* A change of the shared settings that is being computed. */
 struct proposal {
-    const struct shared_items *base; /* committed */
+    const struct shared_items *base; /* the committed settings, to which the change applies */
     struct shared_items change;
     struct buffer
         reply;      /* a line for engine_answer_part; empty: OK. With an error nothing changes */
@@ -37,13 +37,15 @@ struct share_command {
                     struct proposal *proposal);
     void (*committed)(struct node *node, const struct share_command *command); /* may be NULL */
     void (*finished)(struct node *node); /* whatever the outcome; may be NULL */
-    time_ms extra_ms;                    /* how much longer than others it may wait */
+    time_ms extra_ms;                    /* time added to the command's usual timeout */
     const char *setting;                 /* static; the first setting that the command changes */
-    const struct bytes *words;           /* in the queue: copies, in the command's block */
+    /* The command's arguments. Once it is queued, they are copies in its own allocation. */
+    const struct bytes *words;
     size_t word_count;
-    enum library_action action; /* FUNCTION */
-    bool is_of_proxy_port;      /* FUNCTION: where a replica stands for a primary */
-    struct shared_items users;  /* ACL LOAD; owned */
+    enum library_action action; /* what a FUNCTION command does to the libraries */
+    /* A FUNCTION command came by proxy-port, so a replica accepts it too. */
+    bool is_of_proxy_port;
+    struct shared_items users; /* owned; the users that ACL LOAD has read */
     uint64_t session_id, ticket;
     size_t size;
     time_ms until_ms;
@@ -55,7 +57,7 @@ struct own_files {
     struct shared_items users; /* owned; empty if they are too large to be shared */
     bool is_config_written, are_users_written;
     struct buffer note;
-    time_ms next_ms; /* no change of files.c is proposed before this */
+    time_ms next_ms; /* the earliest time to propose a change that comes from the files */
     bool is_compared;
 };
 
@@ -69,7 +71,7 @@ struct share {
     struct buffer change, reply;
     struct cluster_answer answer;
 
-    /* The metadata that this node has followed. */
+    /* These numbers identify the version of the shared settings that this node has last seen. */
     uint64_t group_number, revision, change_id;
     time_ms entered_ms; /* when the group began or was joined; 0: before this process started */
     bool is_current;    /* users and options are as the metadata say */
@@ -79,8 +81,9 @@ struct share {
     bool is_due; /* a review is due in the next turn */
 
     struct own_files files;
-    struct sync_settings configured; /* at the last change of the configuration */
-    bool keeps_sync_options;         /* this node's own, while the metadata have none yet */
+    struct sync_settings configured; /* the cluster-sync-* options as last configured */
+    /* This node keeps its own cluster-sync-* values while the metadata have none yet. */
+    bool keeps_sync_options;
     bool is_sync_refusal_logged;
     char reason[SYNC_REASON_SIZE]; /* of the last refusal of the two sync options */
 };
@@ -102,10 +105,11 @@ bool share_is_always(const char *setting);
 bool share_is_in(const struct shared_items *items, const char *setting);
 /* Returns true if this node has a cluster-share list, and its group has none yet. */
 bool share_awaits_list(const struct node *node);
-/* Returns true for a short time after this node has entered a group, in which the founder's values
- * come before those of most files. */
+/* Returns true for a short time after this node has entered consensus mode. In that time the
+ * settings of the node that founded the group take precedence over most members' files. */
 bool share_is_founders_time(const struct node *node);
-bool share_awaits_founder(const struct node *node); /* in the founder's time, and without a list */
+/* Whether this node still waits for a cluster-share list from the node that founded its group. */
+bool share_awaits_founder(const struct node *node);
 bool share_is_founder(const struct node *node);
 /* Whether the metadata, if they lack the option with this index, still wait for this node's
  * value. */
@@ -138,7 +142,8 @@ void shared_functions_apply(struct node *node, const struct shared_items *items)
 
 /* --- options.c --- */
 bool shared_option_has_value(const struct config *config, struct bytes name, struct bytes value);
-/* NULL, or why a node with this configuration cannot share what the list names. */
+/* Returns why a node with this configuration cannot share the settings in a cluster-share list, or
+ * NULL. */
 const char *shared_list_obstacle(const struct config *config, struct bytes list);
 /* Proposes the value that the option has in `config`. */
 void shared_option_propose(struct node *node, struct proposal *proposal,
@@ -162,15 +167,17 @@ void sync_options_on_configure(struct node *node);
  * sync_options_propose_missing proposes those values. */
 bool sync_options_are_missing(const struct node *node, const struct shared_items *items);
 void sync_options_propose_missing(struct node *node, struct proposal *proposal);
-/* Whether the metadata may be about to get this node's values, which it must then keep. */
+/* Whether the metadata may be about to get this node's values of the cluster-sync-* options. The
+ * node must keep its values meanwhile. */
 bool sync_options_are_awaited(const struct node *node, const struct metadata *metadata);
-/* Whether what most files ask for can take effect now. If not, it logs the reason once. */
+/* Whether the cluster-sync-* values in most members' files can take effect now. If not, the reason
+ * is logged once. */
 bool sync_options_may_follow_files(struct node *node, const struct metadata *metadata);
 /* For a CONFIG SET that would result in `config`: NULL, or why it is refused. */
 const char *sync_options_refusal(const struct node *node, const struct config *before,
                                  const struct config *config, const char **blamed);
-/* Returns the other sync option, if the value that `config` has for `setting` makes sense only with
- * it. */
+/* `setting` is cluster-sync-copies or cluster-sync-default. Returns the other of the two if the
+ * value of `setting` in `config` depends on it, or else NULL. */
 const char *sync_option_implied(const struct config *config, const char *setting);
 
 /* --- source_commands.c --- */

@@ -81,8 +81,9 @@ static void set_here(struct node *node, struct bytes name, struct bytes value, b
         buffer_fini(&error);
         return;
     }
-    /* An earlier release may have stored a number that this release adjusts to a limit. It differs
-     * from this node's value at every commit, and is told only when it changes that value. */
+    /* An earlier release may have stored a number that this release adjusts to a limit. That number
+     * differs from this node's value at every commit, so the warning is logged only when the node's
+     * value changes. */
     if (result.areas != 0) config_warnings_of_change(node->config, result.before, log_line, NULL);
     if (keeps_user) node->config->requirepass_sets = result.before->requirepass_sets;
     options_apply(node, result.areas);
@@ -200,8 +201,8 @@ static struct config *try_pairs(const struct node *node, const struct bytes *pai
     return is_set ? config : NULL;
 }
 
-/* In a new cluster, notes that are still on their way would look like changed files, and would undo
- * the command. */
+/* Makes a CONFIG SET prevail over the members' files. In a new cluster, their notes may still be on
+ * their way, would look like changed files, and would undo the command. */
 static void overrule_files(const struct node *node, struct proposal *proposal, struct bytes name)
 {
     const struct shared_guarantee *guarantee = shared_guarantee_find(name);

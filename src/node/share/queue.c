@@ -143,7 +143,8 @@ static bool refuses(struct call *call, const struct share_command *model)
 bool share_take(struct call *call, struct share_command *model)
 {
     struct node *node = node_of(call);
-    /* The replication stream and the AOF hold what a primary has taken from the metadata. */
+    /* Commands from the replication stream or the AOF run locally, because the primary has already
+     * taken them from the metadata. */
     if (call->session->kind != SESSION_CLIENT || call->session->flags & SESSION_MEMBER)
         return false;
     if (share_route(node, model->setting) == ROUTE_LOCAL) return false;

@@ -15,7 +15,7 @@
 #include "node/share/internal.h"
 #include <stdio.h>
 
-#define RETRY_MS       1000 /* of a change of files.c that has failed */
+#define RETRY_MS       1000 /* the pause before a failed change from the files is retried */
 #define COPIES_REFUSED "ERR " SHARED_SYNC_COPIES
 
 /* --- following the metadata --- */
@@ -24,7 +24,8 @@ static void notice_change(struct node *node, const struct metadata *metadata)
 {
     struct share *share = share_of(node);
     const struct metadata_shared *shared = &metadata->shared;
-    /* A rescue may go back to an earlier revision, and on from there. */
+    /* A rescue may go back to an earlier revision and reuse its numbers, so the id of the last
+     * change is compared too. */
     uint64_t change_id = shared->change_ids[(shared->revision - 1) % SHARED_HISTORY];
     bool is_same_group = share->group_number == metadata->group.number;
     if (is_same_group && share->revision == shared->revision && share->change_id == change_id)
@@ -258,7 +259,8 @@ static void share_cron(struct node *node)
     if (node->cluster == NULL) return;
     struct share *share = share_of(node);
     share->is_due = true;
-    /* The settings are applied again, because the wait for the founder's values may be over. */
+    /* The shared settings are applied again, because the wait for a new group's first values may be
+     * over. */
     share->is_current &= share->files.is_compared && !share->keeps_sync_options;
 }
 

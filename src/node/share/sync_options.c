@@ -14,7 +14,7 @@
 #include "node/share/internal.h"
 #include <stdio.h>
 
-/* For how long a node that has entered a group waits for a founder that is silent. */
+/* How long a node that has entered a group waits for the settings of the node that founded it. */
 #define SILENT_FOUNDER_MS 10000
 
 const char *const sync_options[SYNC_OPTION_COUNT] = { SHARED_SYNC_COPIES, SHARED_SYNC_DEFAULT };
@@ -69,7 +69,8 @@ static bool is_below_kept(const struct node *node, struct sync_settings settings
 
 void sync_options_restore(struct node *node)
 {
-    bool is_logged_later = cluster_shared_metadata(node->cluster) != NULL; /* by files.c */
+    /* On a node with metadata, files.c logs where the configuration file differs. */
+    bool is_logged_later = cluster_shared_metadata(node->cluster) != NULL;
     for (size_t i = 0; i < SYNC_OPTION_COUNT && !is_logged_later; i++)
         if (is_below_kept(node, of_config(node->config), sync_options[i]))
             node_emit(node, EVENT_SHARED_FILE_DIFFERS, .name = bytes_text(sync_options[i]),
@@ -79,7 +80,8 @@ void sync_options_restore(struct node *node)
     share_of(node)->configured = of_config(node->config);
 }
 
-/* Without metadata, only a command changes the configuration. */
+/* Without metadata, only a command changes the cluster-sync-* options. So a lowered value also
+ * lowers what nodes.conf keeps. */
 void sync_options_on_configure(struct node *node)
 {
     struct sync_settings before = share_of(node)->configured, now = of_config(node->config);
@@ -115,7 +117,7 @@ void sync_options_propose_missing(struct node *node, struct proposal *proposal)
 /* --- values that would stop commands --- */
 
 struct shard_size {
-    unsigned nodes;    /* that are connected, not suspected to have failed, and replicate */
+    unsigned nodes;    /* the nodes that are connected, not suspected, and replicating */
     unsigned unsynced; /* further nodes that run, but do not replicate */
     unsigned one_slot; /* names the shard */
 };
@@ -156,7 +158,8 @@ static bool lacks_copies(struct sync_settings settings)
     return settings.is_default && settings.copies == 0;
 }
 
-/* NULL, or why the change would stop commands. A step out of such a state is always possible. */
+/* Returns why a change of the cluster-sync-* options would make commands fail, or NULL. A change
+ * that leads out of such a state is always allowed. */
 static const char *find_obstacle(const struct node *node, const struct metadata *metadata,
                                  struct sync_settings before, struct sync_settings after)
 {
@@ -212,8 +215,8 @@ const char *sync_options_refusal(const struct node *node, const struct config *b
                             : refusal_without_metadata(node, old, after);
 }
 
-/* The founder's values, or those of most files, may still be on their way. They must not bring the
- * half of a pair that the command has ruled out. */
+/* A command that sets one cluster-sync-* option may have to fix the other too. Otherwise a value
+ * that is still on its way, from the group's founder or the members' files, could contradict it. */
 const char *sync_option_implied(const struct config *config, const char *setting)
 {
     struct sync_settings settings = of_config(config);
@@ -258,8 +261,9 @@ bool sync_options_may_follow_files(struct node *node, const struct metadata *met
     return false;
 }
 
-/* The founder proposes its first values before its note, and writes a note as soon as any member
- * has. A node that has restarted in its group is past all that. */
+/* Whether the first settings from the node that founded the group may still come. That node
+ * proposes them before its note, and writes a note as soon as any member has. A node that has
+ * restarted in its group does not wait. */
 static bool awaits_founder(const struct node *node, const struct metadata *metadata)
 {
     time_ms entered_ms = share_of(node)->entered_ms;

@@ -20,7 +20,7 @@ struct walk {
     const struct json_value *container;
     struct json_cursor cursor;
     struct json_value child;
-    size_t index; /* of the child */
+    size_t index; /* the current child's index in its container */
 };
 
 static uint32_t end_of(const struct json_value *value)
@@ -84,20 +84,21 @@ bool json_has_misread_name(const struct json_value *outer, const struct json_val
 
 struct pending {
     const char *command;
-    size_t path_start; /* in `paths` */
+    size_t path_start; /* where this write's JSON path begins in the buffer `paths` */
     size_t path_size;
     size_t numbers[2];
     uint32_t number_count;
     bool needs_quotes;
-    struct bytes text;       /* the last argument, unless empty; points into the plan */
-    struct json_value value; /* if there are `edits`: the last argument, once edited */
+    struct bytes text; /* the last argument, unless empty; points into the plan */
+    /* If the write has `edits`, its last argument is this value with those edits applied. */
+    struct json_value value;
     struct json_edits edits;
 };
 
 struct effect {
     bool is_for_module;
     size_t key_size;
-    struct buffer path; /* of the value at hand */
+    struct buffer path; /* the JSON path of the value that is being visited */
     struct buffer paths;
     struct buffer pendings;
     size_t size; /* the approximate size of the writes in the replication stream */
@@ -151,7 +152,7 @@ struct level {
     struct walk walk;
     struct json_edits edits;
     size_t shift;    /* what earlier writes add to an index; wraps if they remove */
-    size_t size_max; /* the limit for `size` of struct effect */
+    size_t size_max; /* above this total size of writes, the container is set as a whole */
 };
 
 static bool add_insertion(struct effect *effect, struct level *level)

@@ -24,7 +24,7 @@
 enum json_side { LEFT, RIGHT };
 
 struct json_sums {
-    uint32_t size; /* of runs, each with the comma or bracket behind it */
+    uint32_t size; /* the bytes of some runs, each with the comma or bracket behind it */
     uint32_t count;
 };
 
@@ -32,18 +32,18 @@ struct json_run {
     char *text;              /* owned; a block */
     struct json_node *child; /* owned; or NULL */
     uint32_t text_size;
-    uint16_t count; /* of its children */
+    uint16_t count; /* the number of JSON values in this run */
     /* Only tree.c writes the remaining fields. */
     uint8_t height;
     struct json_sums sums; /* of this run and its left subtree */
-    uint32_t below[2];     /* its subtrees, by side */
-    uint32_t parent;       /* of a free id: the next free id */
-    uint32_t beside[2];    /* its neighbours in the text, by side */
+    uint32_t below[2];     /* the ids of the run's left and right subtrees */
+    uint32_t parent;       /* the parent in the tree; in an unused entry, the next free id */
+    uint32_t beside[2];    /* the ids of the previous and the next run in the text */
 };
 
 struct json_tree {
     struct json_run *runs; /* owned; by id. An insertion may move the array. */
-    uint32_t count;        /* at least one, except in the middle of an edit */
+    uint32_t count;        /* the number of runs: at least one, except during an edit */
     uint32_t capacity;
     uint32_t free_id;
 };

@@ -7,7 +7,7 @@
 /* A merge patch, and a copy without its null members. Edits take all their texts from the copy. */
 struct patch {
     struct json_value whole;
-    struct json_value stripped; /* its offset is that in the plan's texts */
+    struct json_value stripped; /* the patch without nulls; its offset is in the plan's texts */
 };
 
 static bool is_object(const struct json_value *value)
@@ -89,9 +89,9 @@ static struct patch patch_of(struct json_plan *plan, struct json_span whole,
  * whole. */
 
 struct nest {
-    const struct json_value *next; /* the targets, by their offsets */
+    const struct json_value *next; /* the values still to be patched, sorted by offset */
     const struct json_value *end;
-    struct json_plan plan; /* has the patch, and no edits between its uses */
+    struct json_plan plan; /* a reused plan that stores the patch; no edits between uses */
     struct json_span whole, stripped;
 };
 

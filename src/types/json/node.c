@@ -189,8 +189,8 @@ static struct text_range range_take(struct text_range *range, size_t size)
     return part;
 }
 
-/* Returns the first run of a range that counts from after the opening bracket, and makes the range
- * count from that run. */
+/* Returns the run in which a range of a container's text begins. The range's start counts from
+ * after the opening bracket on entry, and from that run on return. */
 static uint32_t range_seek(struct text_range *range, const struct json_node *node)
 {
     struct json_place place = json_tree_find_offset(&node->tree, range->start);

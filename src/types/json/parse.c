@@ -23,10 +23,10 @@
 #define INLINED inline __attribute__((always_inline))
 
 struct parsed_member {
-    const char *name;  /* in the output */
+    const char *name;  /* points to the member's name in the parser's output */
     const char *place; /* only while duplicates are removed: where the member is to stand */
     uint32_t name_size;
-    uint32_t size; /* with its value; only while duplicates are removed */
+    uint32_t size; /* the size of name and value; set only while duplicates are removed */
 };
 
 struct json_parser {
@@ -34,9 +34,11 @@ struct json_parser {
     char *kept;
     unsigned depth_max;
     unsigned depth_reached;
-    enum json_fault fault;         /* why parsing failed, if a function returns NULL */
-    const char *stop;              /* where parsing failed */
-    struct parsed_member *members; /* of the objects that are open; owned unless it is `few` */
+    enum json_fault fault; /* why parsing failed, if a function returns NULL */
+    const char *stop;      /* where parsing failed */
+    /* The members of the objects that are being parsed; owned unless they are in the array
+     * `few`. */
+    struct parsed_member *members;
     size_t member_count;
     size_t member_capacity;
     struct parsed_member few[MEMBERS_FEW];

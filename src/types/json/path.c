@@ -19,7 +19,7 @@ struct compiler {
     struct json_path *path;
     struct bytes rest;
     enum json_syntax syntax;
-    struct json_range operand; /* of the last test */
+    struct json_range operand; /* the `@...` operand of the filter test parsed last */
     unsigned depth;
     enum json_fault fault; /* the first; from then on `rest` is empty, so every loop ends */
 };

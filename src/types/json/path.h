@@ -20,7 +20,8 @@ struct json_range {
 
 /* One choice in a JSON path: a member's name or an array index. */
 struct json_selector {
-    struct json_range name; /* in `texts`, as a canonical string; empty: it is an index */
+    /* A member's name as a canonical string in the path's `texts`; empty for an array index. */
+    struct json_range name;
     int64_t index;
 };
 
@@ -29,15 +30,15 @@ enum json_step_kind {
     STEP_WILDCARD,
     STEP_SLICE,
     STEP_FILTER,
-    STEP_SELF, /* behind a closing `..` */
+    STEP_SELF, /* selects the value itself, for a path that ends in `..` */
 };
 
 struct json_step {
     enum json_step_kind kind;
-    bool descends;               /* it follows `..` */
+    bool descends;               /* the step follows `..`, so it applies at every depth */
     bool has_wildcard;           /* STEP_FILTER: `[*][?(...)]`, which is one step */
-    uint32_t test;               /* for STEP_FILTER */
-    struct json_range selectors; /* for STEP_CHILDREN */
+    uint32_t test;               /* the index of a filter step's test */
+    struct json_range selectors; /* the names or indexes that STEP_CHILDREN selects */
     int64_t start, end, stride;  /* for STEP_SLICE */
 };
 
@@ -56,16 +57,17 @@ enum json_order { ORDER_LESS = 1, ORDER_EQUAL = 2, ORDER_GREATER = 4 };
 struct json_test {
     enum json_test_kind kind;
     uint32_t inner;
-    uint32_t next;              /* its sibling under ANY or ALL */
-    unsigned orders;            /* the results that pass: enum json_order */
-    struct json_range operand;  /* selectors from `@` on; neighbours share equal ones */
-    struct json_range root;     /* selectors from `$` on */
-    struct json_range constant; /* in `texts` */
+    uint32_t next;   /* the next test in a chain of `||` or `&&` */
+    unsigned orders; /* the results that pass: enum json_order */
+    /* The names and indexes after a filter's `@`; adjacent tests share an equal operand. */
+    struct json_range operand;
+    struct json_range root;     /* the names and indexes of a `$...` value to compare with */
+    struct json_range constant; /* the literal to compare with, in the path's `texts` */
 };
 
 struct json_path {
     bool is_legacy;
-    bool is_root;    /* `$` or `.`, which alone can create or delete a key */
+    bool is_root;    /* the path is `$` or `.`; no other can create or delete a key */
     bool is_plain;   /* the root, or a few single names and indexes that every server reads alike */
     bool is_new;     /* release 0.4 refuses the path, or reads it differently */
     bool is_unclear; /* what a write at this path does in valkey-json is unknown */

@@ -55,7 +55,8 @@ struct json_span json_plan_keep(struct json_plan *plan, struct bytes scalar)
 struct json_span json_plan_member(struct json_plan *plan, struct bytes name, struct json_span value)
 {
     size_t start = plan->texts.size;
-    (void)buffer_reserve(&plan->texts, name.size + 1 + value.size); /* the value must not move */
+    /* The value is copied from this same buffer, so the buffer must not move meanwhile. */
+    (void)buffer_reserve(&plan->texts, name.size + 1 + value.size);
     buffer_append(&plan->texts, name);
     buffer_append_byte(&plan->texts, ':');
     buffer_append(&plan->texts, json_plan_text(plan, value));
@@ -135,7 +136,9 @@ enum json_fault json_plan_check(struct json_plan *plan, const struct json_docume
     if (count > 1) qsort(edits, count, sizeof(*edits), by_offset);
 
     size_t before = json_document_size(document);
-    size_t after = before; /* at most: an insertion may need no comma, a removal may take one */
+    /* An upper bound of the new size: an insertion may need no comma, and a removal may take
+     * one. */
+    size_t after = before;
     size_t kept = 0;
     uint32_t end = 0;
     for (size_t i = 0; i < count; i++) {
@@ -164,7 +167,7 @@ void json_plan_invert(const struct json_plan *plan, const struct json_document *
                       struct json_plan *inverse)
 {
     struct json_value root = json_root(document);
-    uint32_t shift = 0; /* wraps where the text shrinks */
+    uint32_t shift = 0; /* how far earlier edits move an offset; wraps if the text shrinks */
     ensure(plan->is_checked);
     json_plan_init(inverse, JSON_LIMITS_WIDEST, plan->key);
     for (struct json_edits edits = json_plan_edits(plan); edits.next != edits.end; edits.next++) {

@@ -19,7 +19,7 @@ struct json_plan {
     struct json_limits limits;
     const struct hash_key *key; /* borrowed */
     struct buffer edits;
-    struct buffer texts;         /* each is kept once, however many edits use it */
+    struct buffer texts;         /* the JSON texts that edits insert, each stored once */
     const struct bytes *refused; /* borrowed: the value at which json_plan_parse has failed */
     unsigned depth;              /* the deepest nesting that an edit makes */
     size_t growth;               /* of the document, at most; known once the plan is checked */

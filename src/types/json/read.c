@@ -94,7 +94,8 @@ void json_cursor_init(struct json_cursor *cursor, const struct json_value *conta
 
 bool json_cursor_next(struct json_cursor *cursor, struct json_value *child)
 {
-    const struct json_run *alone = NULL; /* its child may be huge, and need not be read */
+    /* `alone` is a run with a single child, which may be huge and need not be scanned. */
+    const struct json_run *alone = NULL;
     if (cursor->at == cursor->end) {
         if (cursor->node == NULL || cursor->next_run == NO_RUN) return false;
         const struct json_run *run = &cursor->node->tree.runs[cursor->next_run];

@@ -9,10 +9,11 @@
 #include "types/json/internal.h"
 #include <stdlib.h>
 
-#define WORK_BASE            ((int64_t)4 << 20)
-#define WORK_PER_BYTE        8
-#define BYTES_PER_WORK       32
-#define TESTS_PER_WORK       4 /* without finding and reading their operands */
+#define WORK_BASE      ((int64_t)4 << 20)
+#define WORK_PER_BYTE  8
+#define BYTES_PER_WORK 32
+/* So many filter tests count as one unit of work, without finding and reading their operands. */
+#define TESTS_PER_WORK       4
 #define EQUAL_BYTES_PER_WORK 256
 #define ORDER_BYTES_PER_WORK 8 /* ordering decodes strings byte by byte */
 
@@ -136,19 +137,19 @@ static void values_drop(struct json_values *values, enum repeats which)
 /* The operand of a filter's last comparison. It is cached, because a filter that lists ids compares
  * the same operand many times. */
 struct operand {
-    const char *of; /* the text of the tested value; NULL: there was none yet */
+    const char *of; /* the text of the value that the filter tested last; NULL: none yet */
     struct json_range selectors;
-    bool is_scalar; /* false also if it is missing */
+    bool is_scalar; /* the operand exists, and is no array or object */
     struct scalar scalar;
-    int64_t work; /* of finding and reading it */
+    int64_t work; /* the cost of finding and reading the operand */
 };
 
 struct path_search {
     const struct json_path *path;
     const struct json_selector *selectors;
     const struct json_test *tests;
-    struct scalar *constants; /* owned; by test */
-    struct json_values found; /* by the step at hand */
+    struct scalar *constants; /* owned; the value that each filter test compares with */
+    struct json_values found; /* the matches of the path's current step */
     size_t found_max;
     int64_t work;
     int64_t work_saved;

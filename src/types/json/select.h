@@ -34,7 +34,7 @@ struct json_selection {
     struct json_values parents; /* the objects that lack the member in which the path ends */
     struct bytes name;          /* of the missing member; borrowed from the path */
     bool has_misfit_in_union; /* a step behind `[a,b]` has met a value of another type or length */
-    int64_t work;             /* of the last path */
+    int64_t work;             /* the cost of evaluating the last path */
     int64_t work_saved;       /* what release 0.4 counts on top of `work`, at most */
 };
 
