@@ -15,7 +15,7 @@
 
 struct node;
 
-/* All zero: the barrier is down. */
+/* The state of the wait for replicas before ASK redirects. All zero means that nothing waits. */
 struct ask_barrier {
     bool is_up;
     bool has_offset;

@@ -187,7 +187,8 @@ static void send_capabilities(struct slot_job *job)
 
 static void take_line(struct node *node, struct slot_job *job, struct link *link, struct bytes line)
 {
-    /* A target whose password was removed refuses the ticket, but needs none. */
+    /* A target whose password was removed refuses the ticket with which members log in, but then
+     * needs no login. */
     bool is_ticket = job->state == EXPORT_AUTHENTICATING && job->export->login.has_ticket;
     if (line.data[0] == '-' && !is_ticket) {
         take_refusal(job, line);
@@ -276,7 +277,8 @@ bool slot_exports_received(struct node *node, struct link *link)
 
 static void open_iterator(struct node *node, struct slot_job *job)
 {
-    ensure(engine_propagation_count(node->engine) == 0); /* or those writes would be sent twice */
+    /* Writes that still await propagation would be sent twice: in the snapshot, and as changes. */
+    ensure(engine_propagation_count(node->engine) == 0);
     struct snapshot_iterator_options options = { .slots = job->slots->bits,
                                                  .TEST_FIELD(misses_changes) =
                                                      TEST_HOOK(node->debug->slot_iterators_miss) };

@@ -107,7 +107,8 @@ bool slot_handover_may_request(const struct node *node, const struct slot_job *j
         if (other->state == EXPORT_PAUSED && node_id_compare(&other->name, &job->name) < 0)
             return false;
     }
-    /* A second grant could come while the voters decide about the first. */
+    /* Only one import at a time asks for its slots, or a second source could grant slots while the
+     * voters decide about the first. */
     return is_confirmed_primary(node) &&
            slot_jobs_in_state(&node->migrations->jobs.imports, IMPORT_REQUESTED) == NULL;
 }
@@ -153,7 +154,8 @@ static bool give_with_votes(struct node *node, struct slot_job *job, uint64_t *e
     *epoch = status.config_epoch;
     slot_job_move(node, job, EXPORT_GRANTED);
     begin_transfer(node, job, *epoch, 0);
-    /* A grant that is not saved in nodes.conf is not sent; the slots are taken back later. */
+    /* The permission to take the slots is sent to the target only if it is saved in nodes.conf.
+     * Otherwise the slots are taken back later. */
     struct transfer_view transfer;
     return cluster_transfer_view(node->cluster, &transfer) && transfer.is_saved;
 }

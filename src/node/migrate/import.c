@@ -204,7 +204,9 @@ static void take_command(struct node *node, struct slot_job *job, const struct r
     enum import_result result =
         engine_import(node->engine, import->applier, request, alone, job->slots->bits, &error);
     engine_propagation_switch(node->engine, true);
-    if (alone != NULL) report_memory(import); /* a block that was taken over counts as data */
+    /* A buffer that has become a key's value counts as data, and no longer as the import's
+     * memory. */
+    if (alone != NULL) report_memory(import);
     switch (result) {
     case IMPORT_DONE:
         if (job->is_planned) check_planned_limit(node, job);
@@ -237,7 +239,8 @@ static bool has_permission(struct node *node, struct slot_job *job, struct sessi
     return false;
 }
 
-/* A source that hashes the keys of a database has only some of them, and other shards the rest. */
+/* A database that is pinned here must be pinned at the source too. Otherwise the source has only
+ * some of its keys, and other shards have the rest. */
 static bool fits_database(const struct node *node, struct slot_job *job,
                           const struct request *request)
 {
@@ -300,8 +303,8 @@ static void apply_slice(struct node *node, struct slot_job *job, struct session 
     struct slot_import *import = job->import;
     size_t before = import->commands.size;
     unpack_slice(job);
-    /* A partial command counts, or during a large value the source would consider the target
-     * stalled. */
+    /* The bytes of a partial command count as applied, or during a large value the source would
+     * consider the target stalled. */
     import->applied_size += import->commands.size - before;
 
     struct request request;
@@ -369,7 +372,8 @@ static void acknowledge(struct node *node, struct slot_job *job, struct link *li
     struct slot_import *import = job->import;
     bool has_news = import->is_eir && import->applied_size != import->acked_size;
     link->session->active_ms = node->clock.now_ms;
-    /* The source may still be reading the +OK, and would take what follows for a part of it. */
+    /* No ACK is sent yet: the source may still be reading the +OK to ESTABLISH, and would take the
+     * ACK for a part of that reply. */
     if (job->state == IMPORT_ESTABLISHED) return;
     if (!has_news && node->clock.now_ms < import->ack_due_ms) return;
     import->ack_due_ms = node->clock.now_ms + SLOT_JOB_ACK_MS;

@@ -71,7 +71,7 @@ struct slot_job {
     bool is_export;
     bool is_planned; /* the planner ordered it: the target makes no room by eviction */
     bool is_voted;   /* its owner changes by cluster/election/transfer.c, not by Valkey's rule */
-    uint64_t group_number; /* the consensus group that decides it; 0: none so far */
+    uint64_t group_number; /* the consensus group that decides the migration; 0: none so far */
     struct slot_ranges ranges;
     struct slot_set *slots;     /* owned; the ranges as a set, while the job runs */
     struct database_set pinned; /* the source's pinned databases in these slots */
@@ -104,8 +104,8 @@ static inline bool slot_jobs_run(const struct slot_jobs *jobs)
 }
 /* The error that says why this node can be neither source nor target now; NULL: it can. */
 const char *slot_jobs_refusal(const struct node *node);
-/* Returns the error of slot_jobs_refusal for a role, a state or open slots. A restore and the
- * client mode are no reasons here. */
+/* Returns the error if this node's role, its state or an open slot forbids a slot migration. Unlike
+ * slot_jobs_refusal, this ignores a restore and the client mode. */
 const char *slot_jobs_why_unsettled(const struct node *node);
 /* Returns the job in `exports` or `imports` that has the slot, or NULL. */
 struct slot_job *slot_jobs_with_slot(const struct list *running, unsigned slot);

@@ -327,7 +327,8 @@ static void abort_migration(struct node *node, struct key_migration *migration)
         snprintf(migration->error, sizeof(migration->error),
                  "-IOERR error or timeout %s to target instance", is_sent ? "reading" : "writing");
     outbound_disconnect(node, migration->route->connection);
-    if (migration->wait_is_due) migration->removal_count = 1; /* all keys stay */
+    /* Without the reply to WAIT, no key is deleted here: only the word DEL remains. */
+    if (migration->wait_is_due) migration->removal_count = 1;
     migration->is_over = true;
 }
 

@@ -16,7 +16,7 @@ struct throttle_facts {
 /* The throttle's state is all zero at the start of an export. */
 struct slot_throttle {
     struct throttle_facts seen;
-    uint64_t debt;        /* bytes written beyond the writers' share */
+    uint64_t debt;        /* bytes that clients have written beyond the allowed rate */
     time_ms progress_ms;  /* when the target last took bytes, or had them all */
     time_ms until_ms;     /* writers wait; 0: they do not */
     unsigned doublings;   /* how often the longest wait of writers has been doubled */

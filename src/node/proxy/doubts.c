@@ -39,8 +39,8 @@ static void doubt_owners(struct node *node, struct proxy_peer *const *peers)
     }
 }
 
-/* In the versions that this node has missed, any member may have had the slots of a changed shard.
- */
+/* In the versions of the metadata that this node has missed, any member may have had the slots of a
+ * changed shard, and their keyspace events. */
 static void doubt_all(struct node *node, struct proxy_peer *const *peers)
 {
     struct proxy *proxy = node->proxy;

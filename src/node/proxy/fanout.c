@@ -113,7 +113,8 @@ static bool is_current(const struct proxy *proxy, const struct shard_tenure *ten
 void fanout_note_wait(const struct proxy *proxy, struct proxy_client *client,
                       const struct proxy_request *request)
 {
-    bool is_confirmed = client->wait_replicas > 0; /* a replica without the write can be elected */
+    /* A WAIT for no replica confirms nothing, since a replica without the write can be elected. */
+    bool is_confirmed = client->wait_replicas > 0;
     for (uint32_t i = 0; i < request->part_count; i++) {
         struct bytes reply = buffer_bytes(&request->parts[i].reply);
         if (reply.data[0] == RESP_ERROR) return;

@@ -16,7 +16,8 @@
 #define LEAVING_WAIT_MS 500
 /* A read is sent again until its client has lost this many hops. */
 #define LOSSES_MAX 3
-/* A blocked request whose hop had to make room leaves that room to others for about this long. */
+/* A blocked request whose hop was closed to free a connection is sent again after about this
+ * long. */
 #define EVICTED_PAUSE_MS 500
 /* A hop that is ended sooner than this may not have begun to block, and would close without a
  * frame. */
@@ -57,8 +58,8 @@ static void note_why(struct proxy_client *client, struct bytes why)
         if (*at < ' ' || *at > '~') *at = ' ';
 }
 
-/* Most parts that have not run are sent again. A watched transaction is not, since its watches are
- * gone. */
+/* Handles a part of a request that a member has not run. Most parts are sent again. A transaction
+ * after WATCH is not, since its watches are gone. */
 static void take_back(struct node *node, struct proxy_client *client, struct request_part *part)
 {
     const struct proxy_request *request = part->request;
@@ -102,8 +103,8 @@ static struct hop_state state_of(const struct node *node, const struct proxy_cli
     };
 }
 
-/* HOP_STATE also lets requests run again, so it may only go before the first outstanding
- * request. */
+/* Sends the client's session state to the member. That message also makes a member resume after a
+ * refusal, so it may only go before the first outstanding request. */
 static void send_state(struct node *node, struct proxy_hop *hop, const struct request_part *part)
 {
     const struct proxy_request *request = part->request;
@@ -223,8 +224,9 @@ static time_ms timeout_of(const struct node *node, const struct pipeline *pipeli
     return MIN(proxy_timeout_ms(node), is_brief ? VERDICT_LATE_MS : TIME_NEVER);
 }
 
-/* A member that cannot be reached is left out of an answer. But the client may wait for its turn,
- * and a member's key is asked for at the first hop to it, which takes a round trip on the bus. */
+/* Whether a request for several members waits for a hop, rather than leave this member out. The
+ * client may be queued to open hops, or the member's signing key may still be on its way over the
+ * bus. */
 static bool awaits_hop(struct node *node, const struct proxy_client *client,
                        struct proxy_peer *peer, const struct request_part *part)
 {

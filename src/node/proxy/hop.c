@@ -17,7 +17,9 @@
 /* A parked hop serves an application that connects for each request. */
 #define PARKED_MS    1000
 #define PARKED_LOOKS 64 /* parked hops that are searched for a client's host */
-#define RESERVE_PART 10 /* of maxclients; less than proxy.c keeps free by closing idle hops */
+/* This fraction of maxclients is left to the hops that are being opened. It is less than proxy.c
+ * keeps free by closing idle hops. */
+#define RESERVE_PART 10
 
 static const char why_no_key[] = "the nodes have not proved the same cluster-secret, requirepass "
                                  "or primaryauth";
@@ -230,8 +232,9 @@ static void parked_ended(struct node *node, struct proxy_hop *hop, enum hop_end 
 
 static const struct hop_user parked_hops = { parked_opened, parked_take, NULL, parked_ended };
 
-/* The next HOP_STATE replaces all that the member's session has of the client. An earlier release
- * would keep the former client's port and last write. */
+/* Keeps the hop of a client that has left for the next client, whose HOP_STATE replaces the
+ * session's state at the member. A member of an earlier release would keep the former client's port
+ * and last write, so its hop is closed. */
 void proxy_hop_park(struct node *node, struct proxy_hop *hop)
 {
     bool is_clean = hop->phase == HOP_OPEN && list_is_empty(&hop->sent) && !hop->is_watching &&

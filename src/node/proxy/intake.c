@@ -543,8 +543,9 @@ bool intake_take_tracking(struct call *call, const struct tracking_mode *mode)
     return true;
 }
 
-/* The slot map of an announced proxy depends on no state, so a node that loads or runs a script
- * gives it too. A transaction would take it from a primary, which may lack the option. */
+/* With proxy-announce, the slot map that clients get depends on no state, so a node that loads or
+ * runs a script gives it too. A transaction would take the map from a primary, which may lack the
+ * option. */
 static enum offer ask_about_cluster(const struct intake *intake)
 {
     if (!call_sees_announced_proxy(intake->call))

@@ -117,7 +117,8 @@ struct proxy_request *fanout_create(struct node *node, struct proxy_client *clie
 struct proxy_request *fanout_repeat(struct node *node, struct proxy_client *client,
                                     const struct proxy_request *old);
 void fanout_note_write(struct node *node, struct proxy_hop *hop, const struct request_part *part);
-/* Counts the writes from before each planned failover among those of the tenure after it. */
+/* A planned failover loses nothing, so this makes WAIT count earlier writes as writes of the new
+ * primary's tenure. */
 void fanout_follow_failovers(struct node *node);
 void fanout_note_wait(const struct proxy *proxy, struct proxy_client *client,
                       const struct proxy_request *request);

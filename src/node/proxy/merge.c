@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 struct replies {
-    struct bytes *items; /* the functions below consume them */
+    struct bytes *items; /* the replies to merge; merging consumes their bytes */
     size_t count;
 };
 

@@ -7,7 +7,8 @@
 #include "base/memory.h"
 #include "cluster/view.h"
 
-/* Takes the peer out of the former list, in which it usually has the same place. */
+/* Takes the peer with this id out of the previous list of members. The search starts at `index`,
+ * since a peer usually keeps its place. */
 static struct proxy_peer *take_peer(struct proxy *proxy, struct proxy_peer **former, size_t index,
                                     const struct node_id *id)
 {

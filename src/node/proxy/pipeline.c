@@ -64,7 +64,8 @@ struct proxy_request *pipeline_take_answered(struct pipeline *pipeline)
     struct proxy_request *request = pipeline_first(pipeline);
     if (request == NULL || request->open_count > 0) return NULL;
     remove_request(pipeline, request);
-    /* Parts that have come back go on waiting, whatever is answered before them. */
+    /* While requests wait to be sent again, a reply to an earlier request does not restart their
+     * timeout. */
     if (list_is_empty(&pipeline->requests)) pipeline->must_resend = false;
     if (!pipeline->must_resend) pipeline_note_progress(pipeline);
     return request;
@@ -90,7 +91,9 @@ bool pipeline_may_send(struct pipeline *pipeline, uint64_t generation, time_ms n
     bool has_new_map = generation != pipeline->generation;
     if (pipeline_is_broken(pipeline)) return false;
     if (!has_new_map && !pipeline->must_resend) return true;
-    if (pipeline->sent_count > 0) return false; /* rules 2 and 3 of pipeline.h */
+    /* To keep the order, nothing is sent again or by a new slot map while replies are
+     * outstanding. */
+    if (pipeline->sent_count > 0) return false;
     if (!has_new_map && now_ms < pipeline->resend_ms) return false;
     if (pipeline->must_resend) collect_unsent(pipeline);
     pipeline->must_resend = false;

@@ -55,7 +55,8 @@ struct proxy_request *pipeline_replace(struct pipeline *pipeline, struct proxy_r
 /* The oldest request, if all its parts are answered; else NULL. */
 struct proxy_request *pipeline_take_answered(struct pipeline *pipeline);
 
-/* Begins a round of sending by the slot map of this generation. False: nothing may be sent now. */
+/* Prepares to send requests by the slot map of this generation. Returns false if nothing may be
+ * sent now. */
 bool pipeline_may_send(struct pipeline *pipeline, uint64_t generation, time_ms now_ms);
 /* Returns the next part of a request to send, or NULL. The caller reports its outcome with a
  * pipeline_on_* function, or stops sending if pipeline_allows says no. */
@@ -66,8 +67,8 @@ static inline struct request_part *pipeline_next(const struct pipeline *pipeline
 bool pipeline_allows(const struct pipeline *pipeline, const struct request_part *part,
                      const void *member);
 
-/* The pipeline_on_* functions record what became of a part. The part is in no list afterwards,
- * unless it is in doubt. */
+/* The pipeline_on_* functions record what became of a request's part. The part is in no list
+ * afterwards, unless it is unknown whether it has run. */
 void pipeline_on_sent(struct pipeline *pipeline, struct request_part *part, const void *member);
 /* The part has not run: no member could be found for it, or it has come back. */
 void pipeline_on_not_run(struct pipeline *pipeline, struct request_part *part, time_ms now_ms);

@@ -11,7 +11,8 @@
 #include "base/number.h"
 #include "resp/read.h"
 
-#define MARK BYTES("\xfe") /* not UTF-8, so nobody renames a command to it */
+/* The first word of a proxy's message. It is not UTF-8, so nobody renames a command to it. */
+#define MARK BYTES("\xfe")
 
 enum { AT_NAME = 1, AT_TEXT, AT_NUMBERS };
 enum {

@@ -12,7 +12,7 @@
 #include "engine/pubsub/pubsub.h"
 
 enum hop_message_type {
-    HOP_STATE, /* `state` holds from now on, and requests run again after a not-run */
+    HOP_STATE, /* sets the session's state; a member that has refused a request resumes */
     HOP_MULTI, /* the following commands are queued */
     HOP_UNWATCH,
     HOP_SCRIPT,    /* `text` is the source of a script that the member lacked */
@@ -22,7 +22,7 @@ enum hop_message_type {
     HOP_TRACK,   /* `number` has enum track_flag, and `text` is one more prefix */
     HOP_CACHING, /* as CLIENT CACHING */
     HOP_PONG,    /* answers FRAME_PING. Only its arrival counts, also behind a blocked request */
-    HOP_CONFIRM, /* a request of its own, whose reply is OK */
+    HOP_CONFIRM, /* asks for an OK, which shows that earlier messages have arrived */
     HOP_FIND_SCRIPT, /* a request for the source of the digest in `text`; may get an error */
     /* The remaining messages make the connection a subscription link. */
     HOP_SUBSCRIBE, /* subscribes to `text` of `kind`, for `number` clients */
@@ -53,7 +53,7 @@ struct hop_state {
     bool is_no_touch;
     enum hop_sync sync;
     uint64_t version; /* of the metadata, which the member must have: they hold shared settings */
-    /* The next fields are about one request, which is alone on its way. */
+    /* The next fields apply to a single request, which is the client's only outstanding one. */
     bool has_slot; /* the keyless request runs only where `slot` is served */
     uint16_t slot;
     uint64_t digest; /* not 0: the member must serve exactly the slots of this digest */
@@ -80,7 +80,7 @@ bool hop_message_read(const struct bytes *argv, uint32_t argc, struct hop_messag
 /* The first three frame types stand in place of a reply: the request has not run, and no later
  * request runs until the next HOP_STATE. */
 enum frame_type {
-    FRAME_NOT_RUN, /* `text` says why; it is empty for the requests behind the first */
+    FRAME_NOT_RUN, /* the request has not run; `text` says why, for the first of a series */
     /* A blocked request is given back to the proxy; `request`, if not empty, is sent in its
      * place. */
     FRAME_UNBLOCKED,

@@ -59,7 +59,7 @@ enum part_state { PART_UNSENT, PART_SENT, PART_ANSWERED };
 struct request_part {
     struct list_link link; /* in the pipeline's `unsent` or `doubted`, or its hop's `sent` */
     struct proxy_request *request;
-    struct bytes text;   /* in the request's block, or in its `replacement` */
+    struct bytes text;   /* the bytes to send; they lie in the request or its `replacement` */
     struct buffer reply; /* empty in an answered part if its member was left out */
     /* The meaning of `detail` depends on where the request goes. For all primaries, it is the
      * digest of the member's slots; for a WAIT, the tenure of the writes; for a part without a
@@ -98,7 +98,7 @@ static inline bool proxy_request_awaits_keys(const struct proxy_request *request
 struct request_draft {
     struct buffer text;
     struct buffer parts; /* of struct draft_part */
-    struct buffer plan;  /* of uint32_t */
+    struct buffer plan;  /* how to merge split replies, as uint32_t: split.h */
 };
 
 struct draft_part {

@@ -121,7 +121,8 @@ static void set_flag(struct session *session, uint32_t flag, bool is_set)
     session->flags = is_set ? session->flags | flag : session->flags & ~flag;
 }
 
-/* A WAIT in a transaction must not find a new connection that has written nothing. */
+/* A new hop counts as having written the whole stream so far. Otherwise a WAIT in a transaction
+ * would ignore the client's writes on earlier hops. */
 static void begin_client(struct node *node, struct session *session)
 {
     session->write_offset = (uint64_t)backlog_lineage(node->backlog)->offset;

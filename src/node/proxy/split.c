@@ -44,8 +44,8 @@ static int compare_items(const void *left, const void *right)
     return a->planned_at < b->planned_at ? -1 : a->planned_at > b->planned_at;
 }
 
-/* Writes the command of the first item, with the keys that follow it in that slot. Returns their
- * number. */
+/* Writes the piece of a split command that goes to the slot of `items[0]`. Returns the number of
+ * items in that piece. */
 static size_t write_piece(struct buffer *text, const struct split_command *command,
                           const struct split_item *items, size_t count, struct buffer *words)
 {

@@ -12,9 +12,9 @@
 #include "node/relay/verdict.h"
 #include "resp/read.h"
 
-#define PROXY_WHY_SIZE 160 /* buffer size for a reason: a lower-case clause, or a member's error   \
-                            */
-#define EMPTIED_MAX 64
+/* The buffer size for a reason: a clause in lower case, or a member's error. */
+#define PROXY_WHY_SIZE 160
+#define EMPTIED_MAX    64
 
 struct link;
 struct node;
@@ -36,7 +36,7 @@ struct slot_doubt {
     uint64_t version; /* the metadata's version before the slots changed their owner */
     /* The number of the HOP_SYNC whose answer shows that no event was missed; 0: not sent yet. */
     uint64_t sync;
-    bool is_only_losing; /* the member had these slots before, and has not got any */
+    bool is_only_losing; /* the member has only lost these slots, and gained none */
 };
 
 /* The connection to a member on which this node subscribes for all its clients. */
@@ -46,8 +46,8 @@ struct subscription_link {
     uint64_t version;      /* of the member's metadata when the link began; 0: unknown */
     time_ms asked_ms;      /* since when the link has owed an answer; 0: it owes none */
     time_ms retry_ms;
-    /* When the member stopped in order; 0: never. For proxy-timeout after that, it is taken to have
-     * no events. */
+    /* When the member shut down cleanly; 0: never. For proxy-timeout after that, it is taken to
+     * have no keyspace events. */
     time_ms stopped_ms;
 };
 
@@ -157,13 +157,14 @@ struct proxy_client {
     bool has_changed_settings;
     bool is_tracking;  /* the client tracks keys, as far as its hops know */
     bool is_sent_away; /* the client is closed behind the replies that are due */
-    bool has_given_up; /* the input ended after a wait: no request waits for a hop again */
-    bool knows_ready;  /* a reply or INFO has shown the client that its server is not loading */
+    /* The client has closed its side after a long wait, so its requests wait for no more hops. */
+    bool has_given_up;
+    bool knows_ready; /* a reply or INFO has shown the client that its server is not loading */
     /* `found` holds what the proxy has asked the members for, such as a script. */
     bool has_found;
     struct buffer found;
     bool has_turn;            /* the client may open hops, until its next reply */
-    char why[PROXY_WHY_SIZE]; /* why a part last came back */
+    char why[PROXY_WHY_SIZE]; /* why a request of the client last failed to run */
     time_ms subscribing_ms;   /* since when the client waits to subscribe; 0: it does not */
 
     connection_number watch_hop; /* the hop that has run the client's WATCH; 0: none */
@@ -173,7 +174,7 @@ struct proxy_client {
     struct buffer written;
     /* The proxy's count of slot moves at the first write that is recorded for WAIT. */
     uint64_t written_moves;
-    enum wait_outcome wait_outcome;    /* since the last write */
+    enum wait_outcome wait_outcome;    /* what WAIT has answered since the client's last write */
     int64_t wait_local, wait_replicas; /* what the last WAIT has asked for */
 };
 
@@ -193,7 +194,7 @@ struct proxy_subscriptions {
 struct proxy {
     struct list clients;
     size_t client_count;
-    struct list due; /* clients for forward_settle */
+    struct list due; /* clients with requests to send or replies to pass on */
     struct heap timers;
     struct routes routes;
     struct request_draft draft;
@@ -204,7 +205,7 @@ struct proxy {
     uint64_t last_peer_number;
     int16_t *owners; /* owned; indexes of `peers`, or -1. NULL: there never was a client */
     bool is_map_stale;
-    uint64_t metadata_version; /* at the last refresh */
+    uint64_t metadata_version; /* the version when the slot map was last refreshed */
     bool has_late_member;
     time_ms reviewed_ms;
     struct refusals unowned;      /* the refusals of requests for slots without an owner */

@@ -77,8 +77,8 @@ static bool is_proved(struct node *node, struct relayed *relayed,
     if (proof != LOGIN_ON_OPEN_BUS) return proof == LOGIN_PROVED;
     /* On an open bus, the hop's own certificate is proof enough. */
     if (link->names.has_certificate) return true;
-    /* A relay without any proof is accepted only where it gains nothing that every client does not
-     * have. */
+    /* An unauthenticated relay is accepted only if it gains no right that an anonymous client
+     * lacks. */
     return acl_user_is_open(engine_acl(node->engine)->default_user) &&
            !introduction->names.has_certificate;
 }

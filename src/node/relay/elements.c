@@ -19,7 +19,8 @@
 /* A client counts as present for this long after it was heard, so the jobs of this time can go to a
  * node that has just died. An AOF loses a second of them. */
 #define FRESH_MS 250
-/* Other clients keep their places for so long, while the ping is unanswered. */
+/* While the ping to a blocked client's node is unanswered, the clients blocked behind it wait this
+ * long before they are served first. */
 #define ANSWER_MS 250
 /* A node that takes longer than PROMPT_MS to answer a ping gets WAKING_MS to close the hops of
  * clients that have left. */

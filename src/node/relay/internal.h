@@ -53,7 +53,7 @@ struct relayed {
     struct list_link in_state;
     struct list_link in_held;
     struct list_link in_asked;
-    struct client_ping ping; /* valid only while in `asked` */
+    struct client_ping ping; /* checks that a blocked client is alive; valid in list `asked` */
     struct link *client;     /* borrowed; NULL: gone */
     struct link *hop;        /* borrowed; NULL: none */
     /* A connection that asks the primary whether it still serves a stalled hop. It is borrowed, and
@@ -137,7 +137,8 @@ bool relay_may_warn(struct node *node);
 /* Forgets the primary's silence, unless a client waits for the primary (`is_awaited`) or has just
  * waited in vain. */
 void silence_review(struct node *node, bool is_awaited);
-/* Whether the client has waited in vain. `accepts`: the primary may only be busy. */
+/* Whether the primary has been silent for so long that a client's wait ends. `accepts` says that
+ * the primary accepts connections, and so may only be busy. */
 bool silence_ends_wait(struct node *node, const struct relayed *relayed, bool accepts);
 
 static inline void silence_end(struct relay *relay)

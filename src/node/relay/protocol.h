@@ -38,15 +38,16 @@
 #define RELAY_INTRODUCTION_MAX (RELAY_USERS_MAX + 150)
 #define RELAY_ANSWER_MAX       512 /* with its line end; protected mode's error is the longest */
 /* This prefix marks an error that another attempt may not get. */
-#define RELAY_AGAIN    "TRYAGAIN "
-#define RELAY_QUESTION BYTES("?") /* no introduction begins so */
+#define RELAY_AGAIN "TRYAGAIN "
+/* Begins a relay's question whether the primary still serves a hop; no introduction begins so. */
+#define RELAY_QUESTION BYTES("?")
 #define RELAY_OPEN     BYTES("+OPEN\r\n")
 #define RELAY_CLOSED   BYTES("+CLOSED\r\n")
 
 struct relay_introduction {
     char challenge[RELAY_CHALLENGE_SIZE];
     enum auth_kind kind;             /* the kind of key that signs the introduction */
-    struct endpoint_names names;     /* the client's, at the relay; without `fd` */
+    struct endpoint_names names;     /* the client's addresses at the relay; without `fd` */
     enum config_tls_user user_field; /* the certificate's field that names the users */
     struct bytes users;              /* borrowed; user names, each ended by a zero byte */
     /* Set by introduction_read; both borrowed from its input. */

@@ -14,8 +14,8 @@ void silence_review(struct node *node, bool is_awaited)
     struct silence *silence = &node->relay->silence;
     time_ms now_ms = node->clock.now_ms;
     if (is_awaited && silence->since_ms == 0) silence->since_ms = now_ms;
-    /* A client that has left early, as a load balancer's check does, shows nothing. And the primary
-     * may have recovered since the last client waited in vain. */
+    /* A client that has left early, as a load balancer's check does, does not show that the primary
+     * is gone. And the primary may have recovered since the last client waited in vain. */
     bool is_shown = silence->gone_ms != 0 && now_ms - silence->gone_ms <= VERDICT_LATE_MS;
     if (!is_awaited && !is_shown) silence_end(node->relay);
 }

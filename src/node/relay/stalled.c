@@ -24,7 +24,7 @@ static void probe_if_due(struct node *node, struct relayed *relayed)
     if (waited_ms >= RELAY_WAIT_MS) relayed_drop_probe(node, relayed);
     if (waited_ms < STALLED_MS || relay->probe_count == PROBES_MAX) return;
     ptrdiff_t index = cluster_peer_find(node->cluster, &relayed->primary);
-    if (index < 0) return; /* the hop is about to drain */
+    if (index < 0) return; /* the primary is no member any more, so the hop is about to end */
     struct cluster_peer_view primary;
     cluster_peer_view(node->cluster, (size_t)index, &primary);
     relayed->probed_ms = node->clock.now_ms;

@@ -18,7 +18,7 @@ bool feed_is_forgotten(const struct node *node, const struct follower *follower)
 void feed_drop_forgotten(struct node *node, struct permit *permit);
 /* False if the replica expects another node at this node's address. */
 bool feed_may_serve(const struct node *node, const struct follower *follower);
-/* Tells the cluster core the offset of the replica that is to take over, in `has_successor` and
+/* Tells the cluster core the highest offset of an electable replica, in `has_successor` and
  * `successor_offset`. Both must be zero before. */
 void feed_find_successor(const struct node *node, struct cluster_facts *facts);
 void feed_facts(struct node *node);

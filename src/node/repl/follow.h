@@ -43,7 +43,7 @@ struct follow {
     uint64_t unportable_writes_reviewed;
     time_ms log_json_ms; /* earliest time of the next log line */
 
-    /* See source.h. */
+    /* The state of replicating from a server outside the cluster (source.h). */
     struct source source;    /* the cluster's source */
     bool is_from_source;     /* this node is the primary, and replicates from the source */
     bool keeps_own_data;     /* this node would replicate the source, but has data from elsewhere */

@@ -52,8 +52,8 @@ static void replication_lag_cron(struct node *node)
     struct replication_lag *lag = service_state(node, &replication_lag_service);
     const struct lag_sample sample = { backlog_lineage(node->backlog)->offset, node->clock.now_ms };
     primary_each(node->primary, node->clock.now_ms, take_confirmed, &lag->confirmed);
-    /* A replica's data is on its primary too. After a change of history the stream may be
-     * shorter. */
+    /* A replica reports no lag, since its primary has its data too. The samples also start over
+     * when a new replication history has made the stream shorter. */
     if (node_is_replica(node) || lag->confirmed > sample.offset || lag->count == 0) {
         lag->confirmed = sample.offset;
         lag->count = 0;

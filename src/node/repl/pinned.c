@@ -18,7 +18,8 @@
 
 #define REFUSAL_LOG_PERIOD_MS 60000 /* a refused replica asks again every second */
 
-/* A node without slots never deletes keys by slot, and tells no replica to do so. */
+/* Returns the databases whose pinning differs between this node and a replica. A node without slots
+ * never deletes keys by slot, and tells no replica to do so. */
 static struct database_set find_disputed(const struct node *node, const struct follower_view *view)
 {
     const struct database_set *own = keyspace_pinned(node->keyspace);
@@ -60,7 +61,8 @@ bool pinned_admit_replica(struct call *call, struct follower *follower)
 
     int32_t db = keyspace_first_with_keys(node->keyspace, &disputed);
     if (db < 0) {
-        /* The disputed databases are empty now, but the backlog can still have writes to them. */
+        /* The databases that only one side pins are empty now, but the backlog can still have
+         * writes to them. */
         follower_deny_partial_sync(follower, "it differs in cluster-pinned-databases");
         database_set_add_all(&permit->closed_databases, &disputed);
         permit->has_closed_databases = true;

@@ -20,7 +20,7 @@ struct source_reply {
     int64_t offset;    /* in a reply to INFO: the source's replication offset */
 };
 
-/* Reads the first reply. */
+/* Parses the first reply in the bytes received from the cluster's source. */
 struct source_reply source_reply_read(struct bytes input);
 
 #endif

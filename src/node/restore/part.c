@@ -63,7 +63,8 @@ static bool wants_key(void *context, struct bytes key)
     return slot_set_has(&part->slots, slot) || slot_set_has(&part->open, slot);
 }
 
-/* While a slot's owner has a key, clients are served that copy. */
+/* A key of a slot that was moving can be in the backup twice. The copy of the slot's owner wins,
+ * because clients were served that copy. */
 static enum snapshot_duplicate on_duplicate(void *context, struct bytes key)
 {
     const struct restore_part *part = context;

@@ -577,7 +577,7 @@ static void restore_slot_lost(struct node *node, unsigned slot)
     end_session(node);
 }
 
-/* The planner leaves a node alone that reports an export. */
+/* During a restore a primary reports a slot export, so that the planner leaves it alone. */
 static void restore_add_facts(const struct node *node, struct cluster_facts *facts,
                               const struct cluster_facts *told)
 {

@@ -21,11 +21,11 @@ struct node_measures;
 struct sentinel_counters {
     uint64_t connections;
     uint64_t rejected; /* for the limit of connections, or by protected mode */
-    uint64_t dropped;  /* for the limit of input or output */
+    uint64_t dropped;  /* clients closed for exceeding the limit of input or output */
     uint64_t commands;
     uint64_t wrong_passwords;
     uint64_t unanswered; /* requests for the primary while this node could name none */
-    uint64_t failovers;  /* accepted requests */
+    uint64_t failovers;  /* accepted SENTINEL FAILOVER commands */
 };
 
 /* What all clients share. Texts are borrowed, and the service renews them before each use. */
@@ -34,7 +34,7 @@ struct sentinel {
     const char *name;
     struct bytes password; /* empty: none */
     time_ms now_ms;
-    time_ms failover_until_ms; /* a request of this node is under way; 0: none */
+    time_ms failover_until_ms; /* the deadline of a SENTINEL FAILOVER under way; 0: none */
     uint64_t failover_epoch;   /* the primary's config epoch at SENTINEL FAILOVER */
     uint64_t last_client_id;
     struct sentinel_counters counters;
@@ -60,7 +60,7 @@ struct sentinel_client {
     struct sentinel_subscription *subscriptions; /* owned */
     unsigned subscription_count;
     bool has_subscribed_in_doubt;
-    struct node_id successor; /* with CLIENT_WANTS_FAILOVER */
+    struct node_id successor; /* the replica to promote, with CLIENT_WANTS_FAILOVER */
 };
 
 /* Why sentinel_client_run has returned. */

@@ -45,7 +45,7 @@ struct monitor {
     bool is_in_doubt;
     time_ms doubt_since_ms;
     bool is_listening; /* false: the port refuses connections, so that clients ask another node */
-    bool has_told_sdown, has_told_odown; /* of the primary */
+    bool has_told_sdown, has_told_odown; /* +sdown or +odown was published for the primary */
     struct sentinel_event *events;       /* owned; of the last update */
     size_t event_count, event_capacity;
 };

@@ -30,7 +30,8 @@ struct proposal {
     bool must_wait; /* the change cannot be computed yet */
 };
 
-/* A client's command. It is computed anew whenever another change has come first. */
+/* A client's command that changes a shared setting. Its change is computed anew whenever another
+ * change is committed first. */
 struct share_command {
     struct list_link link;
     void (*compute)(struct node *node, const struct share_command *command,
@@ -111,8 +112,8 @@ bool share_is_founders_time(const struct node *node);
 /* Whether this node still waits for a cluster-share list from the node that founded its group. */
 bool share_awaits_founder(const struct node *node);
 bool share_is_founder(const struct node *node);
-/* Whether the metadata, if they lack the option with this index, still wait for this node's
- * value. */
+/* Whether this node is to propose the first value of an option that the metadata lack. The index is
+ * into `shared_guarantees`. */
 bool share_gives_first_value(const struct node *node, size_t guarantee_index);
 bool share_bus_is_protected(const struct config *config);
 /* Queues or refuses a command that changes a shared setting; returns false for a local setting. It
@@ -160,7 +161,7 @@ bool sync_option_is_one(struct bytes setting);
  * items. */
 bool sync_option_is_weaker(const struct config *config, const struct shared_items *items,
                            struct bytes setting);
-/* At the start: raises the configuration to what nodes.conf has kept. */
+/* At startup, raises the cluster-sync-* options to the values that nodes.conf has kept. */
 void sync_options_restore(struct node *node);
 void sync_options_on_configure(struct node *node);
 /* Whether an earlier group had stronger sync options than the items have.

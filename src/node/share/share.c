@@ -278,7 +278,7 @@ static bool share_is_busy(const struct node *node)
 
 static void share_configure(struct node *node, enum config_stage stage, uint32_t areas)
 {
-    /* The settings are applied again, because the bus may be protected now. */
+    /* The shared settings are applied again, because a secret or TLS may protect the bus now. */
     if (stage == CONFIG_STAGE_FINAL && areas & (CONFIG_AREA_SECRET | CONFIG_AREA_TLS))
         share_of(node)->is_current = false;
     if (stage == CONFIG_STAGE_FINAL && node->cluster != NULL) sync_options_on_configure(node);

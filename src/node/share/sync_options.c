@@ -134,7 +134,7 @@ static struct shard_size smallest_shard(const struct node *node, const struct me
         ptrdiff_t peer = cluster_peer_find(node->cluster, &member->identity.node);
         struct cluster_peer_view view = { .is_connected = true };
         if (peer >= 0) cluster_peer_view(node->cluster, (size_t)peer, &view);
-        /* A closed link shows a crash long before the flags do. */
+        /* A closed link shows a crash long before the node is flagged PFAIL or FAIL. */
         if (!view.is_connected || (view.flags & (NODE_FAIL | NODE_PFAIL))) continue;
         if (peer >= 0 && health_find_unacked(&health, (size_t)peer) != NULL)
             sizes[member->shard].unsynced++;

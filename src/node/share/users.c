@@ -42,7 +42,7 @@ void shared_users_collect(const struct node *node, struct shared_items *into)
 
 /* --- following the metadata --- */
 
-/* The line must declare just what its item is named after. */
+/* Whether a shared item is a single ACL line for the user or role that the item is named after. */
 static bool declares(const struct shared_item *item, bool is_role)
 {
     struct bytes rest = item->value;

@@ -31,7 +31,7 @@ size_t json_document_vacate(struct json_document **document, size_t offset);
 struct json_totals {
     size_t count;
     size_t memory;
-    uint64_t created; /* since the process started; an edit may count too */
+    uint64_t created; /* documents created since the process started; an edit may count too */
 };
 struct json_totals json_totals_read(void);
 

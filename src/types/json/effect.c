@@ -151,7 +151,7 @@ static bool enter(struct effect *effect, const struct json_value *container,
 struct level {
     struct walk walk;
     struct json_edits edits;
-    size_t shift;    /* what earlier writes add to an index; wraps if they remove */
+    size_t shift;    /* how far earlier writes move array indexes; wraps if they remove */
     size_t size_max; /* above this total size of writes, the container is set as a whole */
 };
 

@@ -37,7 +37,8 @@ static void strip(const struct json_value *patch, struct buffer *into)
 struct json_span json_patch_strip(struct json_plan *plan, struct json_span patch)
 {
     size_t start = plan->texts.size;
-    (void)buffer_reserve(&plan->texts, patch.size); /* the patch must not move */
+    /* The patch is read from this same buffer, so the buffer must not move meanwhile. */
+    (void)buffer_reserve(&plan->texts, patch.size);
     struct json_value whole = json_value_of(json_plan_text(plan, patch));
     strip(&whole, &plan->texts);
     return (struct json_span){ (uint32_t)start, (uint32_t)(plan->texts.size - start), patch.depth };

@@ -66,7 +66,8 @@ void json_node_insert(struct json_node *node, uint32_t next, struct bytes childr
     const char *first = at;
     while (at < end && !json_is_closer(*at)) {
         const char *value = node->index != NULL ? json_skip(at, end) + 1 : at;
-        /* Looking no further than a block keeps nested nodes from being read once per level. */
+        /* The search for a container's end stops after BLOCK_SIZE_MAX bytes, or large nested
+         * containers would be scanned once per level. */
         size_t sight = json_is_opener(*value) ? BLOCK_SIZE_MAX : SIZE_MAX;
         const char *after = json_skip(value, value + MIN((size_t)(end - value), sight));
         struct json_node *child = after == NULL ? json_node_create(value, end, key) : NULL;

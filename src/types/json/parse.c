@@ -15,9 +15,10 @@
 #include <math.h>
 #include <stdlib.h>
 
-#define PADDING      SPAN_MAX
-#define MEMBERS_FEW  64  /* the names of larger objects are sorted to find duplicates */
-#define DIGITS_SMALL 200 /* with an exponent below 100, such a number is far below 1e308 */
+#define PADDING     SPAN_MAX
+#define MEMBERS_FEW 64 /* the names of larger objects are sorted to find duplicates */
+/* A number with so few digits and an exponent below 100 cannot overflow a double. */
+#define DIGITS_SMALL 200
 
 /* The parser is inlined: a value takes a few dozen instructions, and a call would add as many. */
 #define INLINED inline __attribute__((always_inline))

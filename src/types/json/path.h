@@ -46,7 +46,7 @@ enum json_test_kind {
     TEST_ANY,     /* one of the tests from `inner` on passes */
     TEST_ALL,     /* all tests from `inner` on pass */
     TEST_EXISTS,  /* the operand exists */
-    TEST_ELEMENT, /* some element of the operand passes `inner` */
+    TEST_ELEMENT, /* some element of the filter's operand passes the test `inner` */
     TEST_COMPARE, /* compares the operand with `constant`, or else with the value at `root` */
 };
 

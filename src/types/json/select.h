@@ -33,9 +33,11 @@ struct json_selection {
     enum json_fault miss;
     struct json_values parents; /* the objects that lack the member in which the path ends */
     struct bytes name;          /* of the missing member; borrowed from the path */
-    bool has_misfit_in_union; /* a step behind `[a,b]` has met a value of another type or length */
-    int64_t work;             /* the cost of evaluating the last path */
-    int64_t work_saved;       /* what release 0.4 counts on top of `work`, at most */
+    /* After a union such as `[a,b]`, a step of the path has met a value of the wrong type or
+     * length. */
+    bool has_misfit_in_union;
+    int64_t work;       /* the cost of evaluating the last path */
+    int64_t work_saved; /* how much more the path would cost in release 0.4, at most */
 };
 
 #define JSON_ANY_WORK INT64_MAX
