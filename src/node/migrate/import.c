@@ -41,14 +41,15 @@ struct slot_import {
     struct buffer received;    /* as received, possibly compressed */
     struct unpacker *unpacker; /* owned */
     struct buffer commands;    /* decompressed */
-    struct buffer alone;       /* a long command while it runs; its value may take the block */
+    /* A long command runs from this buffer, so that its value can be stored without a copy. */
+    struct buffer alone;
     struct request_parser parser;
     size_t memory_reported;
     bool has_more; /* more input may be ready to apply */
     bool is_eir;   /* the source sent CAPA eir */
     uint64_t applied_size, acked_size;
     time_ms ack_due_ms;
-    int64_t offset; /* of our stream: what replicas must have before the job goes on */
+    int64_t offset; /* the offset that this node's replicas must reach before the import goes on */
 };
 
 struct slot_job *slot_import_start(struct node *node, struct session *session,
@@ -203,7 +204,9 @@ static void take_command(struct node *node, struct slot_job *job, const struct r
     enum import_result result =
         engine_import(node->engine, import->applier, request, alone, job->slots->bits, &error);
     engine_propagation_switch(node->engine, true);
-    if (alone != NULL) report_memory(import); /* a block that was taken over counts as data */
+    /* A buffer that has become a key's value counts as data, and no longer as the import's
+     * memory. */
+    if (alone != NULL) report_memory(import);
     switch (result) {
     case IMPORT_DONE:
         if (job->is_planned) check_planned_limit(node, job);
@@ -236,7 +239,8 @@ static bool has_permission(struct node *node, struct slot_job *job, struct sessi
     return false;
 }
 
-/* A source that hashes the keys of a database has only some of them, and other shards the rest. */
+/* A database that is pinned here must be pinned at the source too. Otherwise the source has only
+ * some of its keys, and other shards have the rest. */
 static bool fits_database(const struct node *node, struct slot_job *job,
                           const struct request *request)
 {
@@ -299,8 +303,8 @@ static void apply_slice(struct node *node, struct slot_job *job, struct session 
     struct slot_import *import = job->import;
     size_t before = import->commands.size;
     unpack_slice(job);
-    /* A partial command counts, or during a large value the source would consider the target
-     * stalled. */
+    /* The bytes of a partial command count as applied, or during a large value the source would
+     * consider the target stalled. */
     import->applied_size += import->commands.size - before;
 
     struct request request;
@@ -368,7 +372,8 @@ static void acknowledge(struct node *node, struct slot_job *job, struct link *li
     struct slot_import *import = job->import;
     bool has_news = import->is_eir && import->applied_size != import->acked_size;
     link->session->active_ms = node->clock.now_ms;
-    /* The source may still be reading the +OK, and would take what follows for a part of it. */
+    /* No ACK is sent yet: the source may still be reading the +OK to ESTABLISH, and would take the
+     * ACK for a part of that reply. */
     if (job->state == IMPORT_ESTABLISHED) return;
     if (!has_news && node->clock.now_ms < import->ack_due_ms) return;
     import->ack_due_ms = node->clock.now_ms + SLOT_JOB_ACK_MS;

@@ -327,7 +327,8 @@ static void abort_migration(struct node *node, struct key_migration *migration)
         snprintf(migration->error, sizeof(migration->error),
                  "-IOERR error or timeout %s to target instance", is_sent ? "reading" : "writing");
     outbound_disconnect(node, migration->route->connection);
-    if (migration->wait_is_due) migration->removal_count = 1; /* all keys stay */
+    /* Without the reply to WAIT, no key is deleted here: only the word DEL remains. */
+    if (migration->wait_is_due) migration->removal_count = 1;
     migration->is_over = true;
 }
 
@@ -383,7 +384,7 @@ static void wait_again(struct node *node, struct key_migration *migration, struc
     if (migration->error[0] == '\0')
         snprintf(migration->error, sizeof(migration->error),
                  "-IOERR Not every replica of the target has acknowledged the keys in time");
-    migration->removal_count = 1; /* all keys stay */
+    migration->removal_count = 1; /* no key is deleted here: only the word DEL remains */
 }
 
 /* An error, as for a user without permission to WAIT, does not fail the migration unless a replica

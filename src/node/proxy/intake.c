@@ -117,8 +117,8 @@ static void add_own(struct node *node, struct proxy_client *client, enum reach r
     forward_add(node, client, request);
 }
 
-/* Sends the draft to several members as a lookup. The client's request is offered again with the
- * reply, as `found`. */
+/* Asks several members for something that the client's request needs, such as a script. The request
+ * waits, and is tried again with their reply in `found`. */
 static enum offer look_up(const struct intake *intake, enum reach reach, uint32_t flags,
                           enum merge merge)
 {
@@ -543,8 +543,9 @@ bool intake_take_tracking(struct call *call, const struct tracking_mode *mode)
     return true;
 }
 
-/* The slot map of an announced proxy depends on no state, so a node that loads or runs a script
- * gives it too. A transaction would take it from a primary, which may lack the option. */
+/* With proxy-announce, the slot map that clients get depends on no state, so a node that loads or
+ * runs a script gives it too. A transaction would take the map from a primary, which may lack the
+ * option. */
 static enum offer ask_about_cluster(const struct intake *intake)
 {
     if (!call_sees_announced_proxy(intake->call))

@@ -19,7 +19,7 @@
 
 struct pipeline {
     struct list requests; /* owned; oldest first */
-    struct list unsent;   /* parts, in order; of no use while `must_resend` */
+    struct list unsent;   /* the parts still to send, in order; invalid while `must_resend` */
     struct list doubted;  /* parts that may have run. Nothing is sent while there are any */
     uint32_t part_count;
     uint32_t sent_count; /* of outstanding parts */
@@ -27,7 +27,7 @@ struct pipeline {
     uint64_t generation; /* of the slot map that the outstanding parts were sent by */
     const void *member;  /* the member with all outstanding parts; NULL: several have some */
     bool must_resend;
-    unsigned attempts; /* since a request was last answered */
+    unsigned attempts; /* the number of retries since a request was last answered */
     time_ms resend_ms;
     time_ms stalled_ms; /* since when a part has waited for a member; 0: none does */
 };
@@ -55,10 +55,11 @@ struct proxy_request *pipeline_replace(struct pipeline *pipeline, struct proxy_r
 /* The oldest request, if all its parts are answered; else NULL. */
 struct proxy_request *pipeline_take_answered(struct pipeline *pipeline);
 
-/* Begins a round of sending by the slot map of this generation. False: nothing may be sent now. */
+/* Prepares to send requests by the slot map of this generation. Returns false if nothing may be
+ * sent now. */
 bool pipeline_may_send(struct pipeline *pipeline, uint64_t generation, time_ms now_ms);
-/* The next part of the round, or NULL. It is passed to one of the four functions below, unless the
- * round ends because pipeline_allows says no. */
+/* Returns the next part of a request to send, or NULL. The caller reports its outcome with a
+ * pipeline_on_* function, or stops sending if pipeline_allows says no. */
 static inline struct request_part *pipeline_next(const struct pipeline *pipeline)
 {
     return LIST_FIRST(&pipeline->unsent, struct request_part, link);
@@ -66,8 +67,8 @@ static inline struct request_part *pipeline_next(const struct pipeline *pipeline
 bool pipeline_allows(const struct pipeline *pipeline, const struct request_part *part,
                      const void *member);
 
-/* The pipeline_on_* functions record what became of a part. The part is in no list afterwards,
- * unless it is in doubt. */
+/* The pipeline_on_* functions record what became of a request's part. The part is in no list
+ * afterwards, unless it is unknown whether it has run. */
 void pipeline_on_sent(struct pipeline *pipeline, struct request_part *part, const void *member);
 /* The part has not run: no member could be found for it, or it has come back. */
 void pipeline_on_not_run(struct pipeline *pipeline, struct request_part *part, time_ms now_ms);

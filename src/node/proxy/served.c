@@ -35,7 +35,8 @@ struct served {
      * requests run. */
     const char *why_not;
     bool has_had_state; /* a HOP_STATE was accepted */
-    /* Where the reply begins that HOP_NO_SOURCE is about. Its request may be offered again. */
+    /* The output position of the reply to a request whose script the proxy lacks too
+     * (HOP_NO_SOURCE). The position identifies the request if it waits and is tried again. */
     uint64_t sourceless_reply;
     uint64_t digest, tenure;
 };
@@ -120,7 +121,8 @@ static void set_flag(struct session *session, uint32_t flag, bool is_set)
     session->flags = is_set ? session->flags | flag : session->flags & ~flag;
 }
 
-/* A WAIT in a transaction must not find a new connection that has written nothing. */
+/* A new hop counts as having written the whole stream so far. Otherwise a WAIT in a transaction
+ * would ignore the client's writes on earlier hops. */
 static void begin_client(struct node *node, struct session *session)
 {
     session->write_offset = (uint64_t)backlog_lineage(node->backlog)->offset;

@@ -37,13 +37,13 @@ struct follow {
     bool syncs_always; /* commit_syncs_always, as of the last turn */
     bool has_own_id; /* this node forked its replication id at startup, and was no replica since */
 
-    /* See json.c. */
+    /* State for keeping JSON documents from replicas that cannot hold them (json.c). */
     bool may_have_unfit_replica;
     uint64_t documents_reviewed; /* the count of created documents at the last review */
     uint64_t unportable_writes_reviewed;
     time_ms log_json_ms; /* earliest time of the next log line */
 
-    /* See source.h. */
+    /* The state of replicating from a server outside the cluster (source.h). */
     struct source source;    /* the cluster's source */
     bool is_from_source;     /* this node is the primary, and replicates from the source */
     bool keeps_own_data;     /* this node would replicate the source, but has data from elsewhere */

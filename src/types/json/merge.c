@@ -7,7 +7,7 @@
 /* A merge patch, and a copy without its null members. Edits take all their texts from the copy. */
 struct patch {
     struct json_value whole;
-    struct json_value stripped; /* its offset is that in the plan's texts */
+    struct json_value stripped; /* the patch without nulls; its offset is in the plan's texts */
 };
 
 static bool is_object(const struct json_value *value)
@@ -37,7 +37,8 @@ static void strip(const struct json_value *patch, struct buffer *into)
 struct json_span json_patch_strip(struct json_plan *plan, struct json_span patch)
 {
     size_t start = plan->texts.size;
-    (void)buffer_reserve(&plan->texts, patch.size); /* the patch must not move */
+    /* The patch is read from this same buffer, so the buffer must not move meanwhile. */
+    (void)buffer_reserve(&plan->texts, patch.size);
     struct json_value whole = json_value_of(json_plan_text(plan, patch));
     strip(&whole, &plan->texts);
     return (struct json_span){ (uint32_t)start, (uint32_t)(plan->texts.size - start), patch.depth };
@@ -89,9 +90,9 @@ static struct patch patch_of(struct json_plan *plan, struct json_span whole,
  * whole. */
 
 struct nest {
-    const struct json_value *next; /* the targets, by their offsets */
+    const struct json_value *next; /* the values still to be patched, sorted by offset */
     const struct json_value *end;
-    struct json_plan plan; /* has the patch, and no edits between its uses */
+    struct json_plan plan; /* a reused plan that stores the patch; no edits between uses */
     struct json_span whole, stripped;
 };
 
