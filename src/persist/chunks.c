@@ -10,7 +10,7 @@
 
 struct mark {
     size_t size;
-    uint32_t at; /* a part that would start beyond BLOCK_SIZE opens a new block */
+    uint32_t at; /* offset in the block; fits, since nothing starts beyond BLOCK_SIZE */
     uint8_t part;
     bool is_reference; /* the bytes at `at` are a struct reference */
 };
@@ -23,8 +23,10 @@ struct reference {
 struct chunk_block {
     struct chunk_block *next;
     size_t capacity;
-    size_t used;     /* for the last block, valid only after block_close */
-    size_t referred; /* referenced bytes, minus the size of the references */
+    size_t used; /* for the last block, valid only after block_close */
+    /* The size of the long strings that the block points to, minus that of the pointers' structs.
+     * Added to `used`, it gives the snapshot bytes that the block stands for. */
+    size_t referred;
     size_t mark_count;
     char data[];
 };
@@ -86,7 +88,7 @@ void chunks_append_shared(struct chunks *chunks, enum chunk_kind part, struct sh
                   (struct mark){ .part = (uint8_t)part, .is_reference = true });
     chunks->last->referred += bytes.size - sizeof(reference);
     chunks->size += bytes.size - sizeof(reference);
-    /* Blocks are moved as units, so none should represent much more than its own size. */
+    /* A block goes to the writer as a whole, so the long strings that it points to are limited. */
     if (chunks->last->referred >= 16 * BLOCK_SIZE) block_close(chunks);
 }
 

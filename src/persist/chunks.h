@@ -20,7 +20,7 @@ struct chunks {
 };
 
 enum chunk_kind {
-    CHUNK_BYTES,  /* written as they are */
+    CHUNK_BYTES,  /* bytes that go into the snapshot as they are */
     CHUNK_STRING, /* the text of an RDB string, without its length */
 };
 
@@ -46,7 +46,7 @@ void chunks_append_shared(struct chunks *chunks, enum chunk_kind part, struct sh
 void chunks_move(struct chunks *to, struct chunks *from, size_t size);
 
 typedef void (*chunks_visit)(void *context, enum chunk_kind part, struct bytes bytes);
-/* Visits all parts in order and frees them. */
+/* Passes each piece of the encoded snapshot bytes to `visit`, in order, and frees them. */
 void chunks_consume(struct chunks *chunks, chunks_visit visit, void *context);
 
 #endif

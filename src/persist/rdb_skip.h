@@ -8,7 +8,7 @@
 
 struct rdb_skip {
     const char *layout; /* what is still to come */
-    uint64_t left;      /* bytes of a string that is being passed */
+    uint64_t left;      /* remaining bytes of the string that is being skipped */
     uint64_t size;      /* of the strings so far, uncompressed */
     unsigned depth;
     struct {

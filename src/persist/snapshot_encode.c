@@ -42,8 +42,8 @@ struct snapshot_encoder {
 
     struct track ready;
     struct track deferred;
-    struct rdb_writer out; /* writes to one of the two tracks */
-    struct buffer text;    /* commands not yet copied to a track */
+    struct rdb_writer out; /* appends to the `ready` or the `deferred` chunks */
+    struct buffer text;    /* encoded commands not yet copied to the chunks */
 
     bool is_in_pieces;
     struct rdb_walk walk;

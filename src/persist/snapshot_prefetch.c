@@ -18,7 +18,7 @@ static const struct rdb_codec *take_head(struct rdb_cursor *cursor)
         case RDB_EXPIRE_MS: token = rdb_take_little(cursor, 8, &number); break;
         case RDB_FREQUENCY: token = rdb_take_little(cursor, 1, &number); break;
         case RDB_IDLE: token = rdb_take_length(cursor, &number); break;
-        default: return rdb_codec_at(SNAPSHOT_VERSION_OLD, opcode); /* types that all share */
+        default: return rdb_codec_at(SNAPSHOT_VERSION_OLD, opcode); /* types of all versions */
         }
         if (token != RDB_OK) break;
     }

@@ -15,7 +15,9 @@ struct spool_options {
     size_t memory_max;   /* a write that needs more memory fails with ERR_TOO_LARGE */
 };
 
-/*   0 ... file_start ... memory_start ... end
+/* Where the bytes of a spooled stream are, by their position:
+ *
+ *   0 ... file_start ... memory_start ... end
  *   gone  in the file    in memory             */
 struct spool {
     struct sink sink;

@@ -51,13 +51,13 @@ enum aof_age aof_age_compare(const struct aof_summary *aof, int64_t created_s,
      * options, and without data. */
     if (!has_same_id && is_after_failover(&aof->lineage, lineage) && lineage->epoch.restart_ms == 0)
         return AOF_SNAPSHOT_DESCENDS;
-    /* The time is checked before a lower offset: a cluster primary of release 0.1 ignores the AOF,
-     * and continues the replication id of an old snapshot. */
+    /* A later snapshot may be the newer file even if its offset is lower: a cluster primary of
+     * release 0.1 ignores the AOF, and continues the replication id of an old snapshot. */
     if (aof->is_dated && created_s > aof->written_s) return AOF_AGE_UNKNOWN;
 
-    /* The AOF and the snapshot were written in the same second, or the AOF ends in records without
-     * a time. That is the AOF of a killed process next to its own snapshot. An inexact offset is
-     * off by a SELECT or by what another writer appended, and is too large in both cases. */
+    /* Offsets decide if the AOF and the snapshot were written in the same second, or the AOF ends
+     * in records without a time, as after a kill. The AOF's offset may be inexact, by a SELECT or
+     * by what another writer appended, but is then only too large. */
     if (has_same_id && lineage->offset <= aof->lineage.offset) return AOF_IS_NEWER;
     for (size_t i = 0; i < AOF_FORMER_IDS; i++)
         if (is_one_stream(&aof->former[i], lineage) && lineage->offset <= aof->former[i].offset)
@@ -80,7 +80,8 @@ enum aof_age aof_age_in_shard(const struct data_epoch *aof, const struct data_ep
     if (aof->shard_id[0] == 0) return is_replica ? AOF_SNAPSHOT_FITS_SHARD : AOF_AGE_UNKNOWN;
     if (!is_of_shard(aof, snapshot->shard_id))
         return is_of_shard(snapshot, shard_id) ? AOF_SNAPSHOT_FITS_SHARD : AOF_FITS_SHARD;
-    /* A primary may have begun the later history itself, after a start with the wrong options. */
+    /* Only a replica chooses the file with the later data epoch. A primary may have begun that
+     * epoch itself, after a start with the wrong options. */
     int order = data_epoch_compare(aof, snapshot);
     if (!is_replica || order == 0) return AOF_AGE_UNKNOWN;
     return order < 0 ? AOF_SNAPSHOT_FITS_SHARD : AOF_FITS_SHARD;

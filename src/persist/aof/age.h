@@ -27,8 +27,8 @@ enum aof_age {
     AOF_IS_NEWER,
     AOF_SNAPSHOT_DESCENDS, /* the snapshot has all data of the AOF, and later writes */
     AOF_AGE_UNKNOWN,       /* includes a later snapshot that may have a different history */
-    /* With the next two results it is unknown which file is newer, so the node's place in its
-     * cluster decides. The other file is kept. */
+    /* With the FITS_SHARD results it is unknown whether the AOF or the snapshot is newer, so the
+     * node's shard and role decide. The other file is kept. */
     AOF_FITS_SHARD,
     AOF_SNAPSHOT_FITS_SHARD,
 };

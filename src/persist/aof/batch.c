@@ -59,7 +59,8 @@ void aof_batch_copy(struct aof_batch *batch, struct bytes bytes)
     piece_extend(batch, bytes.size);
 }
 
-/* No annotation will separate the two batches, so the offset must follow from the byte count. */
+/* No annotation will separate the two batches, so they are merged only if the replication offset
+ * follows from the byte count. */
 bool aof_batch_absorb(struct aof_batch *batch, struct aof_batch *next)
 {
     ensure(!batch->begins_file && !next->begins_file);

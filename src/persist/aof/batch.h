@@ -34,7 +34,7 @@ struct aof_batch {
      * is needed after a failed sync. */
     char id[AOF_ID_SIZE];
     int64_t offset_before;
-    int db_before; /* -1: a SELECT comes first anyway */
+    int db_before; /* the database selected before the batch; -1: a SELECT comes first */
 
     int64_t offset;          /* replication offset after the batch */
     struct data_epoch epoch; /* epoch of the data after the batch */

@@ -165,8 +165,8 @@ enum err aof_damage_classify(struct aof_window *window, struct aof_damage *damag
     uint64_t synced = 0;
     damage->verdict = AOF_TORN;
     enum err err = find_synced(window, damage, &has_line, &synced);
-    /* In the middle of a file with sync lines, bytes that look like a conversion are a
-     * coincidence. */
+    /* A conversion, such as compression or changed line ends, affects a whole file. So signs of one
+     * are a coincidence in the middle of an AOF that has intact sync lines. */
     if (!err && (!has_line || damage->at == 0) && damage->fault != AOF_FAULT_CHECKSUM)
         err = find_conversion(window, damage);
     if (!err && !has_line) err = classify_by_shape(window, damage);

@@ -337,8 +337,8 @@ static enum err fingerprint_snapshot(struct disk *disk, const char *name, char *
         err =
             file_read(file, size - MIN(size, SAMPLE_SIZE), sample + SAMPLE_SIZE, SAMPLE_SIZE, &got);
     file_close(file);
-    /* CRC-64 would not work: over a short snapshot, which ends with its own CRC, it is always
-     * zero. */
+    /* CRC-64 would not work as a fingerprint: over a short snapshot, which ends with its own CRC,
+     * it is always zero. */
     uint8_t digest[SHA1_SIZE];
     char hex[16];
     sha1(bytes_of(sample, sizeof(sample)), digest);

@@ -26,8 +26,8 @@ static enum err count(struct sink *sink, struct bytes bytes)
     return ERR_NONE;
 }
 
-/* Extrapolates from how well the first bytes compress. About half of a collection's memory is
- * structure, not payload. */
+/* Estimates a large value's encoded size from how well its first bytes compress. About half of a
+ * collection's memory is structure, not payload. */
 static uint64_t estimate_large(const struct entry *entry, uint64_t memory, bool is_compressed)
 {
     struct buffer commands = { 0 };

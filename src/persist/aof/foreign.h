@@ -30,7 +30,7 @@ bool aof_json_write_is_ours(struct bytes name);
  * often it is written, and even if it is deleted later. All zero is empty. */
 struct aof_foreign_keys {
     struct unsupported_keys tally;
-    struct set *seen;      /* owned: each database and key; NULL: none */
+    struct set *seen;      /* owned; the keys counted so far, as "db:key"; NULL: none */
     uint64_t index_writes; /* commands of FOREIGN_INDEX */
 };
 

@@ -58,15 +58,18 @@ const struct aof_part *aof_manifest_next(const struct aof_manifest *manifest,
 const struct aof_part *aof_manifest_add(struct aof_manifest *manifest, const char *name,
                                         int64_t sequence, enum aof_part_kind kind);
 const struct aof_part *aof_manifest_add_increment(struct aof_manifest *manifest, const char *stem);
-/* Turns the current base, and the increments before sequence `first_kept`, into history. */
+/* Turns the current base, and the increments before sequence `first_kept`, into history: files that
+ * are no longer loaded. */
 const struct aof_part *aof_manifest_add_base(struct aof_manifest *manifest, const char *stem,
                                              bool is_snapshot, int64_t first_kept);
-/* Deletes the history files and drops their entries. Does not save the manifest. */
+/* Deletes the files that a rewrite has replaced, and drops their entries. Does not save the
+ * manifest. */
 void aof_manifest_remove_history(struct aof_manifest *manifest,
                                  const struct aof_location *location);
 
 void aof_manifest_print(const struct aof_manifest *manifest, struct buffer *text);
-/* On an error the manifest is empty, and `why` (AOF_REASON_SIZE) says what and where. */
+/* Parses a manifest's text. On an error the manifest is empty, and `why` (AOF_REASON_SIZE) says
+ * what and where. */
 NODISCARD enum err aof_manifest_parse(struct bytes text, struct aof_manifest *manifest, char *why);
 /* Reads and parses a manifest file. Returns ERR_NOT_FOUND if the file does not exist. */
 NODISCARD enum err aof_manifest_read(struct disk *disk, const char *path,

@@ -36,8 +36,8 @@ enum err aof_has_preamble(struct file *file, const char *name, bool *has_preambl
     char head[8];
     size_t got = 0;
     enum err err = file_read(file, 0, head, sizeof(head), &got);
-    /* Also check the name: a snapshot that lost its first bytes must not be taken for torn
-     * commands. */
+    /* The file's name is checked too: a snapshot that lost its first bytes must not be taken for
+     * torn commands. */
     const char *ending = strrchr(name, '.');
     *has_preamble = bytes_starts_with(bytes_of(head, got), BYTES("REDIS")) ||
                     bytes_starts_with(bytes_of(head, got), BYTES("VALKEY")) ||
@@ -100,7 +100,8 @@ static enum aof_step bad_record(struct aof_reader *reader, uint64_t at, enum aof
 }
 
 /* A wrong checksum does not show where the fault is. A power cut can explain it if part of the
- * range was not synced, but a power cut never moves a line. */
+ * range was not synced, but not if the line with the checksum has moved from where it was
+ * written. */
 static enum aof_step bad_checksum(struct aof_reader *reader)
 {
     const struct aof_annotation *annotation = &reader->annotation;
@@ -248,7 +249,9 @@ static enum aof_step take_one(struct aof_reader *reader)
     pass_records(reader, record->size, is_own ? 0 : 1);
     if (db >= 0) {
         reader->summary->lineage.db = reader->run.db = (int)db;
-        reader->summary->lineage.is_known = false; /* see OFFSET in annotations.h */
+        /* Another server may have appended this SELECT, so the replication offset is unknown until
+         * it is annotated again (annotations.h). */
+        reader->summary->lineage.is_known = false;
     }
     if (is_own) return AOF_READ_OTHER;
     if (record->argc > RUN_ARGV || record->size >= BUFFER_SPLIT_MIN) return AOF_READ_COMMAND;

@@ -31,7 +31,7 @@ struct aof_reader {
     enum err err;
     uint64_t step_at;
     uint64_t at;
-    struct aof_tail tail; /* up to `at`, after a final step */
+    struct aof_tail tail; /* the file's size and checksum up to `at`, when reading has ended */
     uint32_t run_max;     /* commands in one run; the caller may lower it */
 
     /* The remaining fields are private to the reader. */

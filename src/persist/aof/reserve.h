@@ -12,12 +12,13 @@
 struct aof_reserve {
     struct file *file; /* owned */
     uint64_t size;
-    bool is_short; /* the disk is too full for the whole reserve */
+    bool is_short; /* the disk is too full to reserve all the space */
 };
 
-/* Refills the reserve if there is space. File systems without preallocation get no reserve. */
+/* Refills the reserved disk space if there is room. File systems without preallocation get no
+ * reserve. */
 void aof_reserve_fill(struct aof_reserve *reserve, const struct aof_location *location);
-/* Releases `size` bytes, or all that is left. Returns false if the reserve was empty. */
+/* Releases `size` bytes of the reserved disk space, or all that is left. False: none was left. */
 bool aof_reserve_spend(struct aof_reserve *reserve, uint64_t size);
 void aof_reserve_fini(struct aof_reserve *reserve);
 

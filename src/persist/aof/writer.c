@@ -23,16 +23,17 @@
 struct file_end {
     struct aof_tail tail;
     bool has_records; /* written by this process */
-    bool has_pinned;  /* this process has written a PINNED_RECORD */
+    bool has_pinned;  /* this process has recorded in the file which databases are pinned */
     char id[AOF_ID_SIZE];
     struct data_epoch epoch;
-    bool is_of_redis; /* as last annotated by this process in this file */
+    bool is_of_redis; /* this process last noted in this file that Redis writes the stream */
     int64_t offset;
     int64_t records_offset; /* the offset of the last batch with records */
     uint64_t writes;
 };
 
-/* What a background sync covers. The writer's own fields describe later writes. */
+/* The part of the AOF that a running background sync makes durable. Later writes are described by
+ * struct aof_writer itself. */
 struct syncing {
     struct file *file; /* NULL: no sync is running. Owned once the writer has left this file */
     struct file_end end;
@@ -49,22 +50,22 @@ struct aof_writer {
     struct aof_manifest manifest;
     struct aof_reserve reserve;
     int64_t reserve_filled_s;
-    bool is_reserve_lent; /* to a rewrite */
+    bool is_reserve_lent; /* the reserved disk space was released for a rewrite */
     int64_t files_checked_s;
 
     struct file *file; /* owned; NULL: stopped */
     bool is_listed;    /* in the manifest; otherwise it has a temporary name */
     struct file_end end;
-    struct file_end good;  /* at the last sync that succeeded */
-    struct list kept;      /* owned; the batches between `good` and `end` */
+    struct file_end good;  /* the end of the file at the last sync that succeeded */
+    struct list kept;      /* owned; written batches, kept in case their sync fails */
     bool has_dropped;      /* some unsynced batches are no longer in `kept` */
     struct list waiting;   /* owned batches */
-    bool is_dirty;         /* there are records after `good` that no running sync covers */
+    bool is_dirty;         /* there are unsynced records that no running sync covers */
     bool has_acknowledged; /* clients may have replies for records that are not synced */
     struct syncing syncing;
     bool has_redo_file;
     struct buffer stage;
-    bool only_appends; /* during aof_writer_try_append */
+    bool only_appends; /* no system call but the append is allowed (aof_writer_try_append) */
 
     /* The writer's pending work, which is done in the order of these flags. */
     bool must_cut;
@@ -76,7 +77,7 @@ struct aof_writer {
     uint64_t size_split;  /* of the files that the coming base replaces */
     int64_t first_kept;   /* the first increment that the coming base does not replace */
     struct aof_status status;
-    uint64_t steps; /* atomic: see aof_writer_steps */
+    uint64_t steps; /* atomic; counts returned syncs, to show that the disk makes progress */
 };
 
 struct aof_writer *aof_writer_create(const struct aof_location *location, long process_id)
@@ -287,7 +288,7 @@ struct append {
     struct aof_writer *writer;
     struct file *file; /* borrowed */
     struct file_end end;
-    bool is_offset_due; /* an offset must follow the last SELECT; see annotations.h */
+    bool is_offset_due; /* the replication offset must be annotated next; see annotations.h */
     enum err err;
 };
 
@@ -352,8 +353,8 @@ static void append_batch(struct append *append, const struct aof_batch *batch)
         append_select(append, batch);
     append->end.has_records |= batch->size > 0;
     for (size_t i = 0; i < batch->count; i++) append_bytes(append, aof_batch_piece(batch, i));
-    /* The epoch follows the records, so that a torn batch is not taken for data of the new
-     * epoch. */
+    /* The data epoch is written after the records, so that a torn batch is not taken for data of
+     * the new epoch. */
     if (!data_epoch_equal(&append->end.epoch, &batch->epoch))
         append_bytes(append, aof_annotation_epoch(line, &batch->epoch));
     append->end.epoch = batch->epoch;
@@ -457,8 +458,8 @@ static struct append append_kept(struct aof_writer *writer, struct file *file)
 {
     ensure(!writer->has_dropped);
     struct append append = { .writer = writer, .file = file, .end = writer->good };
-    /* The truncation also takes annotations of batches that were not kept. A new id line restores
-     * the offset. */
+    /* Truncating the AOF after a failed sync also removes annotations that are not written again.
+     * Forgetting the id forces a new #ID line, which restores the replication offset. */
     memset(append.end.id, 0, AOF_ID_SIZE);
     LIST_EACH(&writer->kept, struct aof_batch, batch, link)
     {
@@ -482,7 +483,8 @@ static enum err save_redo(struct aof_writer *writer)
     return err;
 }
 
-/* A retry must leave the redo file alone, because the increment may be truncated already. */
+/* After a failed sync, truncates the increment and writes its unsynced records again. A retry must
+ * leave their copy in the redo file alone, because the increment may be truncated already. */
 static enum err redo(struct aof_writer *writer)
 {
     enum err err = writer->has_redo_file ? ERR_NONE : save_redo(writer);
@@ -505,8 +507,8 @@ static void sync_failed(struct aof_writer *writer)
     writer->status.is_broken = writer->has_dropped || !writer->is_listed;
     if (writer->status.is_broken) return;
     if (writer->has_acknowledged) {
-        /* The records are written again at once, because the kernel may evict the pages that it has
-         * failed to write. */
+        /* After a failed sync the records are written again at once, because the kernel may evict
+         * the pages that it has failed to write. */
         writer->must_redo = true;
         (void)redo(writer);
         return;
@@ -819,7 +821,8 @@ enum err aof_writer_try_files(const struct aof_writer *writer)
 {
     /* A rewrite needs three new files: an increment, a manifest and a base. */
     static const char *const suffixes[] = { "try1", "try2", "try3" };
-    if (!writer->is_listed || writer->status.err) return ERR_NONE; /* no append would suffer */
+    /* The check for free inodes and descriptors only protects appends to a working AOF. */
+    if (!writer->is_listed || writer->status.err) return ERR_NONE;
     struct file *files[COUNT_OF(suffixes)] = { NULL };
     enum err err = ERR_NONE;
     for (size_t i = 0; i < COUNT_OF(suffixes) && !err; i++) {
@@ -830,7 +833,8 @@ enum err aof_writer_try_files(const struct aof_writer *writer)
         file_close(files[i]);
         remove_quietly(writer, aof_temporary_path(&writer->location, suffixes[i]).text);
     }
-    /* A disk without free blocks may refuse a new file too, but the reserve covers that case. */
+    /* A disk without free blocks may refuse a new file too, but the reserved disk space covers that
+     * case. */
     bool lacks_blocks = err == ERR_NO_SPACE && writer->reserve.is_short;
     return lacks_blocks ? ERR_NONE : err;
 }

@@ -28,7 +28,7 @@ struct aof_loaded {
     struct aof_tail tail; /* of the last increment, if there is one */
     uint64_t base_size;
     uint64_t size;   /* of the base and all increments */
-    bool has_pinned; /* its last records were written with pinned databases */
+    bool has_pinned; /* the AOF's last records were written with pinned databases */
 };
 
 struct aof_flush {
@@ -45,9 +45,9 @@ struct aof_status {
     enum err err;                /* why the last flush failed */
     bool is_broken;              /* a sync failed and its batches were not kept; needs a new base */
     bool lacks_files;            /* broken because files were removed */
-    bool is_short;               /* the disk is full except for the reserve */
+    bool is_short;               /* the disk is full except for the reserved space */
     bool is_unsynced;            /* there are records that no sync has covered */
-    bool is_sync_record_pending; /* see records_sync */
+    bool is_sync_record_pending; /* the AOF does not yet have a line that notes its last sync */
     time_ms oldest_ms;           /* of kept and waiting batches; TIME_NEVER: none has records */
     uint64_t queued;             /* bytes of the kept and waiting batches */
     uint64_t written_writes;     /* written to the kernel, in a file that a restart would load */
@@ -113,12 +113,13 @@ void aof_writer_sync_ended(struct aof_writer *writer, enum err err);
 
 /* The path to write the new base to. Any thread may call this. */
 struct aof_path aof_writer_base_path(const struct aof_writer *writer);
-/* Disk space available for the base, including the reserve. */
+/* Disk space available for the base, including the space that the AOF has reserved. */
 uint64_t aof_writer_room(const struct aof_writer *writer);
 /* Whether there are inodes and descriptors for a rewrite. Once a rewrite has asked for a new
  * increment, no record can be appended until that exists. */
 NODISCARD enum err aof_writer_try_files(const struct aof_writer *writer);
-/* Releases the reserve if a base of this size needs it, until aof_writer_end_rewrite. */
+/* Releases the AOF's reserved disk space if the disk is nearly full, or lacks `size` bytes for a
+ * new base. The space is not reserved again before aof_writer_end_rewrite. */
 void aof_writer_make_room(struct aof_writer *writer, uint64_t size);
 /* Makes the new base replace everything before the last batch that started a file. On an error
  * nothing is replaced. The next flush saves the manifest. */
@@ -126,8 +127,8 @@ NODISCARD enum err aof_writer_commit(struct aof_writer *writer, bool is_snapshot
 /* Copies the manifest for the job that deletes history files. Empty while the manifest on disk may
  * still list them as data. */
 struct aof_manifest aof_writer_copy_manifest(const struct aof_writer *writer);
-/* Ends every rewrite. With `removes`, drops the history and deletes any of its files that
- * remain. */
+/* Ends every rewrite. With `removes`, drops the replaced files from the manifest, and deletes any
+ * that remain. */
 void aof_writer_end_rewrite(struct aof_writer *writer, bool removes);
 
 #endif
