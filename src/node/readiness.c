@@ -31,8 +31,9 @@
 #include "repl/replica.h"
 #include <stdio.h>
 
-/* In this time the seeds are tried four times, and a replica takes over from a primary that
- * restarted without its data. */
+/* How long a starting node looks for its cluster before it takes the others for missing. In this
+ * time the seeds are tried four times, and a replica takes over from a primary that restarted
+ * without its data. */
 #define DISCOVERY_MS 3000
 /* A node that has lost its cluster is unready for this long, which is longer than a process takes
  * to restart without the orchestrator. */
@@ -50,7 +51,8 @@ static time_ms discovery_began_ms(const struct node *node)
 static bool is_discovery_over(const struct node *node)
 {
     time_ms since_ms = MAX(discovery_began_ms(node), node->answer_awaited_ms);
-    /* Silence is not absence: a new pod may be cut off from a cluster that runs. */
+    /* Nodes that do not answer may still exist: a new pod may be cut off from a cluster that
+     * runs. */
     if (node->cluster != NULL) since_ms = MAX(since_ms, seeds_unheard_ms(node->cluster));
     time_ms healthy_ms = node->healthy_ms;
     if (healthy_ms != 0) return node->clock.now_ms - healthy_ms >= LOST_MS;
@@ -85,7 +87,8 @@ static bool are_all_connected(const struct node *node, bool only_slot_owners)
     return true;
 }
 
-/* Whether a replica has the data that this primary lacks. That copy must not be stopped now. */
+/* Whether a replica has the data that this primary lacks. An orchestrator must not stop that
+ * replica now. */
 static bool has_possible_successor(const struct node *node)
 {
     for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
@@ -132,8 +135,9 @@ static const char *why_not_replicating(struct node *node, const struct replica_v
     return why_not_synced(node, replica);
 }
 
-/* The next node to stop may be a copy that this one must replace. But the first set needs
- * cluster-sync-copies nodes at once, and the others may start only when this one is ready. */
+/* A replica is unready until it is in the in-sync set, since a member of the set may be stopped
+ * next. But a shard's first set needs cluster-sync-copies nodes at once, and the others may start
+ * only when this one is ready, so that wait is bounded. */
 static const char *why_not_in_sync(const struct node *node, const struct replica_view *replica)
 {
     if (replica->state != REPLICA_CONNECTED || !cluster_awaits_in_sync(node->cluster)) return NULL;

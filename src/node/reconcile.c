@@ -40,7 +40,9 @@ enum err reconcile_pinned(struct node *node, const struct database_set *recorded
     if (shard_has_all_slots(node)) {
         node_emit(node, EVENT_PINNED_DATABASE_CHANGED, .count = db,
                   .cause = is_pinned ? "pinned" : "ordinary");
-        snapshots_renew(node); /* the old file would stop a start after a slot has left */
+        /* The old snapshot has other pinned databases, and would prevent a start once a slot has
+         * left this shard. */
+        snapshots_renew(node);
         return ERR_NONE;
     }
     log_warning("Database %d has %zu keys that were written while it was %s, but "

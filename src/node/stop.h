@@ -14,7 +14,7 @@ void stop_signal(struct node *node, int signal);
 void stop_listener_lost(struct node *node);
 /* The session waits for the exit, and gets an error if the shutdown fails or is aborted. */
 void stop_add_session(struct node *node, const struct session *session);
-/* Returns false if no shutdown is in progress. */
+/* Aborts the shutdown. Returns false if none is in progress. */
 bool stop_abort(struct node *node);
 
 extern const struct service stop_service;

@@ -32,7 +32,8 @@
 /* A sync starts early when 1/4 of the queue is used, so that the queue of a fast disk never
  * fills. */
 #define QUEUE_SHARE_SYNCED 4
-/* A replica cannot slow its primary down: at this multiple of the limit it rewrites its AOF. */
+/* A replica cannot slow its primary down: when its queued records reach this multiple of
+ * aof-queue-limit, it drops them and rewrites its AOF. */
 #define REPLICA_QUEUES 4
 /* A first base for less data than this is written before the first client is served. */
 #define FOREGROUND_MAX (64 * MIB)
@@ -167,7 +168,8 @@ void aof_before_clients(struct node *node)
 
 /* ---- the turn ----------------------------------------------------------------------------- */
 
-/* A slow sync starts earlier, so that it ends one second after the previous one started. */
+/* Under `appendfsync everysec` a slow sync starts earlier, so that it ends one second after the
+ * previous one started. */
 static time_ms sync_due_ms(const struct node *node)
 {
     const struct aof *aof = node->aof;
@@ -181,8 +183,8 @@ static time_ms sync_due_ms(const struct node *node)
     return aof->sync_began_ms + SYNC_PERIOD_MS - MIN(2 * aof->sync_took_ms, SYNC_PERIOD_MS);
 }
 
-/* When a job is due only to write a sync record. Under `always` the next batch usually carries the
- * record; under `no` a record is written each second. */
+/* Returns when a job is due only to note in the AOF how much of it is synced. Under `appendfsync
+ * always` the next write usually carries that line; under `no` it is written each second. */
 static time_ms sync_record_due_ms(const struct node *node)
 {
     const struct aof *aof = node->aof;
@@ -230,8 +232,8 @@ static void submit_batch(struct node *node)
     bool writes_sync_record = sync_record_due_ms(node) <= now_ms;
     bool syncs = sync_due_ms(node) <= now_ms && aof->policy != CONFIG_FSYNC_ALWAYS;
     if (!aof->is_syncing) commit_on_aof_sync_started(node);
-    /* Under `always`, or after an error, every write waits for the sync anyway, so one job appends
-     * and syncs. */
+    /* Under `appendfsync always`, or after an error, every write waits for the sync anyway, so one
+     * job appends and syncs. */
     if (aof->policy == CONFIG_FSYNC_ALWAYS || aof->status.err)
         aof_job_submit(node, syncs)->flush.records_sync |= writes_sync_record;
     else

@@ -37,10 +37,10 @@ struct aof_rewrite {
     enum err last_err;
     uint64_t size_after; /* of the AOF, when the last rewrite ended */
     uint64_t count;
-    uint64_t failures; /* in a row */
+    uint64_t failures; /* rewrites that have failed in a row */
     bool has_redis_base;
-    /* The engine's count of writes from Redis at the start of the present base, and of the next
-     * base. */
+    /* How many writes of Redis the engine had run when the AOF's present base was begun, and when
+     * the next base was. */
     uint64_t redis_writes_in_base, redis_writes_in_next;
 };
 
@@ -49,7 +49,7 @@ struct aof {
     enum aof_move move;
     enum config_fsync policy;  /* `appendfsync`, or `no` while syncs are suspended */
     bool has_finished;         /* the process is about to end */
-    bool was_read, was_torn;   /* at startup */
+    bool was_read, was_torn;   /* at startup the AOF was loaded; its end was torn */
     bool is_relied_on;         /* the AOF has been on, or was enabled at startup */
     struct aof_writer *writer; /* owned; used by the worker while a job runs */
     struct aof_replay *replay; /* borrowed; set while its commands run, else NULL */
@@ -65,11 +65,11 @@ struct aof {
     unsigned jobs;
     unsigned sync_jobs;
     bool is_syncing;      /* a background sync runs: only appends go to the writer */
-    struct list deferred; /* owned; other jobs wait here meanwhile, and count in `jobs` */
+    struct list deferred; /* owned; jobs that wait for a background sync, counted in `jobs` */
     uint64_t out_bytes;
     time_ms out_oldest_ms; /* of the oldest record in a job; TIME_NEVER: none */
     time_ms moved_ms;      /* when the first job was submitted, or progress was last seen */
-    uint64_t steps;        /* the writer's step count at `moved_ms` */
+    uint64_t steps;        /* the AOF writer's progress counter at `moved_ms` */
     uint64_t run;          /* counts stops of the writer; an older job's status is ignored */
 
     struct aof_status status; /* as of the last finished job */

@@ -13,7 +13,7 @@
 /* A zeroed struct means that the disk has not yet proved quick. */
 struct inline_writes {
     time_ms from_ms;  /* inline writes pause until then, after a slow append */
-    time_ms until_ms; /* the last append on the worker counts as a proof until then */
+    time_ms until_ms; /* the disk counts as quick until then, after a worker's append */
 };
 
 void inline_writes_on_worker_append(struct inline_writes *writes, time_ms now_ms, uint64_t took_ns);

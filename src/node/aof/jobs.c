@@ -140,7 +140,8 @@ static void sync_run(struct node_job *job)
     sync->err = aof_sync_run(&sync->sync);
 }
 
-/* The job that reports the result carries no batch, since the deferred jobs have older records. */
+/* The job that tells the AOF writer the result of a background sync carries no new records, since
+ * the jobs that have waited for that sync have older ones. */
 static void sync_done(struct node *node, struct node_job *work)
 {
     const struct sync_job *sync = CONTAINER_OF(work, struct sync_job, job);
@@ -268,7 +269,7 @@ struct aof_job *aof_job_submit_close(struct node *node)
 void aof_rewrite_cancel(struct node *node)
 {
     struct aof_rewrite *rewrite = &node->aof->rewrite;
-    /* Before REWRITE_WRITING the rewrite has not read any data, and is as good as a new one. */
+    /* Before REWRITE_WRITING the rewrite has not read any data, so it cannot be obsolete. */
     if (rewrite->state >= REWRITE_WRITING) rewrite->is_cancelled = true;
 }
 

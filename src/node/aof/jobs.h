@@ -5,18 +5,18 @@
 #include "node/aof/aof.h"
 #include "node/core/job.h"
 
-/* Each job takes the current batch with it, and flushes. */
+/* A job for the AOF writer. Each takes the current batch of records with it, and flushes. */
 struct aof_job {
     struct node_job work;
-    /* Runs on the worker, after the flush; may be NULL. */
+    /* The job's own work, on the worker thread after the AOF's flush; may be NULL. */
     void (*act)(struct aof_job *job);
-    /* Runs on the event loop, when the node has the new status; may be NULL. */
+    /* Runs on the event loop when the job has returned the AOF writer's status; may be NULL. */
     void (*then)(struct node *node, struct aof_job *job);
     struct aof_writer *writer; /* borrowed */
     struct aof_batch *batch;   /* owned until it runs; may be NULL */
     struct aof_flush flush;
     uint64_t run;
-    enum err sync_err; /* with `ends_sync` */
+    enum err sync_err; /* the result of the background sync, if `ends_sync` is set */
     bool ends_sync;
     struct aof_sync sync; /* the background sync that this job has started */
     struct aof_status status;

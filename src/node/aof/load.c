@@ -344,7 +344,8 @@ static enum err sync_last_part(const struct aof_replay *replay, bool *has_lost_w
     return err;
 }
 
-/* The snapshot may still be the right one, so the next save must not overwrite it. */
+/* The snapshot that was not loaded may still hold the right data, so the next save must not
+ * overwrite it. */
 static void set_snapshot_aside(const struct node *node)
 {
     const char *snapshot = node->config->dbfilename;

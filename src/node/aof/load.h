@@ -9,18 +9,19 @@ struct aof_load {
     struct file *lock; /* owned */
     struct aof_manifest manifest;
     struct aof_replay replay;
-    bool has_data; /* the node continues from the AOF, as far as is known yet */
+    bool has_data; /* the AOF, not the snapshot, supplies the data, as far as is known yet */
     enum aof_age age;
     bool is_preferred;       /* Valkey wrote the AOF last, and would load it */
     bool overrules_snapshot; /* the AOF was chosen over the snapshot, and is loaded again */
     uint64_t digest;         /* of the AOF's data, while the snapshot is loaded instead */
-    struct buffer terms;     /* the terms of `digest`, if only keys can prove descent */
+    /* One digest for each key of the AOF, to test whether the snapshot has them all; or empty. */
+    struct buffer terms;
 };
 
-/* With `appendonly no`, instead of all other functions: warns if an AOF exists. */
+/* Warns if an AOF exists. With `appendonly no`, a start calls this in place of loading it. */
 void aof_load_warn_ignored(const struct node *node);
 
-/* Waits for the lock. `why` has AOF_REASON_SIZE. */
+/* Waits for the AOF's lock. `why` has AOF_REASON_SIZE. */
 NODISCARD enum err aof_load_open(struct aof_load *load, struct node *node, char *why);
 /* Checks whether the node may write its AOF. A dry run calls this in place of the loading steps. */
 NODISCARD enum err aof_load_check(const struct aof_load *load, char *why);

@@ -15,9 +15,9 @@ struct propagation;
 struct aof_recorder {
     struct aof_batch *batch; /* owned; being filled. NULL: nothing is recorded */
     struct backlog_cursor cursor;
-    char id[REPL_ID_SIZE];   /* of the last batch */
-    struct data_epoch epoch; /* of the last batch */
-    bool is_of_redis;        /* of the last batch */
+    char id[REPL_ID_SIZE];   /* the replication id of the last batch of records */
+    struct data_epoch epoch; /* the data epoch of the last batch of records */
+    bool is_of_redis;        /* the last batch came from a stream that Redis writes */
     int64_t stamped_s;       /* the time in the last #TS annotation */
     bool is_out_of_step;     /* counting the bytes of the batch does not give the offset */
     bool has_open_multi;     /* after the last element that was propagated */

@@ -128,9 +128,10 @@ static bool is_own_file(const struct aof_replay *replay)
     return replay->reader->has_id;
 }
 
-/* An intact AOF of Eir may lack a change on which later commands depend, as after set_repl in a
- * script, and must open all the same. A whole script may have failed for its writer too. Any other
- * error of another server's write may show that Eir has misread an earlier one. */
+/* Whether loading goes on after a command of the AOF has failed. An intact AOF of Eir may lack a
+ * change on which later commands depend, as after set_repl in a script, and must open all the same.
+ * A whole script may have failed on the server that logged it too. Any other error of another
+ * server's write may show that Eir has misread an earlier one. */
 static bool fails_for_writer(const struct aof_replay *replay, const struct call *call,
                              enum failure failure)
 {
@@ -240,8 +241,9 @@ static enum err read_preamble(struct aof_replay *replay, struct node *node)
     if (err || !rdb_load->is_done) return err;
     const struct snapshot_result *base = snapshot_reader_result(rdb_load->reader);
     aof_summary_set_time(&replay->summary, base->created_s);
-    /* A power loss can take the first epoch that the increment names. The data would then rank
-     * below any others, and those from a cluster's source lose their mark (node/repl/source.h). */
+    /* The data epoch is taken from the base, because a power loss can take the increment's first
+     * note of it. Data without an epoch would rank below any others, and could not be recognized as
+     * coming from a cluster's source (node/repl/source.h). */
     replay->summary.lineage.epoch = base->lineage.epoch;
     replay->summary.lineage.is_of_redis = base->lineage.is_of_redis;
     replay->summary.pinned = base->pinned;

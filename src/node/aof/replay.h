@@ -13,7 +13,7 @@ struct key;
 
 struct aof_replay {
     /* The results of the replay. */
-    bool has_redis_base;    /* a snapshot in a version of Redis */
+    bool has_redis_base;    /* the AOF's base is in an RDB version of Redis */
     bool has_base_of_other; /* neither Valkey nor Eir wrote the base */
     bool is_done;
     uint64_t size; /* of all files, up to the end of their valid data */
@@ -37,12 +37,13 @@ struct aof_replay {
     struct aof_reader *reader; /* owned */
     struct buffer refusal;     /* why the first command failed; no later one is run */
     uint64_t refused_at;
-    const char *refused_name;            /* the address of the failed command in the reader's run */
+    const char *refused_name; /* points to the failed command's name in the read buffer */
     struct aof_foreign_keys unsupported; /* what the commands have written so far */
 };
 
 struct aof_location aof_location_of(const struct node *node);
-/* Errors are logged, with advice. Always call `fini`; it also accepts a zeroed struct. */
+/* Errors of the AOF replay are logged, with advice. Always call aof_replay_fini; it also accepts a
+ * zeroed struct. */
 NODISCARD enum err aof_replay_init(struct aof_replay *replay, struct node *node,
                                    const struct aof_manifest *manifest);
 void aof_replay_fini(struct aof_replay *replay, struct node *node);
@@ -52,8 +53,9 @@ NODISCARD enum err aof_replay_slice(struct aof_replay *replay, struct node *node
  * runs (node->aof->replay). */
 void aof_replay_note_unsupported(struct aof_replay *replay, const char *type,
                                  const struct key *key);
-/* True: the AOF is going to be refused, so the error needs no report of its own. `call` is the
- * command of the file, also if the error is that of a command in its script. */
+/* Notes the error of a replayed command. True: the AOF is going to be refused, so the error needs
+ * no report of its own. `call` is the command of the file, also if the error is that of a command
+ * in its script. */
 bool aof_replay_take_error(struct aof_replay *replay, const struct call *call, enum failure failure,
                            struct bytes error);
 

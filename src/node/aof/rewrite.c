@@ -180,7 +180,8 @@ static void fail(struct node *node, enum err err, const char *why)
     aof->rewrite.last_err = err;
     aof->rewrite.failures++;
     aof->rewrite.next_ms = node->clock.now_ms + back_off_ms(node);
-    /* A probe would repeat the size estimate that was too low, so it backs off as well. */
+    /* A rewrite that is tried to free a full disk would repeat the size estimate that was too low,
+     * so it backs off as well. */
     if (aof->rewrite.state >= REWRITE_WRITING) aof->rewrite.next_probe_ms = aof->rewrite.next_ms;
     if (aof->state == AOF_NEEDS_BASE) aof_stop_recording(node);
     clean_up(node, NULL);
@@ -200,7 +201,7 @@ static void act_commit(struct aof_job *job)
 static void then_committed(struct node *node, struct aof_job *job)
 {
     struct aof *aof = node->aof;
-    /* Only an enabled AOF retries a failed write of the manifest. */
+    /* While the AOF is off, nothing retries a failed save of the manifest, so the rewrite fails. */
     enum err err = job->err || aof->state != AOF_OFF ? job->err : job->status.err;
     if (err && !aof->rewrite.is_cancelled) {
         fail(node, err, err_text(err));
@@ -293,8 +294,8 @@ static void act_open(struct aof_job *job)
     if (job->err) bytes_to_text(bytes_text(err_text(job->err)), job->why, sizeof(job->why));
 }
 
-/* Estimates the base, or returns 0 if it certainly fits: written as commands, numbers take up to
- * about four times their size in memory. */
+/* Estimates the size of the new AOF base, or returns 0 if it certainly fits: written as commands,
+ * numbers take up to about four times their size in memory. */
 static uint64_t guess_size(struct node *node, uint64_t room)
 {
     if (room / 4 > memory_used() + 16 * MIB || !node_keyspace_is_consistent(node)) return 0;

@@ -13,8 +13,8 @@
 #include "node/core/options.h"
 #include "node/core/state.h"
 
-/* A link that has nothing more to prove is held for this long: gossip may be about to name its
- * node. The delay also keeps a stranger from connecting ten times a second. */
+/* An unadmitted bus link that has no more credentials to try stays open for this long: gossip may
+ * be about to name its node. The delay also keeps a stranger from connecting ten times a second. */
 #define HOLD_MS        1000
 #define WARN_PERIOD_MS 10000
 
@@ -22,7 +22,8 @@ struct admission {
     struct key_prover prover;
     enum protection protection;
     time_ms warned_ms;
-    link_number next_check; /* counts check links, whose numbers are odd and far above the core's */
+    /* Counts links opened to verify a peer. Their numbers are odd, and far above the core's. */
+    link_number next_check;
 };
 
 struct link_admission {
@@ -31,11 +32,11 @@ struct link_admission {
     struct address address; /* announced in the last header */
     bool has_header;
     bool shows_cluster;
-    bool has_begun; /* a round, or the check of the address, has begun */
+    bool has_begun; /* authentication, or the check of the peer's address, has begun */
     bool is_checked;
-    connection_number checks; /* the accepted link that this one was opened to check; else 0 */
+    connection_number checks; /* the accepted link whose peer this link verifies; else 0 */
     time_ms created_ms;
-    time_ms held_ms; /* HOLD_MS runs from then on; 0: the link has all of SECRET_ROUND_MS */
+    time_ms held_ms; /* since when the unadmitted link has had nothing left to prove; or 0 */
 };
 
 static struct admission *admission_of(const struct node *node)
@@ -64,7 +65,8 @@ void admission_forget(struct link *link)
     link->admission = NULL;
 }
 
-/* TLS always demands a certificate on the bus, and a required secret has a gate of its own. */
+/* Whether the bus link is authenticated elsewhere: TLS always demands a certificate on the bus, and
+ * link_auth.c enforces a required cluster secret. */
 static bool is_secured(const struct node *node, const struct link *link)
 {
     return link->names.is_tls || node->config->cluster_secret_required;
@@ -118,8 +120,9 @@ void admission_receive(struct node *node, struct link *link, struct bytes messag
     record_key(node, link);
 }
 
-/* Release 0.3 does not prove requirepass on request, but it answers a round. So a separate link,
- * unknown to the cluster core, is opened to the address that such a peer announces. */
+/* Release 0.3 does not prove requirepass on request, but it answers an authentication round that
+ * this node begins. So a separate link, unknown to the cluster core, is opened to the address that
+ * such a peer announces. */
 static void begin_check(struct node *node, const struct link *link)
 {
     struct admission *admission = admission_of(node);
@@ -131,8 +134,8 @@ static void begin_check(struct node *node, const struct link *link)
     state_of(node, check)->checks = link->number;
 }
 
-/* Returns false when the check of an address has ended. The cron then judges the link that was
- * checked. */
+/* Follows a link that was opened to verify a peer at its announced address, and returns false when
+ * that has ended. The cron then decides whether the peer's own link is admitted. */
 static bool review_check(struct node *node, struct link *check)
 {
     struct link *link = node_link_find(node, check->admission->checks);
@@ -201,7 +204,8 @@ static enum admission_verdict judge(struct node *node, struct link *link)
                                                              : secret_is_proving(node, link)),
         .joins_its_cluster = state->shows_cluster && cluster_is_new(node->cluster),
     };
-    /* The next two facts take a walk over all nodes, so they are found only when needed. */
+    /* The facts about the members' hosts and the cluster's mode take a walk over all nodes, so they
+     * are found only when needed. */
     if (facts.protection == PROTECTION_BY_HOST)
         facts.is_from_member_host = ip_is_loopback(ip) || cluster_has_host(node->cluster, ip);
     if (!facts.peer.is_known)
@@ -241,7 +245,8 @@ static void try_to_admit(struct node *node, struct link *link)
 
 bool admission_review(struct node *node, struct link *link)
 {
-    /* The cron asks about every link. Reading each one's state would show in a large cluster. */
+    /* The cron reviews every link, so an admitted link returns early: reading the admission state
+     * of each would be a noticeable cost in a large cluster. */
     if (link->is_admitted && !link->has_unrecorded_key) return true;
     struct link_admission *state = link->admission;
     if (state == NULL || !node_link_is_open_bus(link)) return true;
@@ -276,7 +281,8 @@ void admission_on_created(struct node *node, struct link *link, const struct nod
     struct link_admission *state = state_of(node, link);
     if (dialed == NULL) return;
     state->sender = *dialed;
-    /* Nothing can be asked of a member without a key, so it need not speak first. */
+    /* A member with which this node shares no key cannot be asked for a proof, so a link to it is
+     * admitted before its first message. */
     bool is_known = cluster_acquaintance(node->cluster, link->bus_link, dialed).is_known;
     link->is_admitted =
         protection == PROTECTION_BY_HOST || (is_known && member_key_find(node, dialed) == NULL);
@@ -292,7 +298,8 @@ void admission_on_connected(struct node *node, struct link *link)
         return;
     }
     link->is_admitted |= is_secured(node, link);
-    /* No header comes on a heartbeat link, and only this release has keys. */
+    /* No header announces capabilities on a heartbeat link. But a peer that must prove itself here
+     * shares a member key with this node, and so supports such keys. */
     if (link->is_for_heartbeats && !link->is_admitted) {
         link->takes_keys = true;
         begin_proof(node, link);
@@ -350,7 +357,8 @@ const char *admission_unproved(const struct link *link)
 static enum protection protection_of(const struct node *node)
 {
     if (admission_of(node)->prover.credentials.count > 0) return PROTECTION_BY_CREDENTIAL;
-    /* Nodes must be able to form a cluster, and a new one has nothing to lose. */
+    /* Protected mode spares a new node's bus: it must be able to form a cluster, and has nothing to
+     * lose. */
     bool is_protected = node->config->protected_mode && !cluster_is_new(node->cluster);
     return is_protected ? PROTECTION_BY_HOST : PROTECTION_NONE;
 }

@@ -18,8 +18,8 @@ void admission_watch(struct node *node);
 /* A link was accepted (`dialed` is NULL), or is about to be opened to the node `dialed`. */
 void admission_on_created(struct node *node, struct link *link, const struct node_id *dialed);
 void admission_on_connected(struct node *node, struct link *link);
-/* Takes each message with a full header, before the core gets it. The link may be held afterwards.
- * Returns false if it must close. */
+/* Takes each message with a full header, before the core gets it. The link's messages may then have
+ * to wait for admission. Returns false if the link must close. */
 bool admission_on_header(struct node *node, struct link *link,
                          const struct cluster_message *message);
 /* Takes a message of the kind AUTH_BY_KEY. */
@@ -38,7 +38,7 @@ const char *admission_unproved(const struct link *link);
 bool admission_is_authenticated(struct node *node, struct link *link);
 size_t admission_count_unauthenticated(const struct node *node);
 
-/* Returns the link's proof of a member key, from which tickets are made, or NULL. */
+/* Returns the link's authentication by a member key, from which login tickets are made, or NULL. */
 struct auth *admission_proof(struct link *link);
 /* Whether the key that was proved on the link is derived from this password. */
 bool admission_is_by_password(const struct node *node, const struct link *link,

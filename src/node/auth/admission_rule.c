@@ -28,8 +28,8 @@ enum admission_verdict admission_decide(const struct admission_facts *facts)
 {
     if (facts->protection == PROTECTION_NONE) return ADMIT_UNPROTECTED;
     if (facts->protection == PROTECTION_BY_HOST && facts->is_from_member_host) return ADMIT_BY_HOST;
-    /* An impostor is held even if it has a proof: a stranger can have this node check a member's
-     * address, and pass the round on to that member. */
+    /* A peer that claims the id of a member running elsewhere is not admitted even with a proof: a
+     * stranger can have this node check a member's address, and let that member authenticate. */
     if (facts->prover != PROVER_CURRENT && facts->peer.runs_this_eir) return HOLD_IMPOSTOR;
     if (facts->is_proved) return ADMIT_PROVED;
     if (facts->is_proving) return HOLD_PROVING;

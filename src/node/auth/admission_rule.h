@@ -6,15 +6,17 @@
 
 enum protection {
     PROTECTION_NONE,
-    PROTECTION_BY_HOST,       /* protected mode: there is nothing that a node could prove */
+    PROTECTION_BY_HOST,       /* protected mode without credentials: the peer's host counts */
     PROTECTION_BY_CREDENTIAL, /* this node has a password or a cluster secret */
 };
 
 /* What the other end can prove, according to its header, which may lie. So claiming an older
  * program must gain nothing. */
 enum prover {
-    PROVER_NONE,    /* Valkey, 0.1 and 0.2; 0.3 if this node has neither requirepass nor a secret */
-    PROVER_CALLED,  /* 0.3 proves requirepass only on a link that this node has opened */
+    /* The peer proves nothing: Valkey, Eir 0.1 and 0.2; also Eir 0.3 if this node has neither
+     * requirepass nor a secret. */
+    PROVER_NONE,
+    PROVER_CALLED,  /* Eir 0.3 proves requirepass only on a link that this node has opened */
     PROVER_CURRENT, /* the peer proves on every link */
 };
 
@@ -22,12 +24,12 @@ struct admission_facts {
     enum protection protection;
     enum prover prover;
     struct acquaintance peer;
-    bool has_key;             /* the peer has proved a credential earlier: member_keys.h */
-    bool is_proved;           /* on this link, or on one that was opened to check this one */
-    bool is_proving;          /* this node has begun a round, which has not ended */
+    bool has_key;    /* the peer has proved a credential earlier: member_keys.h */
+    bool is_proved;  /* the peer has authenticated, on this link or one opened to verify it */
+    bool is_proving; /* this node has begun an authentication, which has not ended */
     bool is_from_member_host; /* the link comes from a member's host, or from loopback */
     bool joins_its_cluster;   /* this node is in no cluster, and the other one is */
-    bool is_classic_for_good; /* see cluster_is_classic_for_good */
+    bool is_classic_for_good; /* the cluster is built by hand, or a member needs classic mode */
 };
 
 /* Each verdict before ADMIT_END names a reason to admit. */

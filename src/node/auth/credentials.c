@@ -24,8 +24,8 @@ bool credentials_have_requirepass(const struct node *node)
     return !user->is_on || acl_user_admits(user, password);
 }
 
-/* primaryauth counts only while a local user accepts it. An outdated value would keep a former
- * password valid. */
+/* primaryauth counts as a credential on the bus only while a local user accepts it. An outdated
+ * value would keep a former password valid. */
 static bool has_primaryauth(const struct node *node)
 {
     const struct config *config = node->config;

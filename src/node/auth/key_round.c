@@ -39,7 +39,8 @@ static void attempt(struct node *node, struct key_prover *prover, struct key_rou
                     struct buffer *out)
 {
     struct authenticator *authenticator = authenticator_clear(node, prover);
-    authenticator->count = 1; /* the key depends on the other's id, and is not needed before that */
+    /* An empty key stands in: the real one depends on the peer's id, which is not known yet. */
+    authenticator->count = 1;
     auth_begin(&round->proof, authenticator, out);
 }
 

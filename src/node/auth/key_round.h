@@ -12,19 +12,20 @@ struct link;
 /* This node's side of all rounds that prove a member key. */
 struct key_prover {
     struct member_credentials credentials;
-    struct authenticator authenticator; /* filled for each message; only its nonces last */
+    struct authenticator authenticator; /* gets its keys anew for each message; keeps its nonces */
 };
 
 struct key_round {
     struct auth proof;
-    uint8_t attempt;          /* of the caller: the index of the key that it is trying */
-    bool wants_another;       /* of the caller: a credential has changed during the round */
+    uint8_t attempt;          /* the index of the key that the link's opener is trying */
+    bool wants_another;       /* the opener must authenticate again: a credential has changed */
     bool has_failed;          /* the last attempt has failed */
     bool is_current;          /* the proved key is derived from a present credential */
     uint8_t key[SHA256_SIZE]; /* the key that was proved */
 };
 
-/* Begins a round if this node has opened the link, and otherwise asks the other end for a round. */
+/* Begins an authentication round if this node has opened the link, and otherwise asks the other end
+ * for a round. */
 void key_round_begin(struct node *node, struct key_prover *prover, struct key_round *round,
                      struct buffer *out);
 /* Takes a message of the kind AUTH_BY_KEY. Returns true when it completes a proof. */

@@ -58,7 +58,7 @@ void secret_send(struct node *node, struct link *link, struct buffer *out)
     buffer_fini(out);
 }
 
-/* Logs a failed round. Returns whether the link stays open: it does unless the secret is
+/* Logs a failed authentication. Returns whether the link stays open: it does unless the secret is
  * required. */
 static bool handle_failed_round(struct node *node, const struct link *link, const char *why)
 {
@@ -111,11 +111,12 @@ static struct authenticator *password_for(struct node *node, struct password_rou
     return authenticator;
 }
 
-/* A failed round leaves the link open: requirepass controls logins, not access to the bus. */
+/* A failed proof of a password leaves the bus link open: requirepass controls logins, not access to
+ * the bus. */
 static bool receive_for_password(struct node *node, struct link *link, struct bytes message)
 {
     struct password_round *round = round_of(link->secret, auth_kind_of(message));
-    /* This node proves the password when it needs a ticket, never because a peer asks. */
+    /* This node proves the password when it needs a login ticket, never because a peer asks. */
     if (round->proof.is_caller && round->proof.phase == AUTH_IDLE) return true;
     if (secret_blocks(node, link)) return false;
     struct buffer out = { 0 };
@@ -130,7 +131,8 @@ bool secret_receive(struct node *node, struct link *link, struct bytes message)
     ensure(auth_kind_of(message) != AUTH_BY_KEY);
     if (auth_kind_of(message) != AUTH_BY_SECRET) return receive_for_password(node, link, message);
     link->speaks_eir = secret->was_asked = true;
-    if (secret->version == 0) secret->version = node->secret->version; /* the peer began */
+    /* The version is still unset if the peer has begun the authentication. */
+    if (secret->version == 0) secret->version = node->secret->version;
     struct buffer out = { 0 };
     enum auth_result result =
         auth_receive(&secret->proof, &node->secret->authenticator, message, &out);

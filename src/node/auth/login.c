@@ -19,7 +19,7 @@
  * ticket. A link that takes longer than this counts as down, and the login is tried without a
  * ticket. */
 #define LINK_TIMEOUT_MS 2000
-/* The pause between two rounds for a password that the peer does not share. */
+/* The pause between two attempts to prove a password that the peer does not share. */
 #define ROUND_PERIOD_MS 250
 
 /* This node's outbound link to the peer, once the peer has announced its capabilities. */
@@ -75,7 +75,7 @@ bool login_prepare(struct node *node, struct login *login, const struct node_id 
     time_ms waited_ms = node_waited_ms(node, login->since_ms);
     struct link *link = link_to(node, peer);
     if (link == NULL) return waited_ms >= LINK_TIMEOUT_MS;
-    /* An earlier release lets a connection with a ticket replicate, but not import slots. */
+    /* An earlier release lets a connection with a login ticket replicate, but not import slots. */
     if (purpose == LOGIN_EXPORTS && !link->takes_logins) return true;
     return try_link(node, login, link, peer, purpose) || waited_ms >= SECRET_ROUND_MS;
 }
@@ -129,7 +129,8 @@ enum member_proof login_take_ticket(void *host, struct bytes ticket)
 {
     struct node *node = host;
     if (has_issued(node, AUTH_BY_SECRET, ticket)) return MEMBER_BY_SECRET;
-    /* A ticket grants no access that AUTH with the password itself would not grant. */
+    /* A member's login ticket grants no access that AUTH with the password itself would not
+     * grant. */
     if (!admits_requirepass(node)) return MEMBER_NOT;
     bool is_valid = has_issued(node, AUTH_BY_PASSWORD, ticket) || has_issued_by_key(node, ticket);
     return is_valid ? MEMBER_BY_PASSWORD : MEMBER_NOT;

@@ -12,19 +12,19 @@ enum login_purpose { LOGIN_REPLICATES, LOGIN_EXPORTS };
 /* The credentials for one connection. All zero before the first login_prepare. */
 struct login {
     time_ms since_ms;
-    bool has_asked; /* a round for requirepass was started */
+    bool has_asked; /* authentication by requirepass was started */
     bool has_ticket;
     bool is_accepted; /* set by the caller: AUTH was answered with OK */
     char ticket[AUTH_TICKET_SIZE];
 };
 
-/* Obtains a ticket for `peer` if one is needed and available. Returns false while that is
+/* Obtains a login ticket for `peer` if one is needed and available. Returns false while that is
  * undecided: call again in a later turn. The wait is bounded. */
 bool login_prepare(struct node *node, struct login *login, const struct node_id *peer,
                    enum login_purpose purpose);
 
-/* Call this after the peer has accepted the connection. Returns false if the peer would show the
- * keys to anybody, and this node would not. */
+/* Whether data may be sent to a peer that has accepted the connection. False if this node demands a
+ * password of its clients, and the peer would show the data to anybody. */
 bool login_may_send_keys(struct node *node, const struct login *login, const struct node_id *peer);
 
 /* The arguments of AUTH, borrowed from the login or the configuration. An empty password means no
@@ -35,7 +35,7 @@ struct credentials {
 };
 struct credentials login_credentials(const struct node *node, const struct login *login);
 
-/* On the receiving node: which secret a ticket proves. `host` is the node. */
+/* On the receiving node: which secret a member's login ticket proves. `host` is the node. */
 enum member_proof login_take_ticket(void *host, struct bytes ticket);
 
 /* The relay signs what it says of a client with the key of its bus link to the primary (auth_sign).
@@ -51,7 +51,8 @@ enum login_proof {
     LOGIN_ON_OPEN_BUS, /* a member has signed, but anybody who reaches the bus can become one */
     LOGIN_PROVED,      /* a member that has proved the secret, a password or a certificate */
 };
-/* On the receiving node: who has signed the text. `signer` is set unless it is LOGIN_UNPROVED. */
+/* Checks which member has signed a relay's text about a client. `signer` is set unless the result
+ * is LOGIN_UNPROVED. */
 enum login_proof login_check_signature(struct node *node, enum auth_kind kind, struct bytes text,
                                        const uint8_t signature[SHA256_SIZE],
                                        struct node_id *signer);

@@ -12,7 +12,8 @@
 
 struct node;
 
-#define CREDENTIALS_MAX (SECRETS_MAX - 1) /* an authenticator has room for the kept key too */
+/* One of an authenticator's secrets is left free for the key that is stored for the peer. */
+#define CREDENTIALS_MAX (SECRETS_MAX - 1)
 
 /* The digests of a node's credentials, the strongest first. */
 struct member_credentials {

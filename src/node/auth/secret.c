@@ -14,7 +14,7 @@
 #define FILE_SIZE_MAX  (4 * KIB)
 #define READ_PERIOD_MS 2000
 
-/* Values are separated by white space, so no kind of line ending becomes part of one. */
+/* Cluster secrets are separated by white space, so no kind of line ending becomes part of one. */
 static const char *parse(struct bytes text, struct authenticator *into)
 {
     if (bytes_starts_with(text, TEXT_BOM)) text = bytes_from(text, TEXT_BOM.size);
@@ -39,7 +39,7 @@ static const char *read_file(struct disk *disk, const char *name, struct authent
     const char *why = err == ERR_NOT_FOUND ? "cluster-secret-file cannot be read: it does not exist"
                       : err ? "cluster-secret-file cannot be read, or is larger than 4 KB"
                             : parse(buffer_bytes(&text), into);
-    /* Random bytes may begin as UTF-16 does, but hardly end so too. */
+    /* A secret of random bytes may begin like UTF-16 text, so its end is checked too. */
     *is_utf16 = !err && text_is_utf16(buffer_bytes(&text)) &&
                 (text.data[text.size - 1] == '\0' || text.data[text.size - 2] == '\0');
     /* In a UTF-16 file, half of the line end would be a second secret, which anybody can guess. */
@@ -171,8 +171,8 @@ void secret_watch(struct node *node)
     node_submit_job(node, &reading->job);
 }
 
-/* CONFIG SET takes the new values early, since it must be able to refuse them. If it then fails for
- * another reason, the old ones are read again. */
+/* CONFIG SET takes the new cluster secrets early, since it must be able to refuse them. If it then
+ * fails for another reason, the old ones are read again. */
 static void restore_if_undone(struct node *node, enum config_stage stage, uint32_t areas)
 {
     if (stage == CONFIG_STAGE_UNDONE && areas & CONFIG_AREA_SECRET) (void)secret_configure(node);

@@ -10,32 +10,32 @@
  * the answers to a peer that requests round after round and does not read them. */
 #define SECRET_EARLY_MAX (256 * KIB)
 
-#define SECRET_ROUND_MS 10000 /* a round that takes longer has failed */
+#define SECRET_ROUND_MS 10000 /* an authentication round that takes longer has failed */
 
 struct secret {
     struct authenticator authenticator;
-    struct authenticator password;    /* requirepass, as secret_password last saw it */
-    struct authenticator primaryauth; /* as secret_password last saw it */
-    uint64_t version;                 /* counts changes of the values */
+    struct authenticator password;    /* made from requirepass, as of its last use */
+    struct authenticator primaryauth; /* made from primaryauth, as of its last use */
+    uint64_t version;                 /* counts changes of the cluster secret */
     bool is_reading;                  /* a job is reading the file */
     time_ms read_ms;                  /* earliest time of the next read */
     const char *trouble;              /* last logged error of the file; static */
-    uint64_t file_name;               /* checksum of the name of the values' file */
+    uint64_t file_name;               /* checksum of the path in cluster-secret-file */
     time_ms warned_ms;
 };
 
-/* The rounds for requirepass, or those for primaryauth. */
+/* A bus link's authentication by one password: requirepass or primaryauth. */
 struct password_round {
     struct auth proof;
-    uint8_t used[SHA256_SIZE]; /* the password's digest in the last round */
+    uint8_t used[SHA256_SIZE]; /* digest of the password in the last authentication */
 };
 
 /* The authentication state of a bus link, allocated when it is first needed. */
 struct link_secret {
     struct auth proof;
-    bool was_asked;      /* a message of a round for the secret has come */
-    uint64_t version;    /* of the values for which the last round began */
-    time_ms awaited_ms;  /* since when a round has been awaited; 0: none is */
+    bool was_asked;      /* the peer has sent a message to authenticate by the secret */
+    uint64_t version;    /* of the cluster secret, when the last authentication began */
+    time_ms awaited_ms;  /* since when authentication has been pending; 0: it is not */
     struct buffer early; /* received messages that wait for authentication */
     struct buffer late;  /* messages to send that wait for authentication */
     struct password_round password, primaryauth;
@@ -43,25 +43,26 @@ struct link_secret {
 
 /* ---- secret.c ---- */
 
-/* Takes the values from the configuration, at startup and for CONFIG SET. Returns NULL, or a static
- * error text, in which case nothing has changed. */
+/* Takes the cluster secrets from the configuration, at startup and for CONFIG SET. Returns NULL, or
+ * a static error text, in which case nothing has changed. */
 const char *secret_configure(struct node *node);
 /* Reads cluster-secret-file again when that is due. */
 void secret_watch(struct node *node);
-/* The authenticator for the current requirepass or primaryauth. An empty requirepass gives no
- * value. An empty primaryauth does, because relay and proxy need a key for the link also where
- * members have no password. */
+/* The authenticator for the current requirepass or primaryauth. An empty requirepass gives it no
+ * secret to prove. An empty primaryauth does, because relay and proxy need a key for the link also
+ * where members have no password. */
 struct authenticator *secret_password(struct node *node, enum auth_kind kind);
 
 /* ---- link_auth.c ---- */
 
 /* True while only authentication messages may pass over the link, in either direction. */
 bool secret_blocks(const struct node *node, const struct link *link);
-/* Starts a round if one is due, and checks its deadline. Returns false if the link must close. */
+/* Starts an authentication round if one is due, and checks its deadline. Returns false if the link
+ * must close. */
 bool secret_check_link(struct node *node, struct link *link);
-/* Takes a message of a round for the secret or a password. False if the link must close. */
+/* Takes an authentication message for the secret or a password. False if the link must close. */
 bool secret_receive(struct node *node, struct link *link, struct bytes message);
-/* Sends the messages of a round, and releases `out`. */
+/* Sends the authentication messages in `out` on the link, and releases `out`. */
 void secret_send(struct node *node, struct link *link, struct buffer *out);
 
 /* The queues of a link that is blocked or not admitted (admission.h). */
@@ -80,14 +81,14 @@ bool secret_is_other_sender(const struct link *link, const struct node_id *sende
 void secret_forget(struct link *link);
 size_t secret_count_unproved(const struct node *node);
 
-/* The link's authentication of this kind if it is valid for the current values, else NULL. */
+/* The link's authentication of this kind if it is valid for the current secrets, else NULL. */
 struct auth *secret_proved(struct node *node, struct link *link, enum auth_kind kind);
-/* Whether a round for the secret or requirepass is running or due on an outbound link. Release 0.1
- * never answers one, so only peers with EIR_CAN_LOGIN count. */
+/* Whether an authentication round for the secret or requirepass is running or due on an outbound
+ * link. Release 0.1 never answers one, so only peers with EIR_CAN_LOGIN count. */
 bool secret_is_proving(const struct node *node, const struct link *link);
-/* Starts a round for a password on an outbound link, whose peer must have EIR_CAN_LOGIN. */
+/* Starts to prove a password on an outbound link, whose peer must have EIR_CAN_LOGIN. */
 void secret_prove_password(struct node *node, struct link *link, enum auth_kind kind);
-/* Starts a round for requirepass, if that is set and no such round is running. */
+/* Starts to prove requirepass on the link, if that is set and no such proof is under way. */
 void secret_offer_password(struct node *node, struct link *link);
 
 extern const struct service secret_service;

@@ -16,7 +16,7 @@ struct bus {
     link_number next_inbound;
     struct number_list accepted; /* links not yet reported to the core */
     uint64_t lease_grant_terms;  /* see heartbeat_links_review_grants */
-    uint16_t saved_port;         /* see node_saved_bus_port */
+    uint16_t saved_port;         /* the bus port that nodes.conf had at startup, or 0 */
     bool has_password;           /* as last reported to the core */
     uint64_t bytes_in;
     uint64_t bytes_out;

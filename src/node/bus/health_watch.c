@@ -43,8 +43,8 @@ struct health_watch {
     struct lack *lacks; /* owned; in the order of the nodes */
     size_t lack_count;
     uint64_t shape_group, shape_version; /* of the metadata behind `wants_replicas` */
-    unsigned admission;                  /* admission_of at the last review */
-    /* These fields mean the same as in struct health_facts. */
+    unsigned admission; /* the flags for refusing requests, as last seen (admission_of) */
+    /* These inputs of the health verdict are kept between reviews; see struct health_facts. */
     time_ms timeout_ms, quorum_ms, assigned_ms;
     bool wants_replicas, lacks_quorum, was_ok, has_been_ok;
     bool has_logged_ok;
@@ -110,11 +110,13 @@ static bool is_worth_telling(const struct node *node, const struct health_watch 
     /* A node at its memory limit refuses one write and takes the next, so such a problem is
      * reported only if it lasts. */
     if (!problem_kind_refuses(kind)) return has_lasted;
-    if (kind == PROBLEM_NOT_REPLACED) return has_lasted; /* a failover must not wait for this */
+    /* An obstacle to a failover is reported only if it lasts, so that reports delay no failover. */
+    if (kind == PROBLEM_NOT_REPLACED) return has_lasted;
     /* A replica reports a long loading, which explains why it acknowledges nothing. */
     if (cluster_peer_slot_count(node->cluster, 0) == 0)
         return problem_kind_is_of_shard(kind) || (kind == PROBLEM_LOADING && has_lasted);
-    /* During each failover all primaries see the cluster down, and each would tell all nodes. */
+    /* During each failover all primaries see the cluster down, and each would tell all nodes. So
+     * that is reported only if it lasts, or if the cluster has never been up. */
     return kind != PROBLEM_SEES_DOWN || has_lasted || !watch->has_been_ok;
 }
 
@@ -190,7 +192,7 @@ void health_watch_receive(struct node *node, const struct link *link, struct byt
     watch->heard[at] = heard;
 }
 
-/* Returns the index of the report's sender, or -1 if the report has ended. */
+/* Returns the index of a health report's sender, or -1 if the report is no longer valid. */
 static ptrdiff_t find_sender(const struct node *node, const struct heard_report *heard)
 {
     const struct link *link = node_link_find(node, heard->connection);
@@ -284,7 +286,8 @@ static bool wants_replicas(const struct node *node, struct health_watch *watch)
     return watch->wants_replicas;
 }
 
-/* The nodes seldom change their order, so each search begins behind the last find. */
+/* Returns since when the primary `id` has lacked a replica. The nodes seldom change their order, so
+ * each search begins behind the last match. */
 static time_ms find_lack_ms(const struct health_watch *watch, const struct node_id *id, size_t *at,
                             time_ms now_ms)
 {

@@ -22,7 +22,7 @@
 
 struct in_sync {
     bool is_due;
-    bool is_refusing; /* the grace period is over, and that has been logged */
+    bool is_refusing; /* synchronous commands fail for lack of copies, which has been logged */
     uint64_t tenure;
     struct processes logged; /* the committed set, as the log has shown it */
     struct in_sync_policy policy;

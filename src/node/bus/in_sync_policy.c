@@ -15,7 +15,8 @@ static bool is_same(const struct process *a, const struct process *b)
     return a->incarnation == b->incarnation && node_id_equal(&a->node, &b->node);
 }
 
-/* A replica that has reconnected may have two links for a while. The old link gets no further. */
+/* A replica that has reconnected may have two links for a while. The link with the higher offset
+ * counts, since the old link's offset stands still. */
 static const struct copy_facts *find_replica(const struct in_sync_facts *facts,
                                              const struct process *process)
 {
@@ -56,8 +57,8 @@ unsigned in_sync_count_present(const struct in_sync_facts *facts)
 
 /* ---- candidates ---- */
 
-/* The offset that a candidate must acknowledge is beyond every barrier that has passed, and the
- * next barrier is beyond it. */
+/* Gives a candidate for the in-sync set an offset to acknowledge. That offset is beyond every
+ * barrier that has passed, and the next barrier is beyond it. */
 static void ask(struct in_sync_candidate *candidate, bool joins, const struct in_sync_facts *facts,
                 struct in_sync_decision *decision)
 {
@@ -67,8 +68,9 @@ static void ask(struct in_sync_candidate *candidate, bool joins, const struct in
     decision->needs_barrier = true;
 }
 
-/* While the set is short of copies no barrier passes, so a slow replica delays nobody. Returns
- * false if the replica is no candidate any more. */
+/* Moves a replica one step towards the in-sync set. While the set is short of copies no barrier
+ * passes, so a slow replica delays nobody. Returns false if the replica is no candidate any
+ * more. */
 static bool advance(struct in_sync_candidate *candidate, const struct in_sync_facts *facts,
                     bool is_short, struct in_sync_decision *decision)
 {
@@ -143,9 +145,9 @@ void in_sync_decide(struct in_sync_policy *policy, const struct in_sync_facts *f
 
     add_caught_up(policy, facts, wanted);
     if (wanted->count >= facts->copies) return;
-    /* No removal would let a barrier pass. Additions go on, because a supervisor may start the
-     * missing nodes only when the present replicas are members. The first set needs all its copies
-     * at once. */
+    /* The in-sync set is too small for any barrier to pass, so no member is removed. Additions go
+     * on, because a supervisor may start the missing nodes only when the present replicas are
+     * members. A shard's first set needs all its copies at once. */
     *wanted = facts->committed;
     if (wanted->count > 0) add_caught_up(policy, facts, wanted);
 }

@@ -19,10 +19,10 @@
 #define SLICE_EFFORT 4096
 /* A unit of effort takes about 50 ns, so passes over all slots take half a percent of a core. */
 #define EFFORT_PER_MS_OF_REST 100
-/* A pass over the keys that takes longer than this goes on, and the report uses the earlier pass,
- * if there is one. */
+/* If measuring the keys' memory takes longer than this, it goes on, and the load report uses the
+ * previous measurement, if there is one. */
 #define ANSWER_WITHIN_MS 200
-/* An earlier pass is too old for a report this long after its rest has ended. */
+/* A measurement of the keys' memory is too old for a report this long after the next became due. */
 #define USABLE_AFTER_REST_MS 60000
 
 struct slot_measure {
@@ -33,10 +33,10 @@ struct slot_measure {
 struct load_report {
     time_ms answer_due_ms;      /* 0: the core waits for no answer */
     struct slot_measure *slots; /* owned; SLOT_COUNT, or NULL before the first pass */
-    bool is_known;              /* `slots` are usable */
+    bool is_known;              /* `slots` holds a usable measurement */
     bool is_measuring;
     bool measures_all; /* this pass measures all slots */
-    bool is_in_slot;   /* `walk` has begun its slot */
+    bool is_in_slot;   /* the measuring has stopped in the middle of a slot */
     struct slot_memory_walk walk;
     /* These fields describe the last pass over all slots. */
     uint64_t effort;
@@ -92,7 +92,8 @@ static void begin_pass(const struct node *node, struct load_report *report)
     report->used_bytes = load_used_bytes(node);
 }
 
-/* Returns false if the effort is used up before the end of the slot. */
+/* Measures the memory of one slot. Returns false if this turn's effort is used up before its
+ * end. */
 static bool measure_slot(const struct node *node, struct load_report *report, int64_t *effort)
 {
     struct slot_memory_walk *walk = &report->walk;
@@ -127,8 +128,9 @@ static void measure_slice(struct node *node, struct load_report *report)
 
 /* ---- answering ---- */
 
-/* Scales each measure to the present number of keys. Returns NULL if a slot has changed too much
- * for that, and the running pass has yet to measure it; otherwise the caller frees the result. */
+/* Scales each slot's measured memory to its present number of keys. Returns NULL if a slot has
+ * changed too much for that, and the running pass has yet to measure it; otherwise the caller frees
+ * the result. */
 static uint64_t *estimate_slots(const struct node *node, const struct load_report *report)
 {
     uint64_t *bytes = memory_alloc_zero(SLOT_COUNT * sizeof(*bytes));
@@ -192,7 +194,7 @@ static time_ms load_report_deadline(const struct node *node)
     return report->is_measuring ? report->answer_due_ms : node->clock.now_ms;
 }
 
-/* A replica's data may be replaced at any time. */
+/* A replica's data may be replaced at any time, so their measured sizes are forgotten. */
 static void load_report_role_changed(struct node *node)
 {
     struct load_report *report = node->load_report;

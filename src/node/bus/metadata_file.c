@@ -16,7 +16,7 @@
 #include <stdio.h>
 
 struct metadata_file {
-    struct save_reserve reserve; /* empty while a job has it */
+    struct save_reserve reserve; /* reserved disk space; empty while a job has it */
     enum err last_err;           /* of the last save */
 };
 
@@ -70,7 +70,8 @@ static void job_run(struct node_job *job)
                                      buffer_bytes(&save->content));
 }
 
-/* Saves may overlap, and the later one then has a reserve of its own, or none. */
+/* Keeps the larger of two reservations of disk space. There can be two, because saves of the
+ * metadata file may overlap. */
 static void move_larger_reserve(struct save_reserve *from, struct save_reserve *to)
 {
     if (from->file == NULL || from->size < to->size) return;

@@ -15,10 +15,10 @@ struct conf_writing {
     bool is_stale;     /* a newer version is on disk: this one is discarded */
     bool wants_more;   /* the state has changed again since the job began */
     bool needs_marker; /* the next start must learn if a change was never saved */
-    bool has_marker;   /* a marker may be on the disk */
+    bool has_marker;   /* the file that marks an unfinished save may be on the disk */
     enum err last_err; /* of the last save */
 
-    struct save_reserve reserve; /* for the saves that are waited for */
+    struct save_reserve reserve; /* disk space reserved for saves in the foreground */
 };
 
 /* Saves and syncs nodes.conf before it returns. On failure it tells the core, returns false, and

@@ -28,7 +28,8 @@ void peer_events_write(const struct events *events, uint64_t known_id, struct bu
     for (size_t i = events_count(events); i-- > 0;) {
         const struct event_record *record = events_at(events, i);
         enum group group = group_of(record);
-        /* The time of the first write is added to a failover later. */
+        /* The latest failover event is always sent again, because the time of the first write after
+         * it is added later. */
         bool may_change = group == GROUP_FAILOVERS && sent[group] == 0;
         if (sent[group] == sent_max[group] || (record->id <= known_id && !may_change)) continue;
         sent[group]++;

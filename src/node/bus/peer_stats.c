@@ -20,20 +20,21 @@
 #define ROUND_SIZE       5 /* about 60 us each */
 #define FIRST_ROUND_SIZE 128
 #define ROUND_PAUSE_MS   500
-/* A node that syncs, moves slots or has a problem is asked so many times as often. */
+/* A node that syncs, moves slots or has a problem is asked for statistics this many times as often
+ * as others. */
 #define BUSY_WEIGHT 8
 /* A node is silent after this long without an answer. The time runs from one question to a later
  * one, so that it does not grow while nobody asks. */
 #define SILENT_MS 1900
 /* All statistics are forgotten when nobody has looked at the status page for this long. */
 #define IDLE_MS 15000
-/* An open status page polls every second. A rarer request must not get the answers to the request
- * before it, so it starts a first round again, and waits for a while. */
+/* An open status page polls every second. After a longer gap than this the peers' statistics are
+ * stale, so a request asks for them anew, and waits for a while. */
 #define STALE_MS      1500
 #define FIRST_WAIT_MS 500
 
-/* Rows are indexed like the known nodes. When that order changes, a row finds its id wrong, and
- * begins anew. */
+/* The statistics of one peer. Rows are indexed like the known nodes; when that order changes, a row
+ * whose id no longer matches is reset. */
 struct row {
     struct node_id id;
     time_ms asked_ms, answered_ms; /* last; 0: never */
@@ -43,7 +44,7 @@ struct row {
 };
 
 struct peer_table {
-    struct row *rows; /* owned; NULL while nobody looks */
+    struct row *rows; /* owned; NULL while nobody has the status page open */
     size_t count;
     bool is_round_due;
     time_ms round_ms, first_round_ms;
@@ -95,8 +96,8 @@ static void align_rows(const struct node *node, struct peer_table *table)
     table->count = count;
 }
 
-/* A peer that takes logins also answers questions for statistics. Valkey and earlier releases are
- * sent nothing. */
+/* A peer with the capability EIR_CAN_LOGIN also answers questions for statistics. Valkey and
+ * earlier releases are sent nothing. */
 static bool may_ask(const struct node *node, const struct link *link)
 {
     bool is_outbound = (link->bus_link & 1) != 0;
@@ -114,7 +115,7 @@ static time_ms urgency_of(const struct row *row, time_ms now_ms)
     return (now_ms - row->asked_ms) * (is_busy ? BUSY_WEIGHT : 1);
 }
 
-/* Inserts into a list of at most `size`, the most urgent first. Returns its new length. */
+/* Inserts a peer into a list of at most `size`, the most urgent first. Returns its new length. */
 static size_t rank(struct ranked_peer *list, size_t count, size_t size,
                    struct ranked_peer candidate)
 {
@@ -140,7 +141,7 @@ static void ask_round(struct node *node, struct peer_table *table, size_t size)
             rank(chosen, count, size, (struct ranked_peer){ link, row, urgency_of(row, now_ms) });
     }
     for (size_t i = 0; i < count; i++) {
-        /* A peer that takes member keys also knows the details: both came in one release. */
+        /* A peer that supports member keys also has detailed statistics: one release added both. */
         struct stats_question question = { .wants_details = chosen[i].link->takes_keys,
                                            .known_event_id = chosen[i].row->known_event_id };
         struct buffer message = { 0 };

@@ -17,7 +17,8 @@ struct peer_stats {
 
 /* Schedules one round of questions to some nodes. Call this whenever the statistics are shown. */
 void peer_stats_refresh(struct node *node);
-/* Asks all nodes if nobody has looked lately. False while their answers are worth waiting for. */
+/* Asks the nodes for their statistics if the status page was not open lately. Returns false while
+ * their answers are worth waiting for. */
 bool peer_stats_are_ready(struct node *node);
 /* Returns the statistics of the known node with this index. */
 struct peer_stats peer_stats_find(const struct node *node, size_t index);

@@ -14,13 +14,13 @@ struct pending_order {
     uint64_t ticket;
     uint64_t session_id;           /* 0: the client has its reply */
     order_reply reply;             /* NULL: the reply is the answer's text */
-    struct cluster_answer *answer; /* borrowed; of a service that waits in place of a client */
+    struct cluster_answer *answer; /* borrowed; gets the outcome if a service waits for it */
 };
 
 struct pending_orders {
     struct list orders; /* owned; oldest first */
     uint64_t last_ticket;
-    struct cluster_answer *answer; /* borrowed; of `last_ticket` while it is given, else NULL */
+    struct cluster_answer *answer; /* borrowed; for the order being given now, else NULL */
 };
 
 static struct pending_orders *pending_of(const struct node *node)

@@ -8,8 +8,9 @@ struct call;
 struct node;
 struct resp_writer;
 
-/* Call before the order is given, and give it with the ticket that this returns. If the outcome is
- * known before pending_order_end, it replaces `answer`. */
+/* Returns the ticket, a number that matches an order with its outcome. Call this before giving the
+ * order to the cluster core. If the outcome is known before pending_order_end, it replaces
+ * `answer`. */
 uint64_t pending_order_begin(struct call *call, struct cluster_answer *answer);
 /* Call after the order was given. Defers the call's reply if that answer is still pending. */
 void pending_order_end(struct call *call);
@@ -19,10 +20,11 @@ typedef void (*order_reply)(struct node *node, struct resp_writer *writer,
                             const struct cluster_answer *answer);
 void pending_order_end_with(struct call *call, const struct cluster_answer *answer,
                             order_reply reply);
-/* For a service: a ticket whose outcome will replace `answer`, which is pending until then. If the
- * core answers the order at once, pass that to pending_order_answer. */
+/* Returns the ticket number for an order that a service gives. The order's outcome will replace
+ * `answer`, which is pending until then. If the core answers the order at once, pass that to
+ * pending_order_answer. */
 uint64_t pending_order_await(struct node *node, struct cluster_answer *answer);
-/* A ticket for call_defer_part that no order has. */
+/* Returns an unused ticket number, for a deferred reply (call_defer_part) without an order. */
 uint64_t pending_order_ticket(struct node *node);
 /* Performs CLUSTER_ANSWER. The client may be gone. */
 void pending_order_answer(struct node *node, uint64_t ticket, const struct cluster_answer *answer);

@@ -25,8 +25,9 @@ struct reporter {
     struct list_link link;
     struct node_id id;
     struct proxy_report report;
-    connection_number connection; /* of that report; 0: its messages are in `elsewhere_count` */
-    time_ms noted_ms; /* how long its present silence had lasted at the last gap; 0: none */
+    /* The link of the last report; 0 once its PUBLISH count was added to `elsewhere_count`. */
+    connection_number connection;
+    time_ms noted_ms; /* how much of the node's present silence is already accounted for */
 };
 
 struct proxy_reports {
@@ -89,7 +90,8 @@ void proxy_reports_count_publication(struct node *node)
     node->proxy_reports->publication_count++;
 }
 
-/* A node without proxy-port reports only if others do, so that most clusters have none of this. */
+/* A node without proxy-port reports its count of PUBLISH messages only if other nodes do, so that
+ * most clusters exchange no such reports. */
 static bool sends_reports(const struct node *node)
 {
     return node->cluster != NULL && (node->config->standalone.proxy_port != 0 ||
@@ -128,7 +130,7 @@ static void report_to_all(struct node *node)
 
 /* ---- receiving ---- */
 
-/* Adds the messages of the link on which the reporter has last reported. */
+/* Adds a link's PUBLISH messages to its sender's total for earlier links, and forgets the link. */
 static void leave_link(struct reporter *reporter, const struct link *link)
 {
     reporter->report.elsewhere_count += link->publication_count;
@@ -147,7 +149,8 @@ static struct reporter *find_or_add_reporter(struct node *node, const struct nod
     return reporter;
 }
 
-/* A report waits on its link until the cluster core knows the sender, who does not repeat it. */
+/* A peer's report of its PUBLISH count waits on its link until the cluster core knows the sender,
+ * who does not repeat it. */
 static void take_pending_report(struct node *node, struct link *link)
 {
     struct proxy_report report = link->pending_report;
@@ -216,7 +219,8 @@ static void review_reporter(struct node *node, struct reporter *reporter)
     time_ms silent_ms = since_ms == 0 ? 0 : node_waited_ms(node, since_ms);
     if (silent_ms < LATE_MS) reporter->noted_ms = 0;
     if (silent_ms < LATE_MS || reporter->report.is_last) return;
-    /* A node that has failed publishes nothing more. One that only this node suspects goes on. */
+    /* A node that has failed publishes nothing more. One that only this node suspects may go on
+     * publishing. */
     bool is_suspected = cluster_peer_flags(node->cluster, (size_t)index) & NODE_PFAIL;
     if (reporter->noted_ms != 0 && !is_suspected) reporter->noted_ms = silent_ms;
     if (silent_ms - reporter->noted_ms < node->config->standalone.proxy_timeout_ms) return;
@@ -224,8 +228,8 @@ static void review_reporter(struct node *node, struct reporter *reporter)
     note_gap(node, "a node is silent on the bus");
 }
 
-/* A member may publish although none of its reports has come, as when this node has started behind
- * a cut. So the silence or removal of such a member is a gap too. */
+/* A member may publish although none of its reports has come, as when this node has started in a
+ * network partition. So its silence or removal also means that subscribers may miss messages. */
 static void expect_reports(struct node *node)
 {
     for (size_t index = 1; index < cluster_peer_count(node->cluster); index++) {

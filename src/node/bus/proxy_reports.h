@@ -6,7 +6,8 @@
 #include "cluster/codec/proxy_report.h"
 #include "node/core/service.h"
 
-/* Why a message may have been missed since the last call, as a static clause; NULL: none was. */
+/* Why a published message may have been missed since the last call, as a static clause; NULL: none
+ * was. */
 const char *proxy_reports_take_gap(struct node *node);
 /* The planned failover that has made this known node a primary, as far as it has said. */
 struct planned_failover proxy_reports_failover(const struct node *node, size_t index);
@@ -15,7 +16,7 @@ struct planned_failover proxy_reports_failover(const struct node *node, size_t i
 void proxy_reports_count_publication(struct node *node);
 /* The cluster core has had a message with a full header from this link. */
 void proxy_reports_on_header(struct node *node, struct link *link);
-/* A message that the codec of the cluster core does not know. */
+/* Takes a bus message of a type that the cluster core does not know. */
 void proxy_reports_receive(struct node *node, struct link *link, struct bytes message);
 void proxy_reports_on_released(struct node *node, const struct link *link);
 

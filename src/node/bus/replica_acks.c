@@ -69,7 +69,8 @@ static bool is_link_of(const struct follower_view *link, const struct event_node
 }
 
 /* Redis and older Valkey do not send their id, and may come from another address than they
- * announce. Such a link counts for each replica that it could be from: no false alarm lasts. */
+ * announce. Acknowledgements on such a link count for each replica that it could be from, so that
+ * no working replica stays reported as silent. */
 static void see_link(struct replica_acks *acks, const struct follower_view *link,
                      const struct ack_facts *facts)
 {
@@ -107,7 +108,8 @@ static void review_as_owner(struct replica_acks *acks, const struct ack_facts *f
     }
 }
 
-/* A report ends with its link, so the last one is kept while the primary is not heard. */
+/* A primary's report of its silent replicas is dropped when its bus link closes, so a replica keeps
+ * a copy while the primary is not heard. */
 static void note_report_of_primary(struct replica_acks *acks, const struct health_facts *health)
 {
     if (health->nodes[0].primary < 0) return;

@@ -10,10 +10,10 @@
 
 struct replica_ack {
     struct node_id id;
-    size_t index;       /* among the nodes of the last review */
-    time_ms acked_ms;   /* or when it became this node's replica */
-    time_ms excused_ms; /* when the replica last had no problem, or a problem of another kind */
-    bool is_named;      /* a link has named the replica's id */
+    size_t index;       /* the replica's index among the nodes, as last seen */
+    time_ms acked_ms;   /* when the replica last acknowledged, or became this node's replica */
+    time_ms excused_ms; /* when the replica was last not judged PROBLEM_NOT_REPLICATING */
+    bool is_named;      /* the replica has sent its node id on a replication link */
     bool is_syncing, is_overdue, is_logged;
 };
 
@@ -23,7 +23,7 @@ struct replica_acks {
     unsigned count;
     struct unacked_replicas inherited; /* the last report of this node's primary */
     bool is_owner;
-    time_ms role_ms; /* when `is_owner` last changed */
+    time_ms role_ms; /* when this node last began or ceased to own slots */
     time_ms reviewed_ms;
 };
 
@@ -36,7 +36,7 @@ struct ack_facts {
     size_t link_count;
 };
 
-/* Brings `report` up to date, which holds the result of the last review. */
+/* Updates `report`, the list of replicas that do not acknowledge. It holds the previous result. */
 void replica_acks_review(struct replica_acks *acks, const struct ack_facts *facts,
                          struct unacked_replicas *report);
 

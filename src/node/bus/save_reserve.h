@@ -5,7 +5,7 @@
 
 #include "base/disk.h"
 
-/* All zero is an empty reserve. */
+/* Disk space that is reserved for saving one file. A zeroed struct has reserved nothing. */
 struct save_reserve {
     struct file *file; /* owned; it has no name, so it ends with the process */
     uint64_t size;
@@ -18,7 +18,8 @@ bool save_is_short_of_resources(enum err err);
 /* Sets room aside beside the file `name`, if the disk has it. */
 void save_reserve_fill(struct save_reserve *reserve, struct disk *disk, const char *name,
                        size_t content_size);
-/* Calls `replace`, and again with what the reserve holds while resources are short. */
+/* Replaces the file by `replace`. While that fails for lack of space, inodes or descriptors,
+ * releases some of what is reserved, and tries again. */
 NODISCARD enum err save_reserve_replace(struct save_reserve *reserve, file_replacer replace,
                                         struct disk *disk, const char *name, struct bytes content);
 void save_reserve_fini(struct save_reserve *reserve);

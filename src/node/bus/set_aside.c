@@ -18,11 +18,11 @@
 struct set_aside {
     bool is_wanted;
     bool is_given_up;
-    bool is_required; /* for a removal */
+    bool is_required; /* the data must be saved before this node acts on its removal */
     time_ms retry_ms;
     unsigned count;
-    /* The data of the last snapshot. A node that was both given up and removed needs only one
-     * snapshot. */
+    /* The replication position of the data that were last set aside. A node that was both given up
+     * by its shard and removed from the cluster saves them only once. */
     char saved_id[REPL_ID_SIZE];
     int64_t saved_offset;
 };

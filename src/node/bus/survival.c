@@ -36,9 +36,9 @@ struct survival_judgement {
     int spare_voters;                          /* voters that can vote, beyond a majority */
     const struct survival_node *unsaved_voter; /* a reachable voter that cannot save, or NULL */
     unsigned fewest_copies;
-    const struct survival_node *weakest; /* first primary with `fewest_copies`; NULL: no slots */
+    const struct survival_node *weakest; /* the first primary with the fewest copies, or NULL */
     unsigned weakest_count;
-    bool is_unknown[DOMAIN_COUNT]; /* for a node that matters */
+    bool is_unknown[DOMAIN_COUNT]; /* some running voter or copy has no known host, or zone */
 };
 
 __attribute__((format(printf, 2, 3))) static void say(struct survival_judgement *judgement,
@@ -179,7 +179,8 @@ static void say_losses(struct survival_judgement *judgement)
     if (say_weak_domain(judgement, DOMAIN_HOST)) return;
     /* In classic mode the votes move with each failover, and may gather on one host. */
     if (!judgement->facts->is_classic && addresses_are_hosts(judgement->facts)) {
-        if (losses == 1) judgement->survival->clause[0] = '\0'; /* a host is more than a node */
+        /* Surviving the loss of a host implies that of one node, so only the host is named. */
+        if (losses == 1) judgement->survival->clause[0] = '\0';
         say(judgement, "%s any one host", losses == 1 ? "survives the loss of" : ", or of");
     }
     if (say_weak_domain(judgement, DOMAIN_ZONE)) return;

@@ -9,7 +9,7 @@ struct survival_node {
     const char *zone;       /* empty: none */
     bool is_voter;
     bool is_up;
-    bool cannot_save; /* its nodes.conf or metadata, as each vote requires */
+    bool cannot_save; /* the node cannot save its nodes.conf or metadata, and so cannot vote */
     /* The index of the primary with slots that this node is, or that it could replace; else -1. */
     ptrdiff_t owner;
 };

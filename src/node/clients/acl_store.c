@@ -273,7 +273,8 @@ static void lines_of_users(const struct node *node, struct config *config)
     struct acl_user *unnamed = create_unnamed_default(node);
     bool is_plain = acl_user_fingerprint(unnamed) == acl_user_fingerprint(acl->default_user);
     acl_user_destroy(unnamed);
-    /* A rule has removed the password. The next start would refuse a file with both lines. */
+    /* If an ACL rule has removed the default user's password, requirepass is not written: the next
+     * start would refuse a file in which the two contradict each other. */
     if (contradicts_requirepass(node, acl->default_user)) config->requirepass.size = 0;
 
     const struct acl_user **sorted = acl_users_listed(&acl->users);

@@ -19,7 +19,7 @@ struct client_peaks {
 };
 
 struct client_memory {
-    size_t of[2];                             /* clients, replicas */
+    size_t of[2]; /* total bytes of ordinary clients [0] and of replicas [1] */
     struct list buckets[CLIENT_BUCKET_COUNT]; /* links, by log2 of their memory */
     uint32_t place;                           /* of the link that the cron measured last */
     bool is_exact; /* a limit is set, and every client is measured after each turn */

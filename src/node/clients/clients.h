@@ -30,12 +30,13 @@ struct primary_client {
 };
 /* Serves a connection of another kind as a new client with the addresses in link->names. */
 void clients_adopt(struct node *node, struct link *link, const struct primary_client *client);
-/* More connections are open than maxclients allows beside its reserve, if `more` are added. */
+/* Whether `more` new connections would exceed maxclients, less the places for priority clients. */
 bool clients_exceed_limit(const struct node *node, unsigned more);
 
 void clients_fini(struct node *node);
 void clients_close(struct node *node, struct link *link);
-bool clients_are_heard(void *host, uint64_t *offset); /* engine_options.is_heard */
+/* Whether anything reads the propagated writes now; the engine's `is_heard` callback. */
+bool clients_are_heard(void *host, uint64_t *offset);
 
 extern const struct service clients_service;
 

@@ -22,7 +22,7 @@ struct limit_events {
     time_ms aof_waits_since_ms; /* 0: no write waits for the AOF */
     uint64_t given_up;          /* connections, for lack of descriptors */
     size_t descriptor_limit;
-    enum err shortage; /* reported since the last cron */
+    enum err shortage; /* the kernel resource that connections have lacked since the last cron */
     bool is_short;
     time_ms short_since_ms, short_seen_ms;
 };

@@ -36,7 +36,7 @@ void limits_count_rejected(struct node *node);
 
 extern const struct service limits_service;
 
-/* The engine's `output_room`. */
+/* Returns how many more bytes of replies the client's output limit allows. The engine calls it. */
 size_t limits_output_room(const struct call *call);
 
 #endif

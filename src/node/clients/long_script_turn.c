@@ -184,7 +184,8 @@ static void long_script_before_turn(struct node *node)
     if (coroutine->state == COROUTINE_ABORTED) keep_if_primary(node);
     if (coroutine->state != COROUTINE_SUSPENDED) return;
     log_slow(node, coroutine);
-    /* The successor was given a final offset, and the end of the script would advance it. */
+    /* During a planned failover the script is not resumed: the successor was given a final
+     * replication offset, and the end of the script would advance it. */
     coroutine->is_frozen =
         node->long_script->hands_over || (is_paused(node) && !coroutine->began_paused);
     if (!coroutine->is_frozen) end_if_not_permitted(node, coroutine);

@@ -23,8 +23,8 @@ struct role {
 struct role_change {
     struct role role;
     time_ms lapse_seen_ms; /* since when the lease has been missing; 0: it is not */
-    uint64_t lapse;        /* the number of the lapse, as lease_history.lapses counts */
-    bool has_closed;       /* the listeners were closed in this lapse */
+    uint64_t lapse;        /* which loss of the lease this is, by lease_history.lapses */
+    bool has_closed;       /* subscribers were closed since the lease was lost */
 };
 
 static struct role_change *state_of(const struct node *node)
@@ -112,9 +112,10 @@ static bool may_be_replaced(const struct node *node)
     return status.reads_need_lease;
 }
 
-/* The time without a lease counts from when this node sees the lapse, so a pause of the process is
- * no part of it. In cluster client mode, Pub/Sub goes on among the nodes that reach each other, so
- * a client that subscribes again may stay. In standalone client mode nobody can publish here. */
+/* Closes the subscribers of a primary that has long been without a lease. That time counts from
+ * when this node sees the lapse, so a pause of the process is no part of it. In cluster client
+ * mode, Pub/Sub goes on among the nodes that reach each other, so a client that subscribes again
+ * may stay. In standalone client mode nobody can publish here. */
 static void role_change_cron(struct node *node)
 {
     struct role_change *state = state_of(node);

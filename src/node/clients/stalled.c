@@ -19,7 +19,7 @@
 #include <stdio.h>
 
 #define BOUND_MIN      ((size_t)64 * MIB)
-#define BOUND_PART     10    /* of maxmemory */
+#define BOUND_PART     10    /* client buffers may take a tenth of maxmemory */
 #define STALLED_MS     10000 /* longer than a brief network outage or a client's pause */
 #define LOOK_PERIOD_MS 1000
 

@@ -18,10 +18,10 @@ void maxmemory_warn(const struct node *node, bool is_contained);
 
 /* Memory by use, for INFO and MEMORY STATS. */
 struct memory_shares {
-    size_t overhead;    /* all that holds no keys and values */
+    size_t overhead;    /* all memory that holds no keys and values */
     size_t uncounted;   /* does not count for maxmemory */
     size_t backlog;     /* up to its configured size */
-    size_t replication; /* the backlog, plus the stream that replicas pin beyond it */
+    size_t replication; /* the backlog, plus older parts of the stream that replicas need */
     size_t replicas;
     size_t clients;
     size_t cluster_links;

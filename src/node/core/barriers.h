@@ -10,7 +10,7 @@
 #define BARRIERS_MAX 1024
 
 struct barrier {
-    uint64_t number; /* the engine's (engine/wait/uncommitted.h) */
+    uint64_t number; /* the engine's number for this barrier (engine/wait/uncommitted.h) */
     int64_t offset;  /* what the in-sync copies must acknowledge */
     time_ms sent_ms; /* TIME_NEVER: the turn that appended it has not ended */
 };
@@ -25,8 +25,8 @@ void barriers_fini(struct barriers *barriers);
 /* Adds a barrier. If the queue is full, the new barrier replaces the last, whose replies then wait
  * a little longer. */
 void barriers_add(struct barriers *barriers, uint64_t number, int64_t offset);
-/* Dates the last barrier. Call this in the next turn, because a long turn of this node must not
- * count as a delay of its replicas. */
+/* Records when the last barrier was sent. Call this in the next turn, because a long turn of this
+ * node must not count as a delay of its replicas. */
 void barriers_mark_sent(struct barriers *barriers, time_ms now_ms);
 /* Removes the barriers up to the offset, and returns the number of the last of them; 0: none. */
 uint64_t barriers_take_until(struct barriers *barriers, int64_t offset);

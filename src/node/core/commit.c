@@ -30,8 +30,8 @@
 #include "repl/primary.h"
 #include "repl/replica.h"
 
-/* This value replaces the offset of a write that a full sync may have discarded. No mark reaches
- * it. */
+/* This value replaces the offset of a write that a full sync may have discarded. No synced or
+ * acknowledged offset ever reaches it. */
 #define OFFSET_DISCARDED INT64_MAX
 
 struct commit {
@@ -40,7 +40,7 @@ struct commit {
     enum config_fsync policy;
     time_ms failed_since_ms;     /* TIME_NEVER: the AOF can write */
     int64_t synced_offset;       /* -1: none */
-    int64_t local_record_offset; /* of the last unsynced record that the stream lacks; -1: none */
+    int64_t local_record_offset; /* of the last unsynced, unreplicated AOF record; -1: none */
 
     uint64_t last_always_write; /* writes up to this one ran under `appendfsync always` */
     uint64_t last_lost_write;   /* writes up to this one belonged to data that were replaced */
@@ -48,7 +48,7 @@ struct commit {
     bool are_slots_lost;
     bool is_flush_unsaved;
 
-    uint64_t tenure; /* of the pending barriers; 0: none can pass */
+    uint64_t tenure; /* the tenure in which the pending barriers were made; 0: none can pass */
     bool is_barrier_requested;
     uint64_t barrier_turn; /* the turn in which the last barrier was appended */
     struct barriers barriers;
@@ -56,7 +56,7 @@ struct commit {
 
     struct list waits;           /* sessions blocked in WAIT or WAITAOF, oldest first */
     struct list confirmations;   /* sessions given to commit_confirm, oldest first */
-    struct number_list deferred; /* links with `deferred_for`, oldest first */
+    struct number_list deferred; /* links whose replies are held back, oldest first */
 };
 
 void commit_create(struct node *node)
@@ -83,8 +83,8 @@ void commit_destroy(struct node *node)
 
 static bool is_synced(const struct commit *commit, int64_t offset)
 {
-    /* A record that the stream lacks does not advance the offset. A write that ended exactly at
-     * the synced offset may be such a record, added after the sync. */
+    /* A write that goes to the AOF but not to replicas does not advance the replication offset. So
+     * a write exactly at the synced offset may have come after the sync, and not be on disk. */
     bool is_in_doubt = offset == commit->synced_offset && offset <= commit->local_record_offset;
     return commit->aof_state == AOF_ON && offset <= commit->synced_offset && !is_in_doubt;
 }
@@ -265,7 +265,7 @@ static int64_t offset_of_all(const struct node *node, const struct processes *pr
     return offset;
 }
 
-/* The offset up to which barriers pass; -1: none does. */
+/* Returns the offset that the whole in-sync set has, so that barriers up to it pass; -1: none. */
 static int64_t in_sync_offset(const struct node *node, const struct in_sync_view *view)
 {
     const struct commit *commit = node->commit;
@@ -314,7 +314,8 @@ void commit_request_barrier(struct node *node)
     if (node->commit->tenure != 0) node->commit->is_barrier_requested = true;
 }
 
-/* A paused stream must keep its final offset. The barrier then stays open. */
+/* No barrier is appended while the replication stream is paused, because its offset must not
+ * change. The replies go on waiting. */
 static bool is_barrier_due(const struct node *node)
 {
     bool is_wanted = node->commit->is_barrier_requested || engine_wants_barrier(node->engine);
@@ -432,8 +433,8 @@ static void release_waits(struct node *node)
     }
 }
 
-/* `blocked.wanted` holds the deadline, and `wanted_local` whether a lease is needed. The offset is
- * not known yet: commit_turn reads it. */
+/* While the session waits for the replicas, `blocked.wanted` holds the deadline, and `wanted_local`
+ * whether a lease is needed. The offset is not known yet: commit_turn reads it. */
 void commit_confirm(struct node *node, struct session *session, time_ms timeout_ms,
                     bool needs_lease)
 {
@@ -486,7 +487,8 @@ void commit_on_aof_policy(struct node *node, enum config_fsync policy, bool defe
     if (defers_replies) tracking = is_always ? UNCOMMITTED_READS_AND_WRITES : UNCOMMITTED_WRITES;
     commit->policy = policy;
     engine_track_uncommitted(node->engine, tracking);
-    /* A write that ran under `always` is answered after a sync, even if the policy has changed. */
+    /* A write that ran under `appendfsync always` is answered after a sync, even if the policy has
+     * changed. */
     if (!is_always && !commit_is_write_released(node, commit->last_always_write))
         commit_request_sync(node);
 }
@@ -543,7 +545,8 @@ void commit_on_data_replaced(struct node *node)
 {
     node->commit->last_lost_write = engine_last_write(node->engine, false);
     node->commit->synced_offset = -1;
-    replica_set_durable(node->replica, -1); /* before the first ACK in another stream */
+    /* The first ACK in the new replication stream must not report the old synced offset. */
+    replica_set_durable(node->replica, -1);
 }
 
 void commit_on_history_replaced(struct node *node)
@@ -596,7 +599,9 @@ static enum verdict judge_lease(struct node *node, struct link *link)
 {
     if (node->commit->are_slots_lost) return VERDICT_CLOSE;
     if (!permit_has_lease(engine_permit(node->engine), node->clock.now_ms)) return VERDICT_WAIT;
-    link->session->write_turn = node->turn; /* this lease may also end before the send */
+    /* The reply counts as a write of this turn, since the new lease may also end before the
+     * send. */
+    link->session->write_turn = node->turn;
     return VERDICT_RELEASE;
 }
 
@@ -612,8 +617,9 @@ static bool is_overdue(const struct node *node, const struct uncommitted_reply *
     return node_waited_ms(node, reply->since_ms) >= AOF_TIMEOUT_MS;
 }
 
-/* The link's first uncommitted reply, if it has this dependency and can be replaced now. The output
- * can be rewritten only while neither a send nor a suspended script refers to it. */
+/* Returns the link's first held-back reply, if it waits for `dependency` and can be replaced by an
+ * error now. The output can be rewritten only while neither a send nor a suspended script refers to
+ * it. */
 static const struct uncommitted_reply *find_replaceable(struct node *node, struct link *link,
                                                         enum dependency dependency)
 {
@@ -671,7 +677,8 @@ static size_t sendable_before_uncommitted(const struct node *node, const struct 
     return reply->from - link->session->bytes_out;
 }
 
-/* FLUSHALL is answered when the snapshot file has lost the keys too (node/snapshot/snapshots.c). */
+/* FLUSHALL is answered only when the snapshot file no longer holds the flushed keys
+ * (node/snapshot/snapshots.c). */
 static enum verdict judge_snapshot(struct node *node, struct link *link)
 {
     (void)link;
@@ -711,7 +718,8 @@ void commit_defer_uncommitted(struct node *node, struct link *link)
     if (!session_depends_on(node->engine, session, DEPENDS_ON_BARRIER)) return;
     if (HAS_PLANT(node, PLANT_READ_WITHOUT_BARRIER) && session->flags & SESSION_READONLY) return;
     defer(node, link, CONDITION_BARRIER);
-    /* A blocking command can time out when the tenure in which it began is over. */
+    /* A blocking command can time out when the tenure in which it began is over. The barrier for
+     * its reply can then never pass. */
     if (node->commit->tenure == 0 && engine_wants_barrier(node->engine))
         engine_lose_barriers(node->engine);
 }
@@ -723,8 +731,8 @@ void commit_defer_for_snapshot(struct node *node)
     while ((session = engine_session_next(node->engine, session)) != NULL) {
         if (session->kind != SESSION_CLIENT || session->active_ms < node->clock.now_ms) continue;
         struct link *link = node_link_find(node, session->connection);
-        /* A connection that has sent nothing may yet turn out to be a relay's, which has no
-         * session. */
+        /* A connection that has sent nothing is skipped: it may yet turn out to come from a relay,
+         * and then has no session. */
         if (link != NULL && link->has_spoken) defer(node, link, CONDITION_SNAPSHOT);
     }
 }
@@ -761,7 +769,7 @@ void commit_defer_for_lease(struct node *node)
         count++;
     }
     if (count == 0) return;
-    node->commit->are_slots_lost = false; /* an earlier loss does not concern these writes */
+    node->commit->are_slots_lost = false; /* slots lost earlier do not concern these writes */
     log_verbose("The lease expired during an event loop iteration: %zu clients wait for the next "
                 "one",
                 count);
@@ -784,7 +792,8 @@ static enum verdict judge_link(struct node *node, struct link *link)
 {
     ensure(link->deferred_for != 0);
     ensure(link->session != NULL);
-    /* A reply can expire after its barrier has passed, while it waits for the AOF. */
+    /* A TTL that a command has set can run out after its barrier has passed, while the reply waits
+     * for the AOF. That reply must become an error, so its conditions are determined again. */
     if (is_deferred(link, CONDITION_AOF)) commit_defer_uncommitted(node, link);
     for (unsigned i = 0; i < CONDITION_COUNT; i++) {
         if (!is_deferred(link, i)) continue;

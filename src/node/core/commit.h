@@ -88,8 +88,8 @@ void commit_request_acks(struct node *node);
 /* Asks the AOF to sync at once, under any appendfsync policy. */
 void commit_request_sync(struct node *node);
 bool commit_is_sync_requested(const struct node *node);
-/* Requests all that commit_is_synced_by_policy, commit_find_lagging_successor and commit_is_in_sync
- * depend on. */
+/* Asks for what makes the writes so far safe: a sync of the AOF, acknowledgements and a barrier.
+ * See commit_is_synced_by_policy, commit_find_lagging_successor and commit_is_in_sync. */
 void commit_request_copies(struct node *node);
 
 /* ---- the marks ---- */
@@ -119,7 +119,7 @@ unsigned commit_remote_replica_count(const struct node *node, ptrdiff_t primary)
 
 enum commit_remote {
     REMOTE_CONFIRMED,  /* as many replicas as were asked for have acknowledged */
-    REMOTE_SUFFICIENT, /* fewer have acknowledged, but fewer are required by now */
+    REMOTE_SUFFICIENT, /* fewer replicas than asked for have acknowledged, but enough by now */
     REMOTE_SHORT,
 };
 /* Judges another primary's answer to `WAIT asked_count`. */
@@ -137,7 +137,7 @@ void commit_on_joining(struct node *node, const struct processes *joining);
 void commit_request_barrier(struct node *node);
 /* The configuration or nodes.conf promises that what this node acknowledges is synced. */
 bool commit_syncs_always(const struct node *node);
-/* False if the replica has not named its process. */
+/* Finds a replica's node id and incarnation. False if the replica has not sent them. */
 bool commit_replica_process(const struct follower_view *replica, struct process *process);
 /* For how long a copy that has acknowledged this offset has delayed a barrier; 0: it does not. */
 time_ms commit_barrier_delay_ms(const struct node *node, int64_t offset);
@@ -179,7 +179,7 @@ void commit_defer_for_lease(struct node *node);
 void commit_release_replies(struct node *node,
                             void (*close_client)(struct node *node, struct link *link));
 size_t commit_deferred_count(const struct node *node); /* of clients */
-/* How many bytes of its output a link with `deferred_for` may send. */
+/* How many bytes of its output a link with held-back replies may send. */
 size_t commit_sendable(const struct node *node, const struct link *link);
 
 #endif

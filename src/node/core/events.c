@@ -113,7 +113,7 @@ static void log_event(const struct event *event)
 
 void node_emit_event(struct node *node, const struct event *event)
 {
-    /* The log shows the copy, whose long texts are cut, so that all readers see the same. */
+    /* The event's copy has its long texts cut. It is logged, so that log and records agree. */
     struct event *copy = event_copy(event);
     log_event(copy);
     if (event_level(copy->kind) >= LOG_LEVEL_NOTICE) {

@@ -40,8 +40,8 @@ struct node_job {
      * not. */
     void (*destroy)(struct node_job *job);
 
-    struct list_link link; /* the shell's */
-    void *shell;           /* the shell's */
+    struct list_link link; /* for the shell's queue of jobs */
+    void *shell;           /* private data of the shell */
 };
 
 /* Submits a background job, and adopts it. Call this only during a turn. */

@@ -22,7 +22,7 @@ struct stop {
     bool is_forced;
     bool is_by_signal;           /* SIGKILL will follow */
     struct number_list sessions; /* ids of SHUTDOWN's callers, answered if it fails */
-    bool has_had_turn;           /* so the cluster core knows of the stop */
+    bool has_had_turn;           /* a turn has run, so the cluster core knows of the shutdown */
     bool is_finished;            /* nodes.conf is final, and the process exits after this turn */
     bool hand_over_done;         /* the planned failover is over, or not needed */
     time_ms hand_over_by_ms;

@@ -29,13 +29,13 @@ struct link {
     bool wants_primary;   /* CLIENT that came through a primary-port, of this node or another */
     time_ms created_wall_ms;
     bool is_up;      /* BUS, PRIMARY: a connection that we made is established */
-    bool is_secured; /* NODE_SECURED has come */
+    bool is_secured; /* the TLS handshake has finished */
     struct endpoint_names names;
 
     struct session *session;   /* CLIENT; owned by the engine */
     struct follower *follower; /* CLIENT that sent REPLCONF or PSYNC; owned by node->primary */
 
-    uint64_t idle_bytes;        /* CLIENT: transferred until the last check of `timeout` */
+    uint64_t idle_bytes;        /* CLIENT: its traffic at the last check for idleness */
     time_ms over_soft_since_ms; /* CLIENT: over the soft limit of its output; 0: not */
 
     /* CLIENT that has closed its side while its last requests wait: see clients.c */
@@ -43,38 +43,38 @@ struct link {
     bool is_gone; /* the shell has closed the connection */
 
     /* These fields track a client's memory: see client_memory.c. */
-    struct list_link memory_link; /* in a bucket, unless it is protected */
+    struct list_link memory_link; /* in a list of clients of similar size, if evictable */
     size_t memory_counted;
     uint8_t memory_bucket;
     bool memory_is_replica;
     time_ms peak_until_ms; /* session->output_peak is kept until then */
 
     /* These fields track a client's progress: see clients/stalled.c. */
-    uint64_t moved_bytes; /* its count of transferred bytes at the last check */
+    uint64_t moved_bytes; /* the client's transferred bytes at the last check */
     time_ms stalled_since_ms;
 
     struct output output;       /* of every kind that has no session */
-    struct buffer input;        /* BUS: an unfinished message. CLIENT: see clients_secured */
+    struct buffer input;        /* BUS: a partial message. CLIENT: its certificate's user names */
     bool is_for_heartbeats;     /* BUS: the peer serves it on its heartbeat responder thread */
-    link_number bus_link;       /* BUS: the cluster core's number */
+    link_number bus_link;       /* BUS: the cluster core's number for this link */
     bool speaks_eir;            /* BUS: a message has shown that the peer runs Eir */
     bool has_spoken;            /* BUS: it has announced its capabilities. CLIENT: bytes came */
     bool takes_logins;          /* BUS: the peer has EIR_CAN_LOGIN */
     bool takes_keys;            /* BUS: the peer has EIR_CAN_RECOVERY, and so proves member keys */
     bool takes_additions;       /* BUS: the peer has EIR_CAN_AGE, so light messages may be longer */
-    bool is_admitted;           /* BUS: see auth/admission.h */
-    bool has_unrecorded_key;    /* BUS: a node that is not known yet has proved a member key */
+    bool is_admitted;           /* BUS: the cluster core may hear the peer (auth/admission.h) */
+    bool has_unrecorded_key;    /* BUS: the peer has proved a key, to be stored once it is known */
     bool takes_health;          /* BUS: this node sends its health reports on it */
-    bool is_of_member;          /* BUS: see bus/proxy_reports.c, as for the next two */
+    bool is_of_member;          /* BUS: the peer was seen to be a member (bus/proxy_reports.c) */
     uint64_t publication_count; /* BUS: of PUBLISH messages that were put on it, or have come */
-    uint64_t report_digest;     /* BUS: of the last report that was sent on it; 0: none was */
+    uint64_t report_digest;     /* BUS: of the last proxy report sent on this link; 0: none */
     struct link_secret *secret; /* BUS: owned; NULL until authentication needs it */
-    uint64_t repl_link;         /* PRIMARY: the replica core's number */
-    struct relayed *relayed;    /* RELAYED, which owns it, and RELAY */
-    struct relayed *watched;    /* CLIENT that another member relays or forwards; else NULL */
+    uint64_t repl_link;         /* PRIMARY: the replica core's number for this link */
+    struct relayed *relayed;    /* a relayed client's state; owned by RELAYED, used by RELAY */
+    struct relayed *watched;    /* CLIENT: its state if another member relays or forwards it */
     time_ms received_ms;        /* CLIENT: when its last bytes came */
-    struct proxy_hop *hop;      /* HOP */
-    uint32_t next_free;         /* while free */
+    struct proxy_hop *hop;      /* HOP: the proxy's state for this connection */
+    uint32_t next_free;         /* of an unused entry: the next in the free list */
 
     struct link_admission *admission; /* BUS: owned; NULL where there is nothing to decide */
     /* BUS: a report from a node that the cluster core does not know yet; all zero: none. */
@@ -86,7 +86,7 @@ struct links {
     uint32_t count;
     uint32_t first_free;
     uint32_t bus_count;       /* of bus links, inbound and outbound */
-    uint32_t relay_count;     /* of kind RELAYED, RELAY or HOP */
+    uint32_t relay_count;     /* links of the kinds RELAYED, RELAY and HOP */
     uint32_t sentinel_count;  /* of clients of sentinel-port */
     struct number_list sends; /* connections with something to send this turn */
 };
@@ -96,14 +96,14 @@ struct links {
 struct traffic {
     uint64_t net_in;
     uint64_t net_out;
-    uint64_t net_repl_in;  /* from our primary */
+    uint64_t net_repl_in;  /* bytes received from this node's primary */
     uint64_t net_repl_out; /* of net_out, to replicas */
     uint64_t net_slots_in; /* of slot migrations */
     uint64_t net_slots_out;
     uint64_t reads;               /* completed reads */
     uint64_t writes;              /* completed writes */
-    uint64_t stream_errors;       /* see stream_errors.c */
-    uint64_t unsupported_skipped; /* see stream_errors.c */
+    uint64_t stream_errors;       /* commands from a primary or an AOF that have failed */
+    uint64_t unsupported_skipped; /* skipped writes of data types that Eir lacks */
     uint64_t connections_received;
     uint64_t connections_rejected;
     uint64_t clients_over_output;   /* closed for client-output-buffer-limit */
@@ -111,10 +111,10 @@ struct traffic {
     uint64_t bus_links_accepted, bus_links_connected;
     uint64_t relay_connections; /* that the primary has taken from this node */
     uint64_t relay_failures;    /* clients of primary-port that got an error instead */
-    uint64_t relay_refusals;    /* of other nodes' relays, by this one */
-    uint64_t relay_to_primary;  /* bytes */
+    uint64_t relay_refusals;    /* connections from other nodes' relays that this node refused */
+    uint64_t relay_to_primary;  /* bytes relayed to the primary */
     uint64_t relay_to_clients;
-    uint64_t proxy_requests; /* that were forwarded */
+    uint64_t proxy_requests; /* requests that the proxy has forwarded */
     uint64_t proxy_retries;  /* parts of requests that came back without having run */
     uint64_t proxy_timeouts; /* requests that have found no primary in time */
     uint64_t proxy_hops_opened;

@@ -68,7 +68,8 @@ void long_script_drop_later(struct node *node, const struct slot_set *slots)
         if (slot_set_has(slots, slot)) slot_set_add(script->lost_slots, slot);
 }
 
-/* The script must run to its end to free what its stack refers to. */
+/* A suspended script is aborted, not just dropped: only unwinding frees what its stack refers
+ * to. */
 void long_script_fini(struct node *node)
 {
     if (long_script_is_suspended(node)) coroutine_abort(node->engine, error_script_exit);

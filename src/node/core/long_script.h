@@ -10,14 +10,14 @@ struct node;
 #define SCRIPT_DESCRIPTION_SIZE 400
 
 struct long_script {
-    uint64_t logged_slow;        /* long_count of the last script that was logged as slow */
-    uint64_t logged_stop;        /* of the last script logged as delaying a shutdown */
+    uint64_t logged_slow;        /* the number of the last long script that was logged as slow */
+    uint64_t logged_stop;        /* the number of the last script logged as delaying a shutdown */
     struct slot_set *lost_slots; /* owned; their keys are still to be dropped; NULL: none */
 
-    /* KILL FORCE, while a replica is asked to take over. */
+    /* These fields are set while a script's KILL FORCE waits for a replica to take over. */
     bool hands_over;
     time_ms hand_over_by_ms;
-    /* The description is kept because the script may end before the reply is due. */
+    /* The script's description for the reply to KILL FORCE, which may be due after its end. */
     char description[SCRIPT_DESCRIPTION_SIZE];
 };
 

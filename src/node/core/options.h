@@ -17,15 +17,16 @@ struct session;
 struct config_change {
     struct config *before; /* owned; NULL: none waits */
     uint32_t areas;
-    uint64_t session_id;                     /* 0: no client waits */
-    const char *blamed[CONFIG_CHANGE_PARTS]; /* the option that an error names, by part; or NULL */
+    uint64_t session_id; /* 0: no client waits */
+    /* For each kind of change, the option to name in the error if it fails; or NULL. */
+    const char *blamed[CONFIG_CHANGE_PARTS];
 };
 
 void options_engine(const struct node *node, struct engine_settings *settings);
 void options_sample_keys(struct node *node);                     /* for HOTKEYS */
 struct value_rules options_value_rules(const struct node *node); /* without the hash key */
 void options_primary(const struct node *node, struct primary_options *options);
-/* `seeds` must hold config->cluster_seeds.count entries. */
+/* Fills in the cluster core's options. `seeds` must hold config->cluster_seeds.count entries. */
 void options_cluster(const struct node *node, struct cluster_options *options,
                      struct cluster_seed *seeds);
 /* After CONFIG SET: passes the new values to the cores and the services. */

@@ -23,7 +23,7 @@ void permit_await_lease(struct node *node);
 /* Why this cluster node answers CLUSTERDOWN for a reason of its own, the lack of a lease included;
  * NULL: it has none. Borrowed until the next step of the cluster core. */
 const char *permit_why_not_serving(const struct node *node);
-/* wait_set and wait_lift for a reason with PAUSES_STREAM, of which the services must be told. */
+/* These set and lift a wait reason that pauses the replication stream, and tell the services. */
 void permit_pause(struct node *node, enum wait_reason reason, time_ms until_ms);
 void permit_resume(struct node *node, enum wait_reason reason);
 /* In every turn: updates what changes by time alone, such as min-replicas-to-write. */

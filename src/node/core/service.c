@@ -59,7 +59,8 @@ void services_init(struct node *node, const struct service *const *rows, size_t 
         add_row(services, rows[i]);
         if (rows[i]->size == 0) continue;
         void *state = services->states[i] = memory_alloc_zero(rows[i]->size);
-        /* Offset 0 is the node's magic number, so 0 can mean that there is no field. */
+        /* `field` is the offset in struct node of the pointer to the service's state. 0 can mean
+         * none, because the magic number is there. */
         if (rows[i]->field != 0) memcpy((char *)node + rows[i]->field, &state, sizeof(state));
     }
 }
@@ -74,7 +75,7 @@ void *service_state(const struct node *node, const struct service *service)
     const struct services *services = &node->services;
     size_t index = 0;
     while (services->rows[index] != service && services->rows[index] != NULL) index++;
-    ensure(services->rows[index] != NULL); /* or the service is missing from node.c */
+    ensure(services->rows[index] != NULL); /* fails if node.c does not list the service */
     ensure(service->size > 0);
     return services->states[index];
 }

@@ -49,7 +49,7 @@ struct connection_handler {
     /* `accepted` is called between turns, so it must not add effects. Required if the shell listens
      * for this kind. */
     void (*accepted)(struct node *node, struct link *link);
-    /* Required if the service opens such connections (NODE_CONNECT). */
+    /* Handles NODE_CONNECTED. Required if the service opens connections of this kind. */
     void (*connected)(struct node *node, struct link *link);
     /* Handles NODE_SECURED, with the user names of the peer's certificate. */
     void (*secured)(struct node *node, struct link *link, struct bytes names);
@@ -71,7 +71,7 @@ struct service {
     /* The size of the service's struct, which the node allocates zeroed and frees: see
      * service_state. */
     size_t size;
-    size_t field; /* set by SERVICE_FIELD; else 0 */
+    size_t field; /* offset of the state's pointer in struct node (SERVICE_FIELD); else 0 */
     /* When `create` runs, the engine, the keyspace and the replication cores exist; the cluster
      * core does not yet. */
     service_step create;
@@ -83,7 +83,7 @@ struct service {
     /* `destroy` runs also after a failed `open`. The clients are gone, and no effects can be
      * added. */
     service_step destroy;
-    /* `areas` is a mask of enum config_area. */
+    /* Called at each stage of a CONFIG SET. `areas` is a mask of enum config_area: what changed. */
     void (*configure)(struct node *node, enum config_stage stage, uint32_t areas);
 
     /* ---- The turn ---- */
@@ -107,16 +107,18 @@ struct service {
     /* ---- Role and slots (permit.c) ---- */
     /* The node's role, or whether its writes are paused, may have changed. */
     service_step role_changed;
-    /* The verdicts of all slots are new, and may be changed before the engine is told. */
+    /* The permit has decided anew which slots are served or redirected. The service may change that
+     * before the engine is told. */
     void (*slots_changed)(struct node *node, struct permit *permit);
     /* The slot has gone to another shard, and its keys may still be here. */
     void (*slot_lost)(struct node *node, unsigned slot);
 
     /* ---- The cluster core (bus/bus.c) ---- */
-    /* Adds what the service knows. `told` is what the core was last told. */
+    /* Adds the service's facts for the cluster core. `told` is what the core was last told. */
     void (*add_facts)(const struct node *node, struct cluster_facts *facts,
                       const struct cluster_facts *told);
-    /* An effect that the bus service leaves to others. It must not step the cluster core. */
+    /* Performs an effect of the cluster core that the bus service leaves to other services. It must
+     * not step the cluster core. */
     void (*take_effect)(struct node *node, const struct cluster_effect *effect);
     /* Adds the service's part of what the status page shows of this node (bus/peer_stats.c). */
     void (*add_stats)(const struct node *node, struct node_stats *stats);
@@ -162,7 +164,7 @@ void *service_state(const struct node *node, const struct service *service);
 
 void services_run_phase(struct node *node, enum phase phase);
 
-/* Each of these calls the function of that name in every row that has it. */
+/* Each services_NAME function calls the function NAME of every service that has one. */
 void services_create(struct node *node);
 NODISCARD enum err services_open(struct node *node, char *why); /* up to the first error */
 void services_begin(struct node *node);

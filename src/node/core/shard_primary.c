@@ -8,7 +8,8 @@
 #include "cluster/group_view.h"
 #include "node/core/state.h"
 
-/* In classic mode, a claim for some slots can arrive before that for the rest. */
+/* Finds the node with the most slots. Even a single shard can show two owners: in classic mode, a
+ * claim for some slots can arrive before that for the rest. */
 static ptrdiff_t find_owner(const struct cluster *cluster)
 {
     ptrdiff_t owner = -1;
@@ -74,7 +75,7 @@ static bool is_doubt_shared(const struct node *node, const struct shard_primary 
     const struct cluster_peer_view *peer = &primary->peer;
     struct group_view group;
     cluster_group_view(node->cluster, &group);
-    /* Without the voters, nothing tells a failover from a fault of this node. */
+    /* A node that is cut off from the voters cannot tell a failover from a fault of its own. */
     if (!group.has_quorum || !group.is_member || is_ignored(node->cluster, peer)) return false;
     const struct metadata_shard *shard = metadata_shard_of(group.metadata, &peer->id);
     if (shard == NULL) return false;

@@ -61,18 +61,18 @@ struct node_clock {
 
 enum node_input_type {
     NODE_RECEIVED,      /* bytes of a connection; borrowed for this call */
-    NODE_CONNECTED,     /* a connection made by NODE_CONNECT is up; names. On the bus, its TLS
-                           handshake is still to come, and what is written waits for that */
+    NODE_CONNECTED,     /* a connection made by NODE_CONNECT is up, with its addresses in `names`.
+                         * On the bus, what is written waits for the TLS handshake */
     NODE_SECURED,       /* an accepted connection, or a bus link, has finished its TLS handshake;
                          * bytes: the users that its certificate names, a zero behind each */
     NODE_ENDED,         /* a client sends no more, and may still read; the node closes it */
-    NODE_CLOSED,        /* the connection is gone, or never came up; cause */
-    NODE_RESOLVED,      /* token, addresses; has_failed: the name server gave no answer */
-    NODE_SIGNAL,        /* count: enum node_signal */
+    NODE_CLOSED,        /* the connection is gone, or never came up; `cause` says why */
+    NODE_RESOLVED,      /* `addresses` answer the lookup `token`; has_failed: no DNS answer */
+    NODE_SIGNAL,        /* the process has got a signal; `count` is an enum node_signal */
     NODE_GAP,           /* the process was stopped or the machine slept: count is milliseconds */
     NODE_LISTENER_LOST, /* a listening socket of the server was closed from outside */
     NODE_APPLIED, /* answer to NODE_APPLY; count: 0 done, else the enum config_area that failed */
-    NODE_RAN,     /* answer to NODE_RUN; work: adopted */
+    NODE_RAN,     /* a job of NODE_RUN has finished; the node adopts `work` */
 };
 
 struct node_input {
@@ -90,20 +90,20 @@ struct node_input {
 
 enum node_effect_type {
     NODE_SEND,          /* output of the connection has bytes: send what node_output shows */
-    NODE_CONNECT,       /* connection, kind, host, port: answer NODE_CONNECTED or NODE_CLOSED */
-    NODE_CLOSE,         /* at once; no NODE_CLOSED follows */
-    NODE_CLOSE_FLUSHED, /* when its output is sent, or fails to be: NODE_CLOSED follows then */
+    NODE_CONNECT,       /* connect to `host` and `port`; answer NODE_CONNECTED or NODE_CLOSED */
+    NODE_CLOSE,         /* close the connection at once; no NODE_CLOSED follows */
+    NODE_CLOSE_FLUSHED, /* close when the output is sent, or fails to be; NODE_CLOSED follows */
     NODE_END_OUTPUT,    /* when its output is sent, the peer is told that no more will come */
-    NODE_WATCH_PATH,    /* a relay's hop: notice soon if the relay has ended it during a cut */
+    NODE_WATCH_PATH,    /* notice soon if a relay has closed this hop during a partition */
     NODE_HOLD,          /* do not read from the connection until NODE_UNHOLD */
     NODE_UNHOLD,
     NODE_PREFER,  /* read the connection before other clients: they depend on it */
-    NODE_RESPOND, /* connection, grant, first: the node has released it. Send `first` and serve it
-                     by bus/heartbeat_links.h, also during turns. The shell owns both */
-    NODE_RESOLVE, /* token, host: answer NODE_RESOLVED */
-    NODE_FREE,    /* garbage: free off-thread */
-    NODE_TOUCH,   /* region: slabs_touch() off-thread, at the lowest priority */
-    NODE_RUN,     /* work, owned by the shell: see job.h; answer NODE_RAN */
+    NODE_RESPOND, /* pass a released link to the heartbeat thread (bus/heartbeat_links.h), which
+                   * sends `first` and answers by `grant`. The shell owns both */
+    NODE_RESOLVE, /* look up `host`; answer NODE_RESOLVED with the same `token` */
+    NODE_FREE,    /* free the deleted values in `garbage` on another thread */
+    NODE_TOUCH,   /* fault in the pages of `region` off-thread, at the lowest priority */
+    NODE_RUN,     /* run the job `work` (job.h), which the shell owns; answer NODE_RAN */
     NODE_APPLY,   /* listeners or directory changed: do what node_config now says; count: mask
                      of enum config_area; answer NODE_APPLIED */
     NODE_STALL,   /* sleep for count milliseconds (DEBUG SLEEP), before node_before_send */
@@ -120,7 +120,7 @@ struct node_effect {
     enum connection_kind kind;
     char host[256]; /* CONNECT: address or name; RESOLVE: name */
     uint16_t port;
-    bool is_tls; /* CONNECT, of a hop; the options decide for the other kinds */
+    bool is_tls; /* NODE_CONNECT of a hop uses TLS; the options decide for other kinds */
     uint32_t token;
     int count;
     void *garbage;
@@ -165,19 +165,20 @@ struct node_rows {
     /* Creates the rows that replace `rows` without a cluster; the node frees them. NULL: the same
      * rows serve there. */
     struct command *(*create_alone)(void);
-    bool is_replayed; /* see engine_register_replayed */
+    bool is_replayed; /* only a primary's stream or an AOF may run these commands */
 };
 
 /* Open files other than connections: the log, AOF files, snapshots, listeners and the like. */
 #define NODE_FILES_RESERVED 32
 
 struct node_options {
-    struct config *config;        /* adopted */
-    struct disk *disk;            /* borrowed; outlives the node */
-    const struct node_rows *rows; /* ends with an entry without rows; NULL: none (admin/admin.h) */
-    uint64_t seed;                /* entropy of this start */
-    uint64_t (*entropy)(void);    /* bits that nobody can guess: ACL GENPASS; may be NULL */
-    uint64_t (*ticks)(void);      /* nanoseconds from anywhere: only measures and ends turns */
+    struct config *config; /* adopted */
+    struct disk *disk;     /* borrowed; outlives the node */
+    /* Tables of more commands (admin/admin.h), up to an entry without rows; NULL: none. */
+    const struct node_rows *rows;
+    uint64_t seed;             /* entropy of this start */
+    uint64_t (*entropy)(void); /* bits that nobody can guess: ACL GENPASS; may be NULL */
+    uint64_t (*ticks)(void);   /* nanoseconds from anywhere: only measures and ends turns */
     void (*measure)(struct node_measures *measures); /* NULL: all zero */
     struct node_io_stats *io_stats;                  /* borrowed; NULL: all zero */
     /* The used memory that a snapshot or a load report records. NULL: that of this process. */
@@ -201,11 +202,12 @@ struct node_options {
     const char *config_path; /* absolute, or empty */
     size_t memory_total;     /* of the machine, or what its container allows */
     bool is_contained;       /* `memory_total` is less than the machine has */
-    bool saves_events;       /* core/events_file.h; simulated nodes keep them in memory only */
+    bool saves_events;       /* events go to a file; simulated nodes keep them in memory only */
 
-    bool TEST_FIELD(plants_kept_id);      /* a restarted primary keeps its replication id */
-    bool TEST_FIELD(plants_expired_hold); /* a planted bug: an expired hold counts for a cut */
-    unsigned TEST_FIELD(cluster_plant);   /* enum cluster_plant */
+    bool TEST_FIELD(plants_kept_id); /* a restarted primary keeps its replication id */
+    /* A deliberate bug for tests: a backup's cut is accepted after its pause of writes expired. */
+    bool TEST_FIELD(plants_expired_hold);
+    unsigned TEST_FIELD(cluster_plant); /* a deliberate bug for tests: enum cluster_plant */
 };
 
 /* Attributes the time since the last mark to this part of the turn. INFO names the longest part of

@@ -24,12 +24,12 @@ struct lease_history {
     unsigned voters;
     bool was_valid;
     uint64_t lapses;  /* how often the lease has ended while this node needed it */
-    bool is_refusing; /* a lapse has outlasted the grace period, and that has been logged */
+    bool is_refusing; /* requests fail for lack of a lease, and that has been logged */
     time_ms refusing_since_ms;
 };
 
 struct node {
-    uint32_t magic; /* first: call_host checks it */
+    uint32_t magic; /* must be the first field: call_host checks the struct's type by it */
     struct node_clock clock;
     struct node_effects *effects; /* of the current turn; NULL between turns */
     uint64_t turn;                /* the number of the current turn */
@@ -43,22 +43,22 @@ struct node {
     struct node_clock started;
     size_t memory_at_start;
 
-    /* These fields are for readiness.c. */
+    /* These fields help to decide whether the node reports itself ready (readiness.c). */
     time_ms healthy_ms;        /* when the cluster was last healthy; 0: never */
     time_ms quorum_ms;         /* when this node last had a quorum (bus/voters.c); 0: never */
     time_ms answer_awaited_ms; /* when a peer's first answer was last pending */
-    char why_not_synced[256];  /* the last answer that quotes the sync error */
+    char why_not_synced[256];  /* the reason for being unready that quotes a sync error */
 
-    /* The cores, owned. */
+    /* The node owns these cores. */
     struct engine *engine;
     struct scripts *scripts;
-    struct keyspace *keyspace; /* valid data */
+    struct keyspace *keyspace; /* the databases that the node serves */
     struct backlog *backlog;
     struct primary *primary;
     struct replica *replica;
     struct cluster *cluster; /* NULL: stand-alone */
 
-    /* What every request touches. */
+    /* Every request touches these fields. */
     struct links links;
     struct clients clients;
     struct traffic traffic;
@@ -97,7 +97,7 @@ struct node {
     struct syncs *syncs; /* full_sync.h */
     struct events *events;
 
-    /* Progress, and pending work. */
+    /* These fields hold the node's timers, how far its start has come, and its pending work. */
     time_ms cron_ms;         /* when the cron last ran */
     time_ms next_cron_ms;    /* at the latest */
     time_ms client_heard_ms; /* replicas do not count */
@@ -108,14 +108,14 @@ struct node {
     struct stop stop;
     bool has_lineage;       /* the data has a replication position: loaded, synced, or as primary */
     bool has_data_files;    /* a snapshot or a nodes.conf existed at startup */
-    bool has_had_libraries; /* repl/compat.c */
+    bool has_had_libraries; /* function libraries have been in use (repl/compat.c) */
     bool permit_is_stale;
     struct lease_history lease;
     bool feed_is_due;
     struct repl_effects *repl_effects; /* of both replication cores, to be performed */
     bool is_performing_repl;
 
-    struct command *rows_alone; /* owned; see struct node_rows */
+    struct command *rows_alone; /* owned; the command rows for a node without a cluster */
     struct services services;
 };
 
@@ -131,7 +131,8 @@ struct engine_clock node_engine_clock(const struct node *node);
  * peer, a client or the disk count this time. Leases, ages of data and timeouts that a client has
  * asked for count real time. */
 time_ms node_waited_ms(const struct node *node, time_ms since_ms);
-/* When node_waited_ms reaches `timeout_ms`, unless there is another pause. */
+/* Returns when a timeout that began at `since_ms` ends. Pauses of the process do not count, so
+ * another pause postpones that time. */
 time_ms node_wait_ends_ms(const struct node *node, time_ms since_ms, time_ms timeout_ms);
 bool node_is_replica(const struct node *node);
 bool node_is_loading(const struct node *node);

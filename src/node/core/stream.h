@@ -14,7 +14,8 @@ void propagate_writes(struct node *node);
 void propagate_all(struct node *node);
 
 /* For a service's `append_records`: passes each new record to `append`, which puts it into the
- * backlog unless it spares replicas. If `append` is NULL, this function does so itself. */
+ * backlog unless the record is to be kept from replicas. If `append` is NULL, this function does so
+ * itself. */
 typedef void (*record_appender)(struct node *node, const struct propagation *element);
 void propagate_to_backlog(struct node *node, bool spares_replicas, record_appender append);
 /* Appends one element to the backlog. */

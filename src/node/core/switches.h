@@ -16,13 +16,13 @@ struct debug_switches {
     bool skips_reconnection;
     bool drops_messages; /* bus messages of dropped_type; -2 means all */
     bool closes_on_drop;
-    bool prevents_slot_pause; /* SLOTMIGRATION */
+    bool prevents_slot_pause; /* DEBUG SLOTMIGRATION: an export never pauses its writes */
     bool prevents_slot_failover;
     bool TEST_FIELD(slot_iterators_miss); /* a planted bug: only the simulator sets it */
     int64_t dropped_type;
     time_ms removal_timeout_ms; /* of a dead member; 0: default */
     time_ms peak_kept_ms;       /* how long a client's output peak is kept; 0: default */
-    size_t list_plain_min;      /* value_rules; 0: none */
+    size_t list_plain_min;      /* list elements of this size get their own node; 0: off */
 };
 
 #endif

@@ -7,7 +7,7 @@
 
 #define SLICE_BYTES (8 * KIB) /* about 10 microseconds of small keys */
 #define SLICES_MAX  256       /* per turn, whatever the clock says */
-/* From the minimum size on, a batch is worth waking two threads. */
+/* A batch of snapshot bytes is worth waking two threads only from this size on. */
 #define BATCH_BYTES_MIN (128 * KIB)
 #define BATCH_BYTES_MAX (1 * MIB)
 /* The iteration pauses when AHEAD_BYTES are unwritten. Client writes still add encoded keys; from
@@ -72,7 +72,7 @@ static time_ms not_before_ms(const struct snapshot_job *snapshot)
     return snapshot->started_ms + (delay_us > 0 ? keys * delay_us : keys / -delay_us) / 1000;
 }
 
-/* Prepares the next batch for the worker. Returns false if no batch is needed now. */
+/* Prepares the snapshot's next batch for the worker. Returns false if no batch is needed now. */
 static bool batch_prepare(const struct node *node, struct snapshot_job *snapshot)
 {
     snapshot->err = ERR_CLOSED;
@@ -137,7 +137,8 @@ static bool may_read(const struct node *node, const struct snapshot_job *snapsho
     if (snapshot->encoder == NULL || snapshot->is_read) return false;
     if (node->clock.now_ms < not_before_ms(snapshot)) return false;
     if (snapshot_encoder_chunks(snapshot->encoder)->size >= AHEAD_BYTES) return false;
-    /* Keys that were set aside can be written only after the large value that is being encoded. */
+    /* Keys that changed while a large value is being encoded wait in memory until its end. If they
+     * take much memory, encoding goes on even if the target wants no bytes. */
     if (snapshot_encoder_deferred_size(snapshot->encoder) >= AHEAD_BYTES) return true;
     return snapshot->target->wants_bytes == NULL || snapshot->target->wants_bytes(snapshot);
 }
@@ -181,8 +182,8 @@ static bool snapshot_jobs_step(struct node *node)
 static struct snapshot_job_shares shares_of(const struct node *node,
                                             const struct snapshot_job *snapshot)
 {
-    /* While a large value is being encoded, every client write adds to the memory that is set
-     * aside. */
+    /* While a large value is being encoded, every client write adds to the memory of keys that wait
+     * for its end, so the snapshot may have to hurry. */
     if (snapshot_encoder_deferred_size(snapshot->encoder) >= HURRY_BYTES ||
         snapshot->target->is_urgent(node, snapshot))
         return (struct snapshot_job_shares){ .due_percent = 25, .spare_percent = 90 };
@@ -257,8 +258,8 @@ static time_ms snapshot_jobs_deadline(const struct node *node)
     time_ms due_ms = TIME_NEVER;
     LIST_EACH(&snapshot_jobs_of(node)->all, const struct snapshot_job, snapshot, link)
     {
-        /* A job that could continue is sleeping for its budget; otherwise the loop would not
-         * wait. */
+        /* A snapshot job that could continue has used up its time budget, or the loop would not
+         * wait. It gets a turn in a millisecond. */
         time_ms next_ms =
             can_step(node, snapshot) ? node->clock.now_ms + 1 : not_before_ms(snapshot);
         if (next_ms > node->clock.now_ms) due_ms = MIN(due_ms, next_ms);

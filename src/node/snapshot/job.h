@@ -19,21 +19,24 @@ struct snapshot_job_target {
     struct snapshot_job_shares shares;
     /* True while finishing matters more than client latency; the job then gets larger shares. */
     bool (*is_urgent)(const struct node *node, const struct snapshot_job *snapshot);
-    /* Should more keys be encoded? NULL: always, and the job ends when all is written. */
+    /* Whether the snapshot's target wants more keys encoded now. If this function is NULL, it
+     * always does, and the job ends when all is written. */
     bool (*wants_bytes)(const struct snapshot_job *snapshot);
-    /* The target's own work on the event loop: whether there is any, and one slice of it. */
+    /* Whether the snapshot's target has work of its own for the event loop, and one slice of it. */
     bool (*has_work)(const struct node *node, const struct snapshot_job *snapshot);
     void (*work)(struct node *node, struct snapshot_job *snapshot);
-    /* Prepares a batch, while none is in progress. True: send it even without new bytes. */
+    /* Prepares the next batch of the snapshot while the worker has none. Returns true if the worker
+     * must get it even without new bytes. */
     bool (*prepare)(struct snapshot_job *snapshot);
-    /* Runs on the worker, after the batch's bytes are written. */
+    /* Runs on the worker thread, after each batch of the snapshot is written. */
     enum err (*after_batch)(struct snapshot_job *snapshot);
     /* Runs on the event loop when the batch has returned. */
     void (*returned)(struct node *node, struct snapshot_job *snapshot);
-    /* Runs once on the worker, with the result so far; returns the final result. */
+    /* Closes the snapshot's target, once, on the worker. `err` is the result so far; returns the
+     * final result. */
     enum err (*close)(struct snapshot_job *snapshot, enum err err);
-    /* Runs after `close`, unless the node is destroyed first. ERR_CLOSED: snapshot_job_stop took
-     * effect. */
+    /* Reports the snapshot's result after `close`, unless the node is destroyed first. ERR_CLOSED:
+     * snapshot_job_stop took effect. */
     void (*ended)(struct node *node, struct snapshot_job *snapshot, enum err err);
     void (*destroy)(struct snapshot_job *snapshot);
 };
@@ -64,7 +67,7 @@ struct snapshot_jobs {
     struct list all;
     struct job_budget budget;
     uint64_t commands; /* the engine's command count at the last turn */
-    uint64_t begun;    /* since the last reset */
+    uint64_t begun;    /* snapshots begun since the statistics were reset */
     uint64_t keys_early, bytes_spilled;
 };
 
@@ -72,7 +75,8 @@ struct snapshot_jobs {
 void snapshot_job_begin(struct node *node, struct snapshot_job *snapshot,
                         const struct snapshot_job_target *target, struct sink *sink,
                         const struct snapshot_options *options);
-/* Drops the job's view of the data now; `ended` follows in a later turn. Idempotent. */
+/* Stops a snapshot job, which lets go of the keys at once; `ended` follows in a later turn.
+ * Idempotent. */
 void snapshot_job_stop(struct node *node, struct snapshot_job *snapshot);
 
 /* True also while jobs sleep or their workers run; false while all wait for slow replicas. */
@@ -89,7 +93,8 @@ struct snapshot_jobs_view snapshot_jobs_look(const struct node *node);
 
 typedef void (*snapshot_job_ended)(struct node *node, struct snapshot_job *snapshot, enum err err);
 
-/* Adopts the file. The returned job is borrowed until `ended` returns. */
+/* Starts a snapshot into the file, and adopts that. The returned job is borrowed until `ended`
+ * returns. */
 struct snapshot_job *snapshot_job_to_file(struct node *node, const struct snapshot_file *file,
                                           const struct snapshot_options *options,
                                           snapshot_job_ended ended);

@@ -3,9 +3,10 @@
 
 #include "base/ensure.h"
 
-#define GAP_NS  10000   /* work in a turn without commands; a new request waits so long */
+#define GAP_NS  10000   /* snapshot work per turn without commands; delays a new request */
 #define IDLE_NS 2000000 /* after so long without commands, the node counts as idle */
-/* The cap holds what a sleep of one millisecond earns. A longer turn or wait earns no more. */
+/* Snapshot jobs can save up at most this much time: enough for the share that they earn while the
+ * loop sleeps for a millisecond. */
 #define BALANCE_NS_MAX 1000000
 
 void job_budget_init(struct job_budget *budget, uint64_t now_ns)
@@ -25,8 +26,8 @@ int64_t job_budget_begin(struct job_budget *budget, struct snapshot_job_shares s
     uint64_t others_ns = now_ns - budget->since_ns;
     budget->since_ns = now_ns;
     budget->has_commands = has_commands;
-    /* An unused due share is not carried over, since spending it at once would be a latency
-     * spike. */
+    /* The time that snapshots may take from busy clients is not carried over if unused, since
+     * spending it at once would be a latency spike. */
     budget->due_ns = MIN(budget->due_ns, 0) + earned_ns(others_ns, shares.due_percent);
     budget->spare_ns += earned_ns(others_ns, shares.spare_percent);
     budget->spare_ns = MIN(budget->spare_ns, BALANCE_NS_MAX);
@@ -38,8 +39,9 @@ int64_t job_budget_begin(struct job_budget *budget, struct snapshot_job_shares s
     return MIN(budget->spare_ns, GAP_NS);
 }
 
-/* A deficit is capped unless the work delayed replies. Otherwise the work of an idle minute would
- * stop the snapshot for the following busy minutes. */
+/* Charges a turn's snapshot work to the time budget. A deficit is capped unless the work delayed
+ * replies. Otherwise the work of an idle minute would stop the snapshot for the following busy
+ * minutes. */
 void job_budget_end(struct job_budget *budget, uint64_t now_ns)
 {
     int64_t spent_ns = (int64_t)(now_ns - budget->since_ns);

@@ -12,22 +12,23 @@
 
 #include "base/units.h"
 
-/* Percentages of elapsed time; both are below 100. */
+/* The percentages of elapsed time that a snapshot job gets: `due_percent` even if that delays
+ * clients, and `spare_percent` in the gaps between requests. Both are below 100. */
 struct snapshot_job_shares {
     unsigned due_percent;
-    unsigned spare_percent; /* the larger one: all work counts against both */
+    unsigned spare_percent; /* above due_percent, since all snapshot work counts against both */
 };
 
 /* Times are readings of the `ticks` clock. */
 struct job_budget {
-    int64_t due_ns, spare_ns; /* negative: more than the share was taken */
+    int64_t due_ns, spare_ns; /* time left for snapshot work in each share; negative: overdrawn */
     uint64_t since_ns;        /* the last call */
     uint64_t served_ns;       /* the last turn with commands */
-    bool has_commands;        /* this turn */
+    bool has_commands;        /* commands have run in this turn */
 };
 
 void job_budget_init(struct job_budget *budget, uint64_t now_ns);
-/* For how long this turn may start slices; negative: it starts none. */
+/* For how long this turn may start slices of snapshot work; negative: it starts none. */
 int64_t job_budget_begin(struct job_budget *budget, struct snapshot_job_shares shares,
                          uint64_t now_ns, bool has_commands);
 void job_budget_end(struct job_budget *budget, uint64_t now_ns);

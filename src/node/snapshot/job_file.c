@@ -15,9 +15,9 @@ static struct file_job *file_of(struct snapshot_job *snapshot)
     return CONTAINER_OF(snapshot, struct file_job, snapshot);
 }
 
-/* Usually no client waits for a file. But replicas may, and writes do while the AOF has no base or
- * are refused after a disk error. Only one file is written at a time, so whichever it is delays
- * them. */
+/* Whether the snapshot file should be finished quickly. Replicas may wait for it, and so do writes
+ * while the AOF has no base or after a disk error. Only one file is written at a time, so any file
+ * delays the one that they need. */
 static bool file_is_urgent(const struct node *node, const struct snapshot_job *snapshot)
 {
     return node->snapshots->for_replicas != NULL || services_await_snapshot_file(node) ||
@@ -42,7 +42,8 @@ static void file_destroy(struct snapshot_job *snapshot)
 
 static const struct snapshot_job_target file_target = {
     .queue = QUEUE_SNAPSHOT,
-    /* The worker and the disk need as much CPU again, which on a small machine clients lose too. */
+    /* A save gets little of the loop's time: the worker and the disk need as much CPU again, which
+     * on a small machine clients lose too. */
     .shares = { .due_percent = 3, .spare_percent = 7 },
     .is_urgent = file_is_urgent,
     .close = file_end,

@@ -16,7 +16,7 @@ struct rdb_load {
 
 void rdb_load_init(struct rdb_load *rdb_load, struct node *node, bool keeps_expired);
 void rdb_load_fini(struct rdb_load *rdb_load);
-/* On an error `reason` says why. */
+/* Loads one slice of the snapshot. On an error `reason` says why. */
 NODISCARD enum err rdb_load_slice(struct rdb_load *rdb_load, struct node *node, struct file *file);
 /* The file may be sound, and the options do not fit it: a repair would only lose keys. */
 static inline bool rdb_load_needs_other_options(enum err err)

@@ -28,7 +28,7 @@ struct snapshots {
     bool is_save_queued;      /* BGSAVE SCHEDULE */
     time_ms refuses_since_ms; /* since when a failed save stops writes; 0: none does */
     bool is_flush_unsaved;    /* the file still has the keys that FLUSHALL removed */
-    bool wants_save;          /* from the end of this turn on */
+    bool wants_save;          /* a background save is to start, from the end of this turn on */
 
     time_ms last_save_wall_ms;
     time_ms last_try_ms;      /* a failed background save is tried again after a while */
@@ -70,7 +70,7 @@ void snapshots_slots_imported(struct node *node);
 /* Starts a save for replicas at once; no other file may be in progress. */
 void snapshots_save_for_replicas(struct node *node, enum codec strongest, snapshots_saved then);
 bool snapshots_is_saving(const struct node *node);
-/* Cancels the file that is being written; its job ends in a later turn. */
+/* Cancels the snapshot file that is being written; its job ends in a later turn. */
 void snapshots_cancel(struct node *node);
 /* Before the working directory changes: a running save starts again in the new one. */
 void snapshots_leave_directory(struct node *node);

@@ -23,7 +23,8 @@ static int64_t load_delay(const struct node *node)
     return node->config->key_load_delay_us;
 }
 
-/* How long to sleep now that `keys` are done. That count restarts with each snapshot. */
+/* Returns how long to sleep for a test's per-key delay, now that `keys` keys are done. That count
+ * restarts with each snapshot. */
 static time_us take_owed(struct key_delay *delay, int64_t delay_us, uint64_t keys)
 {
     uint64_t more = keys >= delay->keys ? keys - delay->keys : keys;
