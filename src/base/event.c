@@ -107,7 +107,8 @@ bool event_text_is_plain(struct bytes text)
     return true;
 }
 
-/* Every text may come from a client or from another node, and must not forge a line of the log. */
+/* Escapes control characters: an event's texts may come from a client or from another node, and
+ * must not forge a line of the log. */
 static void print_text(struct event_line *line, struct bytes text)
 {
     while (text.size > 0) {

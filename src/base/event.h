@@ -54,10 +54,11 @@ struct event {
      * was `duration_ms` ago. Negative if unknown. */
     time_ms silence_ms;
     int64_t count, total;
-    const char *cause;             /* a clause in lower case, or an error of another node */
-    struct bytes name, other_name; /* of a job, a history, an option; a client's address */
-    struct bytes quote;            /* may hold what clients chose: a channel, a user's name */
-    bool is_cause_private;         /* `cause` may hold text that clients chose */
+    const char *cause; /* a clause in lower case, or an error of another node */
+    /* What the event names: a job, a replication history, an option, or a client's address. */
+    struct bytes name, other_name;
+    struct bytes quote;    /* may hold what clients chose: a channel, a user's name */
+    bool is_cause_private; /* `cause` may hold text that clients chose */
 };
 
 /* Slot ranges must be added in ascending order. */

@@ -125,7 +125,8 @@ void fiber_switch(void **left, void *to) __asm__("eir_fiber_switch");
 void fiber_call(void **left, void *top, void *(*run)(struct fiber *),
                 struct fiber *fiber) __asm__("eir_fiber_call");
 
-/* SAVE pushes the registers and switches stacks. CALL also marks the end of a backtrace. */
+/* The assembly in SAVE pushes the registers and switches stacks. The assembly in CALL also marks
+ * where a backtrace ends. */
 #if defined(__x86_64__)
 #define SAVE                                                                                       \
     "    pushq %rbp\n"                                                                             \

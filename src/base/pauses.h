@@ -1,8 +1,9 @@
 /* The pauses of an event loop: SIGSTOP, a frozen machine, a long command.
  *
- * A loop that does not run neither asks nor hears, so a timeout that blames a peer or the disk must
- * leave that time out. Timestamps stay on the one monotonic clock, and only the subtraction knows
- * of pauses. Whatever protects others from this process, such as a lease, subtracts plainly. */
+ * A paused loop sends and receives nothing, so a timeout that blames a peer or the disk must leave
+ * that time out. Timestamps stay on the one monotonic clock; pauses are taken off only when an
+ * elapsed time is computed. A timeout that protects others from this process, such as a lease,
+ * counts the pauses too. */
 #ifndef EIR_BASE_PAUSES_H
 #define EIR_BASE_PAUSES_H
 

@@ -13,16 +13,18 @@
 
 enum restore_stage {
     RESTORE_NONE,
-    RESTORE_LOADING, /* closed; the keys are not to be trusted */
-    RESTORE_LOADED,  /* closed; the shard has all its keys */
-    RESTORE_OPEN,    /* remembered, so that a run which was interrupted while opening can finish */
+    RESTORE_LOADING, /* closed to clients; the restored keys may be incomplete */
+    RESTORE_LOADED,  /* closed to clients; the shard has all its restored keys */
+    /* The shard serves clients again. The mark stays, so that a restore which was interrupted after
+     * opening only some shards can finish. */
+    RESTORE_OPEN,
 };
 
 /* A zeroed struct means that the shard has no restore mark. */
 struct restore_mark {
     enum restore_stage stage;
-    int64_t run;    /* chosen by the tool; not negative */
-    int64_t digest; /* of the backup, from RESTORE_LOADED on; not negative */
+    int64_t run;    /* the id that the restoring tool chose for this attempt; not negative */
+    int64_t digest; /* identifies the backup, from RESTORE_LOADED on; not negative */
 };
 
 static inline bool restore_mark_is_closed(const struct restore_mark *mark)
@@ -40,13 +42,14 @@ struct restore_mark restore_mark_parse(struct bytes text);
 /* Whether a command of the replication stream or the AOF carries a restore mark. */
 bool restore_mark_is_record(const struct bytes *argv, size_t argc);
 
-/* What the restore marks of all primaries say together. Opening is the commit of a two-phase
- * commit: it begins only when all shards are loaded, and once it has begun it must be finished. */
+/* The state of a restore, judged by the restore marks of all primaries. Opening the shards to
+ * clients is the commit of a two-phase commit: it begins only when all shards are loaded, and once
+ * it has begun it must be finished. */
 enum restore_outlook {
-    RESTORE_IS_IDLE,    /* no shard is closed */
-    RESTORE_MAY_REPEAT, /* some shards are closed, and their restore run has opened none */
-    RESTORE_MUST_OPEN,  /* a shard is open, and the same run has loaded all others */
-    RESTORE_IS_BROKEN,  /* a shard is open, and another has lost restored keys since */
+    RESTORE_IS_IDLE,    /* no restore has a shard closed to clients */
+    RESTORE_MAY_REPEAT, /* a restore has closed shards to clients, and opened none yet */
+    RESTORE_MUST_OPEN,  /* a restore has loaded all shards, but opened only some to clients */
+    RESTORE_IS_BROKEN,  /* a restored shard serves clients, but another has lost its keys */
 };
 enum restore_outlook restore_marks_judge(const struct restore_mark *marks, size_t count);
 

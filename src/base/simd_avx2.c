@@ -125,7 +125,8 @@ AVX2 static INLINE __m256i unpack(const uint8_t *packed)
     __m256i bytes =
         _mm256_inserti128_si256(_mm256_castsi128_si256(_mm_loadu_si128((const void *)packed)),
                                 _mm_loadu_si128((const void *)(packed + 8)), 1);
-    /* Of three bytes, the first and second make one 16-bit word, the second and third another. */
+    /* The shuffle spreads every three packed bytes over two 16-bit words: the first and second
+     * byte, and the second and third. */
     __m256i order = _mm256_setr_epi8(0, 1, 1, 2, 3, 4, 4, 5, 6, 7, 7, 8, 9, 10, 10, 11, 4, 5, 5, 6,
                                      7, 8, 8, 9, 10, 11, 11, 12, 13, 14, 14, 15);
     __m256i words = _mm256_shuffle_epi8(bytes, order);

@@ -14,7 +14,7 @@ size_t spelling_rank(struct bytes typed, const char *name);
  * `typed`. */
 struct guess {
     struct bytes typed; /* borrowed */
-    const char *name;   /* borrowed; NULL: none was near */
+    const char *name;   /* the nearest known name; borrowed; NULL: none was near */
     size_t rank;
 };
 

@@ -6,7 +6,7 @@
 #include "base/err.h"
 
 #define TEXT_BOM BYTES("\xef\xbb\xbf")
-/* Completes a sentence that begins with the name of a file. */
+/* The error message for a UTF-16 file. The caller puts the file's name in front. */
 #define TEXT_IS_UTF16 "is encoded as UTF-16 (\"Unicode\"): save the file as UTF-8"
 
 /* The text without the UTF-8 byte-order marks at its start. */

@@ -8,9 +8,12 @@
 #include "engine/engine.h"
 
 /* Invalid JSON of up to this many bytes gets exactly valkey-json's error, without an offset. */
-#define TEXT_SHORT     8
-#define REPLY_GROWTH   6   /* from JSON to RESP, at most: `1e20,` becomes 30 bytes */
-#define WORK_FREE      512 /* uncharged work per plain path: four steps in a large document */
+#define TEXT_SHORT 8
+/* A RESP reply is at most this many times as large as its JSON: `1e20,` becomes 30 bytes. */
+#define REPLY_GROWTH 6
+/* The work that a plain JSON path, such as $.a.b, may do without charge to the command's work
+ * budget. It is enough to descend four levels in a large document. */
+#define WORK_FREE      512
 #define WORK_PER_EDIT  4
 #define BYTES_PER_WORK 32 /* bytes of matched values that cost one unit of work in a reply */
 
@@ -142,7 +145,8 @@ enum json_fault json_request_select_again(struct json_request *request, enum jso
 {
     struct json_selection *selection = &request->selection;
     bool is_plain = request->path.is_plain;
-    /* A single plain path cannot use up the work budget, so most commands never compute it. */
+    /* One plain JSON path, such as $.a.b, cannot use up the command's work budget, so most commands
+     * never compute that budget. */
     int64_t work_max =
         is_plain && request->budget.work_done == 0 ? JSON_ANY_WORK : json_work_left(request);
     enum json_fault fault =

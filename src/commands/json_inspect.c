@@ -139,7 +139,7 @@ static size_t measure_structure(const struct json_request *request, const struct
     if (!json_is_container(value)) return FRAMING_SIZE + value->size;
     struct json_cursor cursor;
     struct json_value child;
-    size_t size = FRAMING_SIZE + FRAMING_SIZE; /* the array and its bracket */
+    size_t size = FRAMING_SIZE + FRAMING_SIZE; /* the RESP array, and its "[" or "{" element */
     for (json_cursor_init(&cursor, value, 0); json_cursor_next(&cursor, &child);) {
         if (child.name_size > 0) size += FRAMING_SIZE + FRAMING_SIZE + child.name_size;
         size += measure_structure(request, &child);

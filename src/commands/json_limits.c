@@ -1,5 +1,5 @@
-/* The limits of a JSON command grow with its documents, so that reading each of them is always
- * allowed. Neither more paths nor naming a key again earn more. */
+/* The limits of a JSON command grow with the size of its documents, so that reading each of them is
+ * always allowed. Giving more paths, or naming a key twice, does not raise the limits. */
 #include "commands/json_limits.h"
 
 #include <stdlib.h>
@@ -41,7 +41,7 @@ bool json_each_document(const struct call *call, uint32_t key_index, json_docume
     bool repeats_key = false;
     struct bytes *names = memory_alloc(call->argc * sizeof(*names));
     struct access access = *call->access;
-    access.ignores_expiry = true; /* the caller holds an entry, which must not move */
+    access.ignores_expiry = true; /* deleting an expired key could move the caller's entry */
     size_t count = 0;
     for (uint32_t at = key_index; at + 1 < call->argc; at += (uint32_t)call->command->keys[0].step)
         names[count++] = call_arg(call, at);

@@ -198,7 +198,8 @@ bool json_is_unclear(const struct json_request *request, enum json_purpose purpo
     if (request->path.is_unclear || selection->has_misfit_in_union) return true;
     if (appends_with_zero_byte(request)) return true;
     if (request->path.is_plain) return false;
-    /* After setting an outer match, valkey-json looks for the inner ones in the new value. */
+    /* If one match of a path lies inside another, valkey-json sets the outer match, and then looks
+     * for the inner one in the new value. */
     bool sets_children =
         purpose == JSON_TO_ADD && request->argument.depth > 0 && request->argument.size > 2;
     return are_unclear(request, &selection->matches, !sets_children) ||

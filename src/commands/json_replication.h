@@ -5,11 +5,12 @@
 #include "commands/json_request.h"
 
 enum json_writer json_writer_of(const struct call *call);
-/* Whether this is a write of valkey-json that must fail if its result there is not known. */
+/* Whether the call replays a write of valkey-json, and must fail if Eir cannot tell which result
+ * the write had on that server. */
 bool json_may_be_unclear(const struct call *call);
 
-/* Before the request's plan is applied, or its key is deleted: sends replicas and the AOF the
- * command, or else its effect. */
+/* Propagates a JSON write to replicas and the AOF, either as it was sent or as simple writes with
+ * the same result. Call it before the plan is applied or the key is deleted. */
 void json_propagate(struct json_request *request);
 /* Like json_propagate, for a write that makes `text` the whole document and removes the expiry. */
 void json_propagate_root(struct json_request *request, struct bytes text);

@@ -9,17 +9,19 @@
 /* The origin of a JSON command, which decides by whose rules it is interpreted. */
 enum json_writer {
     JSON_BY_CLIENT,
-    JSON_BY_EIR,    /* replayed, in JSON_OWN_SPELLING: it means what it did in release 0.4 */
-    JSON_BY_MODULE, /* replayed, not in JSON_OWN_SPELLING: a JSON module wrote it */
+    JSON_BY_EIR,    /* replayed; its name's spelling shows that Eir wrote it, by the rules of 0.4 */
+    JSON_BY_MODULE, /* replayed; its name's spelling shows that a JSON module wrote it */
 };
 
 /* The budget that all paths and keys of one JSON command share. It starts as all zero. */
 struct json_budget {
     int64_t work_done;
     size_t documents_size; /* of the command's distinct keys; 0: not computed yet */
-    size_t growth;         /* of all documents of a JSON.MSET, beyond the size of its values */
-    size_t effects_size;   /* sent to replicas so far */
-    uint32_t unsent_index; /* the first triple of a JSON.MSET that is not sent by itself; or 0 */
+    size_t growth;         /* bytes that a JSON.MSET adds, beyond the size of its values */
+    size_t effects_size;   /* bytes of the writes that replicas got in place of the command */
+    /* The argument of a JSON.MSET from which replicas get whole documents instead of single writes,
+     * or 0. */
+    uint32_t unsent_index;
     bool is_unlimited;
 };
 
@@ -29,12 +31,12 @@ struct json_request {
     uint32_t key_index;
     struct key key;
     struct entry *entry;            /* NULL: there is no such key */
-    struct json_document *document; /* of the entry */
+    struct json_document *document; /* the key's value */
     struct json_budget budget;
     struct json_path path;
     struct json_selection selection;
     struct json_plan plan;
-    struct json_span argument; /* the values that the command brings, in the plan */
+    struct json_span argument; /* where the plan stores the command's JSON arguments */
     int64_t numbers[2];        /* the command's integer operands, such as array indexes */
 };
 

@@ -12,24 +12,26 @@ enum outcome { OUTCOME_ABSENT = -1, OUTCOME_DELETED = 1, OUTCOME_REFERENCED = 2 
 /* The id of a stream entry that the request asks to delete. */
 struct delete_target {
     struct stream_id id;
-    uint32_t index; /* of its argument */
+    uint32_t index; /* which of the command's arguments gave the entry id */
 };
 
 /* An entry that is no longer pending in a group. */
 struct acknowledgement {
     size_t group_index;
-    uint32_t index; /* of the id's argument */
+    uint32_t index; /* which of the command's arguments gave the entry id */
 };
 
 struct deletion {
-    struct group_place place; /* with a group for XACKDEL only */
+    struct group_place place; /* the stream, and for XACKDEL the consumer group */
     enum stream_reference_mode mode;
     struct stream_id_list ids;
     struct delete_target *targets; /* owned; the ids to delete */
     size_t target_count;
-    int8_t *outcomes;         /* owned; an enum outcome for each of `ids` */
-    struct buffer other_acks; /* a struct acknowledgement for each that DELREF causes */
-    struct bytes *effect;     /* owned; room for the arguments of an XACK or XDEL */
+    int8_t *outcomes; /* owned; an enum outcome for each of `ids` */
+    /* A struct acknowledgement for each pending entry that the option DELREF removes from a
+     * group. */
+    struct buffer other_acks;
+    struct bytes *effect; /* owned; room for the arguments of an XACK or XDEL */
     uint32_t effect_count;
 };
 

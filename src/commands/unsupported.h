@@ -6,7 +6,8 @@
 
 #include "engine/call.h"
 
-/* The row that runs all commands of persist/aof/foreign.h. */
+/* The one row of the command table that handles all replayed writes to types that Eir lacks.
+ * persist/aof/foreign.h recognizes those writes. */
 extern const struct command unsupported_command;
 void unsupported_register(struct engine *engine);
 

@@ -151,7 +151,8 @@ static void become_long(struct engine *engine)
     output_init(&runner->other.after);
     runner->pushes = (struct resp_writer){ .output = &runner->other.after };
     exchange_context(engine);
-    /* Clients that waited for script time in a turn now wait for this script, until BUSY is due. */
+    /* Clients that waited because the turn's time for scripts was used up now wait for the
+     * suspended script, until they are due to get the BUSY error. */
     LIST_EACH(&runner->waiting, struct session, session, blocked.link)
     {
         heap_set(&engine->deadlines, &session->blocked.deadline, busy_from_ms(engine));
@@ -170,8 +171,8 @@ bool coroutine_start(struct engine *engine, struct session *session, const struc
 {
     struct coroutine_runner *runner = &engine->runner;
     ensure(runner->coroutine.state == COROUTINE_NONE);
-    /* Short scripts share one budget for the turn. A request that runs at the end of the turn is
-     * exempt, since it would never find time left. */
+    /* Short scripts share one time budget per turn. A request that must run at the end of the turn
+     * is exempt, since it would never find time left. */
     if (runner->spent_ns >= TURN_LIMIT_NS && !(session->queue_flags_any & CMD_LAST)) {
         busy_wait(engine, session);
         return false;
@@ -217,9 +218,9 @@ static void finish_long(struct engine *engine)
     if (runner->cancelled != NULL)
         answer_cancelled(engine, caller);
     else if (runner->coroutine.write_count > 0)
-        session_mark_write(engine, caller); /* the writes are acknowledged in this turn */
-    /* The reply is timed by the turn's clock. By the script's clock, which stood still, the wait
-     * for the AOF might have timed out already. */
+        session_mark_write(engine, caller); /* this turn's lease check must cover the reply */
+    /* A script's reply starts to wait for the AOF at the current turn's time. The script's own
+     * clock stood still while it ran, so by that clock the wait might have timed out already. */
     if (session_reply_may_wait(caller)) uncommitted_note_reply(engine, caller, runner->reply_from);
     caller->is_suspended = false;
     caller->active_ms = engine->clock.now_ms;
@@ -315,10 +316,11 @@ void coroutine_abort(struct engine *engine, const char *error)
     struct older older = count_older(engine);
     coroutine_cancel(engine, error);
     while (coroutine->state != COROUTINE_NONE)
-        run_slice(engine); /* coroutine_yield_if_due may yield again */
+        run_slice(engine); /* a cancelled script may still yield, as when it frees memory */
     coroutine->state = COROUTINE_ABORTED;
     withhold_newer(engine, older);
-    /* Deletions of keys that the script found expired count as changes too. */
+    /* An aborted script that changed nothing is discarded at once. Deleting a key that it found
+     * expired counts as a change. */
     if (coroutine->write_count == 0 && engine->propagation.held == 0)
         coroutine_discard_aborted(engine);
 }
@@ -334,7 +336,7 @@ void coroutine_discard_aborted(struct engine *engine)
 {
     propagation_truncate(engine, engine->propagation.count - engine->propagation.held);
     engine->pubsub.publication_count -= engine->pubsub.publications_held;
-    coroutine_keep_aborted(engine); /* no record is left to keep */
+    coroutine_keep_aborted(engine); /* only resets the state: the script's records are gone */
 }
 
 void coroutine_fini(struct engine *engine)

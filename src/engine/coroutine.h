@@ -30,8 +30,8 @@ struct running_script {
     const struct inner_call *inner;
     const char *ending; /* the error with which it must end; NULL: it continues */
     time_ms started_ms;
-    size_t memory_max; /* for the data, set at its first write; 0: no limit */
-    size_t (*own_memory)(const struct scripts *scripts); /* used by the interpreters now */
+    size_t memory_max; /* the limit on memory for data, set at the script's first write; 0: none */
+    size_t (*own_memory)(const struct scripts *scripts); /* returns the memory that Lua uses */
     size_t own_memory_max;
 };
 
@@ -40,11 +40,11 @@ struct script_coroutine {
     enum coroutine_state state;
     struct session *caller;
     struct running_script *script;
-    time_ms started_ms;   /* of the request */
+    time_ms started_ms;   /* when the request that runs the script began */
     uint64_t write_count; /* write commands of the whole request */
     uint64_t forcer_id;   /* the session blocked in KILL FORCE, which the node answers; or 0 */
     bool is_frozen;       /* set by the node: the coroutine is not resumed */
-    bool began_paused;    /* writes were paused at its start, so it cannot write */
+    bool began_paused;    /* writes were paused when the script began, so it cannot write */
     bool began_leased;
     uint64_t long_count;  /* requests that took more than one slice */
     uint64_t ended_count; /* scripts that were ended early */

@@ -8,8 +8,8 @@
 /* An event loop iteration costs a few microseconds, which is under 1 % of a slice. */
 #define SLICE_NS 1000000
 
-/* The engine's per-request state. It is swapped at each switch, so requests that run between two
- * slices have their own, and the clock stands still only for the script. */
+/* The engine's per-request state, which is swapped whenever a script yields or resumes. Requests
+ * that run meanwhile thus have their own, and the clock stands still only for the script. */
 struct saved_request {
     struct engine_clock clock;
     struct access access;
@@ -27,20 +27,21 @@ struct coroutine_runner {
     struct script_coroutine coroutine;
     struct fiber *fiber; /* owned; NULL until the first script */
     struct batch_item item;
-    struct buffer arguments;    /* item.argc times struct bytes, then their data */
+    struct buffer arguments;    /* a copy of the request's argv array, followed by its strings */
     struct output_mark reply;   /* where the reply of a transaction begins */
-    uint64_t reply_from;        /* where the request's reply begins, by session_output_end */
-    bool must_wait;             /* the request has not run */
-    const char *cancelled;      /* the error of the whole request; NULL: it continues */
+    uint64_t reply_from;        /* the offset of the reply in the session's total output */
+    bool must_wait;             /* the script's request has to wait, and has not run */
+    const char *cancelled;      /* the error reply of a cancelled request; NULL: not cancelled */
     bool is_orphan;             /* the caller has disconnected: destroy its session at the end */
-    struct saved_request other; /* the state of whichever is not running: script or turn */
-    struct resp_writer pushes;  /* suspended: pushes that follow the caller's reply */
-    time_ms slice_ms;           /* when the current slice began */
-    uint64_t slice_ticks;       /* when the current slice began, by engine->ticks */
+    struct saved_request other; /* the script's state while it is suspended, otherwise the turn's */
+    /* Push messages for the caller of a suspended script, kept until its reply is complete. */
+    struct resp_writer pushes;
+    time_ms slice_ms;     /* when the current slice began */
+    uint64_t slice_ticks; /* when the current slice began, by engine->ticks */
 
-    uint64_t spent_ns;   /* on scripts in this turn */
+    uint64_t spent_ns;   /* time spent on scripts in this turn */
     uint64_t last_id;    /* the session whose script ran last */
-    struct list waiting; /* BLOCK_SCRIPT, in the order of arrival */
+    struct list waiting; /* sessions that wait for scripts to end, in the order of arrival */
     struct key declared; /* the request's first key, as the batch looked it up */
     bool has_declared;
 };

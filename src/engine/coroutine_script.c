@@ -6,7 +6,7 @@
 #include "base/fiber.h"
 #include "engine/internal.h"
 
-#define OVERRUN_PART 10 /* of maxmemory */
+#define OVERRUN_PART 10 /* a script's writes may exceed maxmemory by a tenth */
 
 /* Memory in use, without what the script frees when it ends: the interpreter's memory and the
  * records for the replication stream. script-memory-limit bounds each of the two. */

@@ -28,22 +28,24 @@ struct engine_counters {
     uint64_t keys_tracked;
     uint64_t items_tracked; /* pairs of key and client */
     uint64_t prefixes_tracked;
-    uint64_t keys_awaited;      /* by blocked clients */
+    uint64_t keys_awaited;      /* keys on which clients are blocked */
     uint64_t keys_awaited_gone; /* awaited keys whose deletion wakes a client */
     uint64_t channels;
     uint64_t patterns;
     uint64_t shard_channels;
     uint64_t freed_aside;      /* keys and large values that were given to the background */
-    uint64_t flushed_sync;     /* keys of synchronous flushes, to be left out of freed_aside */
+    uint64_t flushed_sync;     /* keys of synchronous flushes, which do not count as freed lazily */
     uint64_t expire_ns;        /* of the cycles that remove expired keys */
     uint64_t expire_cut;       /* expiry cycles that ended with expired keys left */
     uint64_t own_keys;         /* keys with a TTL that clients wrote to this replica */
-    uint64_t payloads_checked; /* by RESTORE */
-    uint64_t redis_writes;     /* see call_note_redis_write; never reset */
-    uint64_t unportable_json_writes; /* in the stream: see json_replication.c; never reset */
-    bool has_flushed_all;            /* since the node last read this flag */
+    uint64_t payloads_checked; /* DUMP payloads that RESTORE has validated */
+    uint64_t redis_writes;     /* replayed writes that Valkey 9.1 could not run; never reset */
+    /* JSON writes in the replication stream that valkey-json may read differently; never reset. */
+    uint64_t unportable_json_writes;
+    bool has_flushed_all; /* all databases were flushed since the node last read this flag */
     bool has_dropped_idempotency; /* a stream's idempotency record came from Redis; never reset */
-    /* Set by the node, never reset: the data came from Redis, which may now be a replica. */
+    /* The data came from a Redis server, so a replica of this node may be Redis too. The node sets
+     * this flag, and never resets it. */
     bool may_feed_redis;
     bool replays_redis;   /* the commands that are being replayed may be those of Redis */
     bool replays_own_aof; /* Eir has applied the replayed commands before */

@@ -5,10 +5,10 @@
 #include "engine/command.h"
 
 enum failure {
-    FAILURE_HARMLESS, /* no write is missing */
-    FAILURE_OF_DATA,  /* the writer would have failed too, with the data that are here */
-    FAILURE_OF_PATH,  /* like FAILURE_OF_DATA, unless the writer reads a JSON path differently */
-    FAILURE_NOT_UNDERSTOOD, /* the writer could apply the command to these data; Eir cannot */
+    FAILURE_HARMLESS,       /* the replayed command failed, but no write is lost */
+    FAILURE_OF_DATA,        /* given this node's data, the command's sender would have failed too */
+    FAILURE_OF_PATH,        /* the sender had other data, or reads a JSON path differently */
+    FAILURE_NOT_UNDERSTOOD, /* the sender could apply the command to these data; Eir cannot */
 };
 
 /* Classifies the error of a replayed command. `command` is NULL if it is unknown, and

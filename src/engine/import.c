@@ -110,7 +110,7 @@ bool engine_import_is_allowed(struct engine *engine, struct session *source,
     struct call call;
     call_init(&call, engine, source, entry, request->argv, request->argc);
     acl_log_refusal(&call, verdict);
-    /* The text is logged by both servers, so it must not contain the key. */
+    /* Both servers of a slot migration log the ACL denial, so it must not contain the key. */
     if (verdict.reason == ACL_DENIED_KEY)
         buffer_printf(denial, "User %s has no permissions to access a key (ACL LOG names it)",
                       source->user->name);

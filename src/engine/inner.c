@@ -6,7 +6,8 @@
 
 static const char not_allowed[] = "ERR This Valkey command is not allowed from script";
 
-/* A script without declared keys starts on any node, in whatever state the cluster is. */
+/* Checks a script's command against the cluster's state. A script without declared keys was not
+ * checked at its start: it starts on any node, even while the cluster is down. */
 static const char *refused_by_cluster(const struct permit *permit, uint32_t flags)
 {
     if (permit->not_serving != NULL) return permit->not_serving;
@@ -19,8 +20,8 @@ static const char *refused_by_cluster(const struct permit *permit, uint32_t flag
     return NULL;
 }
 
-/* A client of the proxy does not know which slots share a node. What would work only until the next
- * slot move must fail at once. */
+/* Refuses undeclared slots to a script sent through the proxy. Its client does not know which slots
+ * share a node, so what would work only until the next slot move must fail at once. */
 static const char *refused_on_hop(const struct engine *engine, const struct call *call,
                                   const struct slot_keys *keys)
 {
@@ -49,7 +50,8 @@ static const char *refused_by_slot(struct engine *engine, struct call *call,
     const char *text = is_on_hop ? refused_on_hop(engine, call, &keys) : NULL;
     if (text != NULL || keys.slot < 0) return text;
     text = refused_by_cluster(&engine->permit, call->entry->flags);
-    /* A script that began under the lease reads data that were current when it was called. */
+    /* A script that began while the primary had its lease may go on reading without one, because
+     * its data were current when it was called. */
     if (text == NULL && engine->permit.reads_need_lease &&
         !engine_coroutine(engine)->began_leased &&
         !permit_has_lease(&engine->permit, engine->clock.now_ms))

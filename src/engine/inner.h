@@ -20,7 +20,7 @@ struct inner_call {
     int32_t slot;            /* of the keys so far, including the declared ones; -1: none */
     uint32_t readers;        /* enum inner_reader: where its writes are propagated */
     bool has_written;        /* a write has run, so later writes must be allowed too */
-    bool has_crossed;        /* it has used keys of more than one slot */
+    bool has_crossed;        /* the script has used keys of more than one slot */
     bool has_failed;         /* the last command replied with an error */
     struct output *replies;  /* borrowed */
 };

@@ -15,8 +15,8 @@
 #define INPUT_KEPT (16 * KIB)
 /* Memory that a partial request may reserve before its bytes have arrived. */
 #define AHEAD_MIN (256 * KIB)
-/* The limit on memory reserved ahead for a partial request, if the client has sent this much
- * before. A longer block grows without a copy. */
+/* A partial request may reserve as much memory as its client has sent so far, up to this limit.
+ * More would save nothing, since a larger buffer grows without a copy. */
 #define AHEAD_EARNED_MAX (2 * MIB)
 
 struct request_limits request_limits_of(const struct engine *engine, const struct session *session)
@@ -25,10 +25,10 @@ struct request_limits request_limits_of(const struct engine *engine, const struc
                                     .bulk_size_max = engine->settings.bulk_size_max };
 }
 
-/* If `coming` bytes do not fit, reserves room for all `wanted` bytes, but beyond AHEAD_MIN never
- * more than twice what has arrived. Announcing a length costs a client nothing; this way it must
- * send half of the memory that it makes the server allocate. Earlier requests count up to
- * AHEAD_EARNED_MAX, because each step of growth below that copies the value. */
+/* Grows the query buffer of a partial request, if `coming` bytes do not fit. It reserves all
+ * `wanted` bytes, but beyond AHEAD_MIN at most twice what has arrived, so that a client cannot take
+ * memory by merely announcing a length. Up to AHEAD_EARNED_MAX, the client's earlier requests count
+ * as arrived too, because each step of growth below that size copies the value. */
 static void reserve_wanted(struct session *session, size_t wanted, size_t coming)
 {
     struct buffer *input = &session->input;
@@ -49,7 +49,7 @@ void input_append(struct session *session, struct bytes bytes, bool is_partial)
 void input_drop(struct session *session, size_t count, bool is_partial)
 {
     struct buffer *input = &session->input;
-    if (input->size == 0) { /* its only request has taken the memory (batch_item_source) */
+    if (input->size == 0) { /* a stored value has taken over the buffer (batch_item_source) */
         session->input_start = 0;
         return;
     }
@@ -76,7 +76,7 @@ void input_update_flow(struct engine *engine, struct session *session)
     if (session->blocked.reason == BLOCK_KEYS || session->intercept.is_blocked)
         limit = MAX(limit, engine->settings.query_buffer_max / 2);
     bool is_full =
-        unread >= limit && unread >= session->parser.needed; /* else the request needs more input */
+        unread >= limit && unread >= session->parser.needed; /* never stop in mid-request */
     if (is_full == session->is_full) return;
     session->is_full = is_full;
     if (!list_link_is_in(&session->flow_link)) list_append(&engine->flow, &session->flow_link);

@@ -5,8 +5,8 @@
 #include "engine/session.h"
 
 struct request_limits request_limits_of(const struct engine *engine, const struct session *session);
-/* Appends to the session's buffer those of the new bytes that must follow what it holds. Returns
- * the rest, which is parsed in place. */
+/* Appends newly received bytes to the session's query buffer, as far as they must queue behind its
+ * content or complete it. Returns the other bytes, which are parsed in place. */
 struct bytes input_keep(struct engine *engine, struct session *session, struct bytes bytes);
 /* Appends complete requests that must wait, or a partial request. */
 void input_append(struct session *session, struct bytes bytes, bool is_partial);

@@ -9,7 +9,7 @@ struct tracking_mode;
 
 enum offer {
     OFFER_DECLINED,  /* the request takes its usual course */
-    OFFER_UNCHECKED, /* runs whatever the node's state, unless `refusal` has an error */
+    OFFER_UNCHECKED, /* the request runs in any state of the node, unless `refusal` has an error */
     OFFER_TAKEN,     /* the interceptor sees to the reply */
     OFFER_WAITS,     /* the session is blocked, and the request will be offered again */
 };
@@ -24,12 +24,14 @@ struct interceptor {
     bool (*take_refusal)(struct engine *engine, struct session *session, const char *error);
     /* Called when the client's input has ended. */
     void (*end_input)(struct engine *engine, struct session *session);
-    /* Makes the other end send some bytes. Only for a session with `answers_ping`. */
+    /* Asks the proxy at the other end of a hop for a sign of life. The session must have
+     * `answers_ping` set. */
     void (*ping)(struct engine *engine, struct session *session);
     /* Called after CLIENT TRACKING ON has run. Returns true if the interceptor will reply. */
     bool (*take_tracking)(struct call *call, const struct tracking_mode *mode);
-    /* Writes the invalidation message for these keys, or for all if `keys` is NULL. Without this
-     * callback the session gets no invalidations, since this node's keys are not its client's. */
+    /* Writes CLIENT TRACKING's invalidation message for these keys, or for all if `keys` is NULL.
+     * Without this callback the session gets no invalidations, since a proxy's client does not read
+     * this node's keys directly. */
     void (*invalidate)(struct output *into, const struct bytes *keys, size_t count);
     void (*destroy)(struct engine *engine, struct session *session);
 };

@@ -11,27 +11,27 @@ enum session_origin {
     ORIGIN_DIRECT,
     ORIGIN_PROXY_PORT, /* a client whose requests this node forwards */
     ORIGIN_HOP,        /* a node that forwards the requests of one client */
-    ORIGIN_FEED,       /* a node that subscribes for all its clients */
+    ORIGIN_FEED,       /* a proxy's subscription link, shared by all its clients */
 };
 
 /* The proxy's state in a session. It is all zero for a directly connected client. */
 struct interception {
     const struct interceptor *by;
-    void *state;    /* the interceptor's */
+    void *state;    /* private data of the proxy's callbacks */
     uint8_t origin; /* enum session_origin */
 
     /* Fields for a client of proxy-port (ORIGIN_PROXY_PORT). */
     uint32_t forwarded_count; /* requests whose replies are not in the output yet */
     size_t reply_bytes;       /* received so far for the forwarded requests */
     bool is_blocked;          /* the forwarded request is a blocking command */
-    bool shows_loading;       /* for INFO: the primary of its pinned database is away */
-    struct bytes keyspace;    /* for INFO: the lines of all shards; borrowed, for one request */
+    bool shows_loading;    /* INFO says "loading": the pinned database's primary is unavailable */
+    struct bytes keyspace; /* INFO's keyspace lines for all shards; borrowed for one request */
 
     /* Fields for the current request of a proxy's hop (ORIGIN_HOP). */
     bool answers_ping; /* the proxy answers the `ping` of struct interceptor */
     bool has_slot;     /* a request without keys runs only where `slot` is served */
     uint16_t slot;
-    time_ms waited_ms; /* how much of its timeout the request has spent elsewhere */
+    time_ms waited_ms; /* how much of its timeout a blocking request has spent on other nodes */
 };
 
 #endif

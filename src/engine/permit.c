@@ -27,8 +27,9 @@ void engine_set_misconf(struct engine *engine, enum misconf_source source, const
     unsigned first = 0;
     while (first + 1 < MISCONF_SOURCE_COUNT && sources[first].error == NULL) first++;
     permit->misconf = sources[first].error;
-    /* A disk that is too full for the AOF is too full for snapshots, and deleting is the way out of
-     * both. During a shutdown a deletion would be lost like any other write. */
+    /* Under MISCONF, deletions may stay allowed, since they are the way out of a disk that is too
+     * full for the AOF and for snapshots. During a shutdown they would be lost like any other
+     * write. */
     permit->takes_deletions =
         sources[first].allows_deletions && sources[MISCONF_SHUTDOWN].error == NULL;
     engine_permit_changed(engine);

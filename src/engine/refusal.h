@@ -23,7 +23,7 @@ struct slot_keys {
     bool is_crossing;
     bool is_pinned;   /* the request uses a pinned database */
     bool has_channel; /* the request names a shard channel, whose slot is never pinned */
-    bool is_closed;   /* the request may write to one of the permit's closed databases */
+    bool is_closed;   /* the request may write to a database that is closed to writes */
 };
 /* The database that is selected after this request, if `db` was before it. */
 uint32_t database_after(const struct keyspace *keyspace, uint32_t db,
@@ -36,9 +36,9 @@ struct slot_keys refusal_slot_of(struct engine *engine, uint32_t db,
 /* Like refusal_slot_of, but takes a call. For EXEC, the keys of the whole transaction count. */
 struct slot_keys refusal_slot_of_call(const struct call *call);
 bool refusal_serves(struct engine *engine, const struct call *call, const struct slot_keys *keys);
-/* The command flags that the server's state may refuse or delay. A command with none of them is
- * checked only for its slot, on the slow path as on the fast one. A condition that is missing here
- * therefore has no effect on either path, and plain.c alone cannot forget one. */
+/* Returns the flags of the commands that the server's present state may refuse or delay. A command
+ * with none of them is checked only for its slot. The slow path and the fast path both use this
+ * mask, so they cannot disagree: a condition that is missing here has no effect on either. */
 uint32_t refusal_stops(const struct engine *engine);
 /* For a client blocked on keys of this slot: the error or redirect, if it may no longer wait
  * here. */

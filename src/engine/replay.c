@@ -22,7 +22,8 @@ static bool is_of_other_mode(const struct engine *engine, const struct command_e
     return engine->permit.hides_cluster && strcmp(entry->name, "cluster|flushslot") == 0;
 }
 
-/* Lends `source` to the session as its query buffer, which is where batch_item_source looks. */
+/* Runs a replayed command with `source` as the session's query buffer, so that a large stored value
+ * can take over that memory without a copy (batch_item_source). */
 static void execute_from(struct engine *engine, struct session *session, struct batch_item item,
                          const struct bytes *argv, struct buffer *source)
 {

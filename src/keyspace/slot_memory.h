@@ -10,7 +10,7 @@ struct slot_memory_walk {
     uint32_t slot;
     uint32_t db;
     size_t bucket;
-    uint64_t bytes;     /* so far, with the slot's tables */
+    uint64_t bytes;     /* memory measured so far, including the slot's hash tables */
     uint64_t key_count; /* measured so far */
 };
 

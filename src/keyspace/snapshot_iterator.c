@@ -30,21 +30,21 @@
 /* The progress of the iterator in one table. */
 struct table_progress {
     struct table shape;   /* the table at the start; only its bucket count is used */
-    struct table dropped; /* if not empty: the slot was dropped, and this was its table */
+    struct table dropped; /* the slot's former table, if the slot was dropped meanwhile */
     uint32_t ranges_left;
-    uint32_t next;   /* all earlier ranges are read */
-    uint16_t read[]; /* per range, a bit for each part that is read */
+    uint32_t next;   /* the next range of hashes to encode; all earlier ones are done */
+    uint16_t read[]; /* per range of hashes, a bit for each sixteenth that is encoded */
 };
 
 /* One database, as it was when the iterator opened. */
 struct snapshot_view {
     uint32_t db;                     /* the database's number when the iterator opened */
-    const struct database *database; /* its current location: in the keyspace, or `flushed` */
+    const struct database *database; /* points into the keyspace, or after a flush to `flushed` */
     struct database flushed;
-    uint32_t slot; /* all earlier slots are read */
+    uint32_t slot; /* the snapshot has read all slots before this one */
     uint32_t tables_left;
     uint64_t *unread;               /* owned; one bit per slot */
-    struct table_progress **tables; /* owned; by slot; NULL: not begun, or finished */
+    struct table_progress **tables; /* progress by slot; owned; NULL: not begun, or finished */
     struct snapshot_view *next;
 };
 
@@ -53,11 +53,11 @@ struct snapshot_iterator {
     struct snapshot_iterator *next; /* in the keyspace's list of incomplete iterators */
     struct snapshot_iterator_encoder *encoder;
     struct snapshot_view *views;  /* owned */
-    struct snapshot_view *walked; /* all earlier views are read */
+    struct snapshot_view *walked; /* the database being read; all earlier ones are done */
     struct snapshot_view *
-        *views_now; /* owned; by current database number; NULL: has no snapshot data */
+        *views_now; /* `views` by each database's current number; owned; NULL: nothing to read */
     struct preserved preserved;
-    struct snapshot_iterator_progress progress; /* without large collections */
+    struct snapshot_iterator_progress progress; /* key counts, without large collections */
     size_t spent;                               /* bytes encoded in the current slice */
     bool is_ended;
     bool TEST_FIELD(misses_changes);
@@ -233,9 +233,9 @@ struct range_visit {
     struct snapshot_iterator *iterator;
     struct snapshot_iterator_key key;
     size_t range;
-    unsigned depth; /* the range's hashes equal its number in this many low bits */
+    unsigned depth; /* a key is visited if this many low bits of its hash equal `range` */
     uint16_t parts;
-    size_t bucket; /* the one being visited */
+    size_t bucket; /* the hash bucket that is being visited */
     unsigned bucket_depth;
 };
 
@@ -280,7 +280,8 @@ static void range_visit(const struct table *table, struct range_visit *visit)
     }
 }
 
-/* Encodes those of `parts` that are unread. Frees the table's progress after its last range. */
+/* Encodes the keys of one range of hashes, in the sixteenths that the bitmap `parts` selects and
+ * that are still unread. Frees the table's progress record after its last range. */
 static void range_encode(struct snapshot_iterator *iterator, struct snapshot_view *view,
                          uint32_t slot, size_t range, uint16_t parts)
 {
@@ -356,7 +357,8 @@ static const struct entry *entry_now(const struct keyspace *keyspace, const stru
     return cell == NULL ? NULL : table_cell_entry(cell);
 }
 
-/* Returns the iterator's view if it still has to read the table now in this slot, else NULL. */
+/* Returns the iterator's state for a database, if the snapshot still has to read the table that is
+ * now in this slot. Otherwise returns NULL. */
 static struct snapshot_view *view_that_needs(const struct snapshot_iterator *iterator, uint32_t db,
                                              uint32_t slot)
 {
@@ -473,7 +475,8 @@ size_t snapshot_iterators_drop_slot(struct keyspace *keyspace, uint32_t db, uint
     for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
          iterator = iterator->next) {
         struct snapshot_view *view = view_that_needs(iterator, db, slot);
-        if (view != NULL) progress_of(iterator, view, slot); /* before its table is dropped */
+        /* The iterator must record the size of the slot's table before the table is dropped. */
+        if (view != NULL) progress_of(iterator, view, slot);
     }
     struct garbage *garbage = NULL;
     size_t count = database_drop_slot(database, slot, &garbage);

@@ -56,7 +56,7 @@ struct snapshot_iterator_encoder {
 struct snapshot_iterator_options {
     struct snapshot_iterator_encoder *encoder; /* borrowed until the iterator is dropped */
     const uint8_t *slots;            /* bit slot % 8 of byte slot / 8, copied; NULL: all keys */
-    bool TEST_FIELD(misses_changes); /* a planted bug, for tests of the simulator */
+    bool TEST_FIELD(misses_changes); /* a deliberate bug, which the simulator must find */
 };
 
 /* Opens a snapshot iterator over all databases. It does not call the encoder yet. */
@@ -71,7 +71,7 @@ void snapshot_iterator_drop(struct snapshot_iterator *iterator);
 
 struct snapshot_iterator_progress {
     uint64_t keys;       /* in the snapshot */
-    uint64_t keys_done;  /* encoded */
+    uint64_t keys_done;  /* keys that the snapshot has encoded so far */
     uint64_t keys_early; /* encoded early because of a write; included in keys_done */
 };
 struct snapshot_iterator_progress snapshot_iterator_progress(

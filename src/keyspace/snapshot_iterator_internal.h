@@ -8,7 +8,7 @@
 
 /* ---- snapshot_preserved.c ---- */
 
-/* Reference-counted garbage that iterators still read. The last reference frees it. */
+/* Deleted data that snapshot iterators still read. It is freed after its last reference. */
 struct shared_garbage;
 
 /* Wraps garbage in a reference count. The caller holds the first reference. */
@@ -20,12 +20,15 @@ void shared_garbage_release(struct shared_garbage *shared_garbage, struct keyspa
 struct preserved {
     struct keyspace *keyspace;                 /* borrowed */
     struct snapshot_iterator_encoder *encoder; /* borrowed */
-    struct list large;                         /* owned; in the order in which they are read */
+    struct list large; /* large collections that wait to be encoded, in order; owned */
     struct number_map large_by_value;
     bool is_first_begun;
     uint64_t large_done;
-    struct pin *for_tables; /* owned; until the iterator ends */
-    struct pin *for_large;  /* owned; until no large collection is queued */
+    /* Owned references that keep flushed, unread tables alive until the iterator ends. */
+    struct pin *for_tables;
+    /* Owned references that keep flushed tables alive while large collections wait to be encoded,
+     * since such a collection may be in one of those tables. */
+    struct pin *for_large;
 };
 
 void preserved_init(struct preserved *preserved, struct keyspace *keyspace,
@@ -51,7 +54,7 @@ void preserved_pin_tables(struct preserved *preserved, struct shared_garbage *sh
 
 void snapshot_iterators_save_key(struct keyspace *keyspace, const struct key *key);
 
-/* Called before the key is added, removed, or gets another entry or string. */
+/* Lets open snapshots encode a key before it is added, removed, or gets another entry or string. */
 static inline void snapshot_iterators_before_change(struct keyspace *keyspace,
                                                     const struct key *key)
 {

@@ -24,7 +24,7 @@ struct pin {
 struct large_value {
     struct list_link link;
     struct snapshot_iterator_key key;
-    struct entry *shell;                   /* owned, but not its object */
+    struct entry *shell; /* an owned copy of the key's entry; the value is borrowed */
     struct shared_garbage *shared_garbage; /* holds a reference; NULL while a key owns the object */
 };
 

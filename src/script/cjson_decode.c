@@ -33,10 +33,10 @@ struct decode_level {
 struct decoder {
     lua_State *lua;
     const struct cjson_options *options;
-    const char *start;   /* the text */
+    const char *start;   /* the start of the JSON text */
     const char *at;      /* what is not read yet */
     const char *token;   /* the start of the last token, or the position of an error */
-    const char *problem; /* of a TOKEN_WRONG */
+    const char *problem; /* the error message for an invalid token */
     struct text string;  /* buffer for a string with escapes */
     struct text levels;
     struct steps steps;

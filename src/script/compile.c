@@ -14,7 +14,7 @@
 #define PIECE_SIZE 256
 
 struct script_source {
-    bool needs_blank; /* prefixed to bytecode, so that it fails to parse as source */
+    bool needs_blank; /* a blank goes before bytecode, so that Lua rejects it as bad source */
     struct bytes rest;
 };
 

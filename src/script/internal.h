@@ -21,7 +21,7 @@ struct script {
     char digest[DIGEST_SIZE + 1];
     char *text; /* owned */
     size_t size;
-    int function;   /* reference in the interpreter */
+    int function;   /* the compiled script, as a reference into Lua's registry */
     uint32_t flags; /* enum script_flag */
     bool is_kept;   /* from SCRIPT LOAD: stays until SCRIPT FLUSH */
     struct list_link recent;
@@ -38,7 +38,7 @@ enum script_flag {
 #define SCRIPT_FLAGS_NAMED 5
 
 struct cache {
-    struct table *scripts; /* owned; struct script by digest */
+    struct table *scripts; /* the cached scripts by their SHA-1 digest; owned */
     struct table_rules rules;
     struct script *found_last; /* borrowed; pipelines usually repeat one script */
     struct list recent;        /* evictable scripts, most recently used first */
@@ -54,9 +54,9 @@ void cache_init(struct cache *cache, struct hash_key hash_key);
 void cache_clear(struct cache *cache);
 /* Finds a cached script by its case-insensitive digest, or returns NULL. */
 struct script *cache_find(struct cache *cache, struct bytes digest);
-/* Takes ownership of the script. May evict the least recently used ones. */
+/* Adds a script to the cache, which then owns it. May evict the least recently used scripts. */
 void cache_add(struct cache *cache, struct interpreter *interpreter, struct script *script);
-/* Sets recent_memory_max, and evicts what exceeds it. */
+/* Sets the memory limit of the scripts that EVAL has cached, and evicts those beyond it. */
 void cache_limit(struct cache *cache, struct interpreter *interpreter, size_t bytes);
 /* cache_use marks a script as recently used; cache_keep exempts it from eviction. */
 void cache_use(struct cache *cache, struct script *script);
@@ -96,7 +96,8 @@ struct scripts {
     struct cache cache;
     struct libraries libraries;
     struct script_random random;
-    bool (*take_change)(struct call *call, const struct library_command *command); /* or NULL */
+    /* May take over a FUNCTION command that changes libraries, by returning true. May be NULL. */
+    bool (*take_change)(struct call *call, const struct library_command *command);
 
     size_t memory_max;    /* for both interpreters and all source together */
     unsigned limit_lifts; /* above 0: the memory limit is off, for code that must not fail */
@@ -104,7 +105,7 @@ struct scripts {
 
     struct script_run *run;  /* the current run; NULL: none */
     struct loading *loading; /* NULL: no library is loading */
-    uint64_t deadline_ticks; /* of script_prepare */
+    uint64_t deadline_ticks; /* when compiling a script or loading a library times out */
     uint64_t steps_untimed;
 
     /* State for the commands that scripts call, reused between runs. */
@@ -118,7 +119,7 @@ struct scripts {
     struct buffer text;  /* scratch buffer */
     struct buffer error; /* the error reply of a failed run, compilation or load */
     bool error_is_counted;
-    struct reply_frame *frames; /* owned; of values_out.c */
+    struct reply_frame *frames; /* the stack of nested Lua tables being written as a reply; owned */
     size_t frame_capacity;
 };
 
@@ -168,8 +169,8 @@ struct load_request {
     size_t count;
     /* LIBRARIES_LOAD is like LIBRARIES_APPEND, but checks the name before it compiles the code. */
     enum library_action policy;
-    bool was_accepted;   /* by a primary, or before a restart */
-    library_visit visit; /* if set, the libraries are only passed to it, and not kept */
+    bool was_accepted;   /* a primary, or this node before a restart, has loaded the libraries */
+    library_visit visit; /* if set, each library is passed to this callback, and not kept */
     void *context;
 };
 bool libraries_load(struct scripts *scripts, const struct load_request *request);

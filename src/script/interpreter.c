@@ -197,7 +197,7 @@ static void drop_arguments(lua_State *lua)
     push_kept(lua, KEPT_GLOBALS);
     for (int name = KEPT_KEYS; name <= KEPT_ARGV; name++) {
         push_kept(lua, name);
-        lua_pushboolean(lua, false); /* keeps the entry, so that no later store allocates */
+        lua_pushboolean(lua, false); /* unlike nil, keeps the entry: no later store allocates */
         lua_rawset(lua, -3);
     }
     lua_pop(lua, 1);

@@ -37,15 +37,15 @@ enum kept {
 #define HOOK_INSTRUCTIONS_LARGE 40
 
 struct interpreter {
-    lua_State *lua;          /* owned; NULL: not needed yet */
+    lua_State *lua;          /* owned; NULL until the interpreter is first used */
     struct scripts *scripts; /* borrowed */
     bool is_for_functions;
     bool is_retuned; /* a script has changed the settings of the collector */
     struct spares spares;
-    size_t memory;         /* as Lua counts it */
+    size_t memory;         /* bytes in use, as Lua counts them */
     size_t footprint;      /* `memory`, rounded up to size classes */
-    bool has_grown_array;  /* the last allocation may have been the first half of a rehash */
-    size_t memory_settled; /* after the last full collection */
+    bool has_grown_array;  /* the last allocation may have grown a Lua table's array part */
+    size_t memory_settled; /* bytes in use after the last full garbage collection */
 };
 
 /* Creates a Lua state that holds only the kept strings; sandbox_start prepares it for scripts. */

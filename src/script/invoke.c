@@ -4,8 +4,10 @@
 
 #include "base/ensure.h"
 
-#define BUFFER_KEPT      (16 * KIB)
-#define REUSED_COUNT_MAX 4 /* above this, checking a table costs more than a new one */
+#define BUFFER_KEPT (16 * KIB)
+/* KEYS and ARGV tables of up to this many elements are reused by the next script. Checking a longer
+ * table costs more than creating one. */
+#define REUSED_COUNT_MAX 4
 
 static void fill_arguments(lua_State *lua, const struct bytes *argv, uint32_t count)
 {

@@ -40,7 +40,8 @@ bool script_format_plain(lua_State *lua)
             continue;
         }
         if (++index > last) return false;
-        struct bytes text = text_of(lua, index, *++at, digits); /* at worst the terminating zero */
+        /* If the format ends in `%`, the conversion letter read here is its terminating zero. */
+        struct bytes text = text_of(lua, index, *++at, digits);
         if (text.data == NULL || text.size > sizeof(result) - size) return false;
         memcpy(result + size, text.data, text.size);
         size += text.size;

@@ -33,7 +33,8 @@ static void pack_head(struct msgpack_packer *packer, uint8_t type, uint64_t valu
     packer->text.size += 1 + size;
 }
 
-/* Uses the smallest of the consecutive type codes from `type` on that can hold the value. */
+/* Packs an unsigned number in 1, 2, 4 or 8 bytes, the fewest that hold it. MessagePack's type codes
+ * for these sizes are consecutive, and begin at `type`. */
 static void pack_unsigned(struct msgpack_packer *packer, uint8_t type, uint64_t value)
 {
     int log = value <= UINT8_MAX ? 0 : value <= UINT16_MAX ? 1 : value <= UINT32_MAX ? 2 : 3;
@@ -168,7 +169,7 @@ static int pack(lua_State *lua)
 
 /* An incomplete table. It is on the Lua stack; a map has its pending key above it. */
 struct msgpack_level {
-    uint32_t left; /* elements; of a map, keys and values */
+    uint32_t left; /* elements still to decode; a map's keys and values both count */
     uint32_t next; /* the index of an array's next element; 0: a map */
 };
 

@@ -48,7 +48,7 @@ static struct pattern *read_pattern(lua_State *lua, const char *text, void *room
 
 static int search(lua_State *lua, struct bytes subject, const char *text, bool is_find)
 {
-    max_align_t room[64]; /* 1 KiB: some twenty items */
+    max_align_t room[64]; /* 1 KiB for a compiled pattern of some twenty items */
     struct pattern_match match;
     bool is_anchored = *text == '^';
     const char *at = subject.data + check_start(lua, subject.size);
@@ -94,7 +94,7 @@ static int string_match(lua_State *lua)
 struct iteration {
     struct pattern_match match;
     const char *at;     /* where the next match may start */
-    uint64_t pattern[]; /* Lua aligns its blocks to eight bytes, no more */
+    uint64_t pattern[]; /* the compiled pattern; Lua aligns userdata to only eight bytes */
 };
 
 static int iterate(lua_State *lua)
@@ -134,7 +134,7 @@ static int string_gmatch(lua_State *lua)
 struct substitution {
     struct pattern_match match;
     struct text result;
-    uint64_t pattern[]; /* Lua aligns its blocks to eight bytes, no more */
+    uint64_t pattern[]; /* the compiled pattern; Lua aligns userdata to only eight bytes */
 };
 
 /* A `%1` in the replacement is a capture, `%0` the whole match. */

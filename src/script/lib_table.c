@@ -51,7 +51,7 @@ static int table_insert(lua_State *lua)
 static int table_remove_at(lua_State *lua)
 {
     luaL_checktype(lua, 1, LUA_TTABLE);
-    int last = (int)lua_objlen(lua, 1); /* 0 for a view, so it is never written */
+    int last = (int)lua_objlen(lua, 1); /* 0 for a read-only view, so nothing is removed from it */
     int at = luaL_optint(lua, 2, last);
     if (at < 1 || at > last) return 0;
     lua_rawgeti(lua, 1, at);

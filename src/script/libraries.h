@@ -24,7 +24,7 @@ struct function {
     struct bytes key;         /* owned: the name in lower case */
     struct bytes description; /* owned; data is NULL where there is none */
     uint32_t flags;           /* enum script_flag */
-    int callback;             /* reference in the interpreter */
+    int callback;             /* the Lua function, as a reference into Lua's registry */
     struct library *library;  /* borrowed */
     struct list_link link;
 };
@@ -32,8 +32,8 @@ struct function {
 struct libraries {
     struct interpreter *interpreter; /* borrowed */
     struct list all;                 /* owned; in the order of loading */
-    struct table *by_name;           /* owned; struct library */
-    struct table *functions;         /* owned; struct function by key */
+    struct table *by_name;           /* the libraries by name; owned */
+    struct table *functions;         /* the functions by lower-case name; owned */
     struct table_rules library_rules, function_rules;
     struct bytes *codes; /* owned: the cached result of libraries_codes */
     size_t memory;

@@ -148,7 +148,7 @@ static bool is_frontier(const struct pattern_match *match, const struct pattern_
 struct path {
     const struct pattern_item *item; /* the next item to match */
     const char *at;
-    struct choice *choice; /* one past the last open choice point */
+    struct choice *choice; /* the top of the backtracking stack: its first free entry */
 };
 
 static void push_choice(struct path *path, const char *at, const char *lowest)
@@ -256,7 +256,7 @@ const char *match_at(struct pattern_match *match, const char *from)
         if (!take_item(match, &path) && !backtrack(match, &path)) return NULL;
     }
     match->work = 0;
-    match->visited = NULL; /* the marks on the successful path are not failures */
+    match->visited = NULL; /* the memo of failed positions now includes the successful path */
     return path.at;
 }
 

@@ -32,7 +32,7 @@ static const uint16_t kinds[256] = {
     [127] = IS_CONTROL,
 };
 
-/* Returns the bits of the class with this letter, or 0 if the letter is a literal. */
+/* Returns the bitmask of a Lua character class such as %a, or 0 if the letter names no class. */
 static uint32_t class_of(uint8_t letter)
 {
     switch (letter | 0x20) {
@@ -90,7 +90,7 @@ struct counts {
 
 static struct counts count_parts(const char *text)
 {
-    struct counts counts = { .items = 1 }; /* the end */
+    struct counts counts = { .items = 1 }; /* every pattern has a final ITEM_END */
     for (; *text != '\0'; ++text) {
         ++counts.items;
         if (strchr("?*+-()", *text)) ++counts.choices;
@@ -107,7 +107,7 @@ size_t pattern_size(const char *text)
 }
 
 struct pattern_reader {
-    const char *text; /* what is left */
+    const char *text; /* the part of the pattern that is not compiled yet */
     struct pattern_item *item;
     struct set *sets;
     uint32_t set_count;

@@ -38,9 +38,9 @@ enum item_repeat {
 struct pattern_item {
     uint8_t kind;
     uint8_t repeat;
-    uint8_t byte;    /* ITEM_BYTE, the first of ITEM_BALANCE, the digit of ITEM_BACK_REFERENCE */
-    uint8_t other;   /* the second of ITEM_BALANCE; ITEM_CLASS: negated */
-    uint32_t number; /* index of the set or error; ITEM_CLASS: class bits */
+    uint8_t byte;    /* the literal to match, the x of %bxy, or the digit of a back-reference */
+    uint8_t other;   /* the y of %bxy; for a character class, whether it is negated */
+    uint32_t number; /* the index of a [set] or of an error message, or a class's bitmask */
 };
 
 struct set {
@@ -62,8 +62,8 @@ struct choice {
     const struct pattern_item *item;
     const char *at; /* where the item ends on the current path */
     union {
-        const char *lowest;      /* the item's earliest possible end */
-        struct capture *capture; /* ITEM_CLOSE */
+        const char *lowest;      /* the earliest end to which a repetition may backtrack */
+        struct capture *capture; /* for a `)`: the capture to reopen on backtracking */
     };
 };
 
@@ -83,7 +83,7 @@ struct pattern_match {
     const char *start, *end; /* the subject, which is zero-terminated */
     struct steps steps;
     size_t work;      /* steps since the last match */
-    uint8_t *visited; /* memoization bitmap; a userdata in `slot` */
+    uint8_t *visited; /* bitmap of the tried items and positions; on the Lua stack at `slot` */
     int slot;
     int capture_count;
     struct capture captures[CAPTURES_MAX];

@@ -12,7 +12,7 @@ struct script_run {
     struct inner_call inner;
     const char *name; /* borrowed: a script's digest, a function's name */
     bool is_function;
-    int function;    /* reference in the interpreter */
+    int function;    /* the Lua function to run, as a reference into Lua's registry */
     uint32_t key_at; /* index of the first key; other arguments follow the keys */
     uint32_t key_count;
     int ended_line; /* the line at which the script was killed; 0: unknown */

@@ -50,7 +50,7 @@ enum library_action {
     LIBRARIES_LOAD_REPLACE,
     LIBRARIES_APPEND, /* FUNCTION RESTORE, with any number of libraries */
     LIBRARIES_REPLACE,
-    LIBRARIES_FLUSH,  /* for FUNCTION FLUSH, `words` is empty */
+    LIBRARIES_FLUSH,  /* replaces all libraries; FUNCTION FLUSH gives no new ones */
     LIBRARIES_DELETE, /* `words` has the library's name */
 };
 

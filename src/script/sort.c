@@ -17,7 +17,7 @@ struct sort_item {
     uint64_t rank;    /* orders numbers, and strings by their first eight bytes */
     const char *data; /* borrowed from the table; empty for a number */
     uint32_t size;
-    int index; /* in the table, before the sort */
+    int index; /* the element's index in the Lua table before the sort */
 };
 
 /* Reads the top Lua value into a sort item. Returns false if only the stock sort can handle it. */
@@ -99,8 +99,9 @@ static int allocate_items(lua_State *lua)
     return 1;
 }
 
-/* Returns the type of all elements, or LUA_TNONE. It comes before the allocation, because a table
- * with holes may be far longer than it is large. */
+/* Returns the Lua type that all elements of the table share, or LUA_TNONE. The sort checks this
+ * before it allocates, because the length of a table with holes may far exceed its element
+ * count. */
 static int common_type(lua_State *lua, int count, struct steps *steps)
 {
     int common = LUA_TNONE;

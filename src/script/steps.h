@@ -24,7 +24,7 @@ struct steps {
 static inline void steps_flush(struct steps *steps)
 {
     size_t count = steps->count;
-    steps->count = 0; /* first, since the call may not return */
+    steps->count = 0; /* reset first: script_steps does not return if the script was killed */
     script_steps(steps->lua, count > UINT32_MAX ? UINT32_MAX : (uint32_t)count);
 }
 

@@ -15,7 +15,7 @@
 
 #define SAMPLED_SIZE_MIN 32  /* below this, Lua's hash reads every byte */
 #define NAME_SIZE_MAX    127 /* up to this, Lua's hash reads at least every fourth byte */
-#define WHITES           3   /* the two bits of a color that take turns in marking garbage */
+#define WHITES           3   /* the collector's two "white" bits, which mark garbage by turns */
 #define SWEEPING_STRINGS 2   /* the phase in which the collector walks the buckets */
 
 /* Lua's internal allocation: it counts the bytes for the collector, and raises an error on failure.

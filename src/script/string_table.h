@@ -19,7 +19,7 @@ struct interned {
     uint8_t type;
     uint8_t color;     /* the collector's mark */
     uint8_t keyword;   /* set by the lexer; 0: none */
-    uint32_t key_hash; /* places it in a Lua table, and so decides the order of `pairs` */
+    uint32_t key_hash; /* the string's hash as a table key, which decides the order of `pairs` */
     size_t size;
 };
 

@@ -14,7 +14,7 @@
 
 struct text {
     lua_State *lua;
-    char *data; /* `first`, or the userdata in the slot */
+    char *data; /* points to the inline array `first`, or to a userdata on the Lua stack */
     size_t size, capacity;
     char first[TEXT_FIRST]; /* most results are short */
     int slot;

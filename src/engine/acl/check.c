@@ -54,8 +54,8 @@ static struct acl_verdict check_databases(const struct engine *engine,
 
 /* --- keys and channels ------------------------------------------------------------------- */
 
-/* A key whose value is neither returned nor changed (EXISTS) needs read or write access, whichever
- * the user has, so no mark is required. */
+/* Returns the ACL access that a command needs to a key. It is 0 if the value is neither returned
+ * nor changed (EXISTS): either read or write access is then enough. */
 static uint8_t access_of(uint32_t key_flags)
 {
     return (key_flags & KEY_ACCESS ? ACL_READS : 0) |

@@ -102,7 +102,7 @@ struct later {
     struct command_set decided;
     struct command_set named; /* commands that a rule names, directly or by their parent */
     uint32_t categories;
-    struct acl_words others; /* first arguments and absent commands */
+    struct acl_words others; /* rules such as select|0, and for commands that Eir lacks */
 };
 
 static struct command_set covered_by(const struct command_table *table,

@@ -28,7 +28,8 @@ struct acl_commands {
     struct buffer rules;  /* the rules after @all, in lower case, each preceded by a space */
     /* The result of acl_commands_compile. */
     struct command_set allowed;
-    struct acl_words first_arguments; /* "select|0": of commands that are not allowed as a whole */
+    /* Commands that are allowed only with a certain first argument, such as "select|0". */
+    struct acl_words first_arguments;
 };
 
 void acl_commands_fini(struct acl_commands *commands);

@@ -16,7 +16,7 @@ struct acl_reader {
     const struct acl_terms *terms;
     const char *path;
     struct buffer *errors;
-    size_t invalid;      /* lines so far */
+    size_t invalid;      /* the number of invalid lines so far */
     size_t number;       /* of the current line */
     struct bytes *words; /* owned; of the current line */
     size_t count;
@@ -32,7 +32,8 @@ static void word_add(struct acl_reader *reader, struct bytes word)
     reader->words[reader->count++] = word;
 }
 
-/* Splits at spaces and at `tab`. Returns false if there are too many words. */
+/* Splits a line of an ACL file into words, at spaces and at the character `tab`. Returns false if
+ * there are too many words. */
 static bool line_split(struct acl_reader *reader, struct bytes line, char tab)
 {
     /* The empty string is a valid user name; its line has two spaces after `user`. */
@@ -87,7 +88,8 @@ static bool has_tab_in_password(struct acl_reader *reader, struct bytes line)
     if (bytes_index_of(line, '\t') < 0) return false;
     if (!line_split(reader, line, '\t') || words_are_a_user(reader)) return false;
     if (!line_split(reader, line, ' ') || !words_are_a_user(reader)) return false;
-    /* Anything that looks like a rule after the tab is a mistyped rule. */
+    /* If a tab is followed by the sign of an ACL rule, it is taken for a typing error, not for a
+     * part of a password. */
     for (size_t i = 0; i + 1 < line.size; i++)
         if (line.data[i] == '\t' && strchr("+-~&%#", line.data[i + 1]) != NULL) return false;
     return true;

@@ -11,7 +11,7 @@
 #define TEXT_MAX (16 * KIB)
 
 static const struct {
-    const char *name;    /* in the log */
+    const char *name;    /* the reason as ACL LOG shows it */
     const char *error;   /* omits the key's name, which would end up in the client's logs */
     const char *at_exec; /* the error if the command was still allowed when it was queued */
 } reasons[ACL_REASON_COUNT] = {
@@ -35,7 +35,7 @@ struct acl_log_event {
 
 struct acl_log_entry {
     struct list_link link;
-    struct acl_log_event event; /* its bytes are in `text` */
+    struct acl_log_event event; /* the denial; its strings point into `text` */
     uint64_t id;
     uint64_t count;
     time_ms created_ms; /* Unix time */

@@ -29,10 +29,11 @@ struct acl_terms {
     /* The roles that a role= rule may name. They must outlive the user. */
     const struct acl_users *roles;
     const struct acl_user *(*find_role)(const struct acl_users *roles, struct bytes name);
-    bool opens_channels;            /* acl-pubsub-default allchannels */
+    bool opens_channels;            /* new selectors allow all channels (acl-pubsub-default) */
     bool ignores_missing_passwords; /* removing a password that the user lacks is no error */
-    /* Collects the rules that name what only Redis has, which are then left out: a file that kept
-     * them would not load in Valkey or in an earlier release. NULL: they are errors. */
+    /* Collects the ACL rules that name a command or category that only Redis has. They are left out
+     * of the user, since an ACL file with them would not load in Valkey or in an earlier release.
+     * If this pointer is NULL, such rules are errors. */
     struct acl_words *redis_rules;
 };
 
@@ -52,7 +53,7 @@ size_t acl_selector_size(const struct acl_selector *selector);
 /* The parts of a selector, in the order in which they appear in a line of ACL LIST. */
 enum acl_part { ACL_PART_KEYS, ACL_PART_CHANNELS, ACL_PART_DATABASES, ACL_PART_COMMANDS };
 enum acl_style {
-    ACL_AS_FIELD,    /* of ACL GETUSER */
+    ACL_AS_FIELD,    /* as a field in the reply of ACL GETUSER */
     ACL_AS_RULES,    /* as rules that can be parsed again */
     ACL_AS_ENCLOSED, /* as rules between parentheses, where quotes have a meaning */
 };

@@ -199,7 +199,7 @@ static bool word_rule(struct acl_user *user, const struct acl_terms *terms, stru
         acl_words_fini(&user->roles);
     else if (bytes_is_word(rule, "reset"))
         user_reset(user, terms);
-    else /* files of older servers have these; payloads are always checked */
+    else /* old ACL files have the sanitize-payload rules, which are accepted and ignored */
         return bytes_is_word(rule, "sanitize-payload") ||
                bytes_is_word(rule, "skip-sanitize-payload");
     return true;

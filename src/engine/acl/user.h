@@ -16,8 +16,9 @@ struct acl_user {
     struct acl_selector *selectors; /* owned; the first holds the top-level rules */
     uint32_t selector_count;
     uint32_t granted_count;
-    const struct acl_selector **granted; /* the array is owned: its selectors, then its roles' */
-    struct acl_words roles;              /* their names */
+    /* The user's own selectors, followed by those of its roles. Only the array is owned. */
+    const struct acl_selector **granted;
+    struct acl_words roles; /* the names of the roles that the user holds */
     bool is_role;
     bool is_on;
     bool takes_any_password;    /* nopass */

@@ -42,7 +42,8 @@ static struct acl_word *find(const struct acl_words *words, struct bytes word)
     return number > 0 && words->items[number - 1].marks != 0 ? &words->items[number - 1] : NULL;
 }
 
-/* A packed list has no spare capacity, so its first edit grows it here, which builds the index. */
+/* Makes room for one more word, and builds the hash index of a long list. A finished list has
+ * neither an index nor spare capacity, so its first edit rebuilds the index here. */
 static void make_room(struct acl_words *words)
 {
     if (words->count < words->capacity) return;

@@ -13,19 +13,21 @@ struct acl_word {
     /* The number of leading bytes without a wildcard. */
     uint32_t literal;
     bool is_prefix; /* the pattern is literal text followed by one star */
-    uint8_t marks;  /* bits defined by the list's owner; 0: the word was removed */
+    uint8_t marks;  /* flags, such as a key pattern's access; 0: the word was removed */
 };
 
 /* All zero is a valid empty list. */
 struct acl_words {
     struct buffer text;
     struct acl_word *items; /* owned */
-    uint32_t *index; /* owned; open-addressed, twice the capacity: number of an item + 1; or NULL */
+    /* An open-addressed hash index of `items`, with twice as many cells as `capacity`; owned, or
+     * NULL. A used cell holds an item's position plus one. */
+    uint32_t *index;
     uint32_t count;
     uint32_t capacity;
 };
 
-#define ACL_WORD_PRESENT 1 /* the mark for lists that only record presence */
+#define ACL_WORD_PRESENT 1 /* the flag of a word in a list that needs no other flags */
 
 static inline struct bytes acl_word_at(const struct acl_words *words, uint32_t index)
 {
@@ -34,7 +36,8 @@ static inline struct bytes acl_word_at(const struct acl_words *words, uint32_t i
 
 /* Frees the words, and leaves a valid empty list. */
 void acl_words_fini(struct acl_words *words);
-/* Adds the word, or adds the marks to an existing one. Returns true if the word is new. */
+/* Adds a word with the flags `marks` to the list, or adds the flags if the word is there already.
+ * Returns true if the word is new. */
 bool acl_words_add(struct acl_words *words, struct bytes word, uint8_t marks);
 /* Removes a word. Returns false if the word was not in the list. */
 bool acl_words_remove(struct acl_words *words, struct bytes word);
@@ -45,7 +48,8 @@ struct acl_words acl_words_copy(const struct acl_words *words);
 /* Frees removed words and spare capacity in place. Call it when editing is finished. */
 void acl_words_pack(struct acl_words *words);
 
-/* True if a pattern that has all of these marks matches the text. The list must be packed. */
+/* True if the text matches a glob pattern of the list that has all the flags in `marks`. The list
+ * must not have been edited since acl_words_pack. */
 bool acl_words_match(const struct acl_words *words, struct bytes text, uint8_t marks);
 
 #endif

@@ -27,13 +27,13 @@ struct key_counter {
 struct hot_keys {
     struct hot_keys_options options;
     struct prng prng;
-    time_ms end_ms;                /* of the current window; 0: none has begun */
+    time_ms end_ms;                /* of the current sampling window; 0: none has begun */
     struct key_counter **counters; /* owned, with their items */
     uint32_t count, capacity;
     struct number_map by_id;
-    struct hot_key *report; /* owned, with the names; of the last window */
+    struct hot_key *report; /* the last sampling window's hot keys; owned, with their names */
     size_t report_count;
-    uint64_t samples; /* of the current window */
+    uint64_t samples; /* taken in the current sampling window */
     struct hot_keys_window last;
 };
 
@@ -220,7 +220,8 @@ void hot_keys_configure(struct engine *engine, struct hot_keys_options options)
                hot->options.window_ms != options.window_ms) {
         advance(hot, engine->clock.now_ms);
         set_options(hot, options);
-        advance(hot, engine->clock.now_ms); /* or the report would not age while all is idle */
+        /* Begin a sampling window now, or an idle node would keep reporting the old hot keys. */
+        advance(hot, engine->clock.now_ms);
     }
     engine_tell_kinds(engine);
 }

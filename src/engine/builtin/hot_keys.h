@@ -7,7 +7,7 @@
 #define HOT_KEY_NAME_MAX KIB /* a longer name is cut, but still counted apart from others */
 
 struct hot_keys_options {
-    uint32_t top_count; /* 0: off */
+    uint32_t top_count; /* how many hot keys are reported; 0: sampling is off */
     uint32_t sampling_percent;
     time_ms window_ms;
 };
@@ -20,7 +20,7 @@ struct hot_key {
 
 struct hot_keys_window {
     uint64_t samples;
-    time_ms duration_ms; /* 0: no window is complete */
+    time_ms duration_ms; /* 0: no sampling window is complete yet */
 };
 
 /* Changing the options begins a new sampling window. The last complete window is still reported. */

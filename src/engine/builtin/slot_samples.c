@@ -20,7 +20,8 @@ static uint32_t distance_after(uint64_t sample)
     return REQUESTS_PER_SAMPLE / 2 + (uint32_t)(scattered >> 40) % (REQUESTS_PER_SAMPLE + 1);
 }
 
-/* The keys that a script declares are in the batch, although its `key_count` is 0. */
+/* Whether a request of the batch names keys. A script's `key_count` is 0 even if it declares keys,
+ * but those still take places in the batch's array of keys. */
 static bool has_keys(const struct batch *batch, uint32_t at)
 {
     uint32_t end = at + 1 < batch->count ? batch->items[at + 1].key_at : batch->key_count;

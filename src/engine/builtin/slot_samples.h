@@ -10,7 +10,7 @@ struct engine;
 
 struct slot_samples {
     uint32_t skips; /* requests before the next one that is sampled */
-    uint64_t count; /* ever taken; the arrays are rings */
+    uint64_t count; /* all samples ever taken; the ring buffers keep only the latest */
     uint16_t slots[SLOT_SAMPLE_COUNT];
     time_ms times_ms[SLOT_SAMPLE_COUNT];
 };

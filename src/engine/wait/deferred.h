@@ -17,9 +17,9 @@ bool engine_delete_moved(struct engine *engine, struct session *session, uint32_
  * status after '+', an integer after ':', and a bulk string after '$'. */
 void engine_answer_blocked(struct engine *engine, struct session *session, const char *line);
 
-/* Leaves the reply of a client's call to engine_answer_part, wherever the call stands in a
- * transaction. The rest of the transaction runs at once, and its whole reply waits for all parts.
- * `ticket` names the part, and is never used twice. */
+/* Defers a call's reply, even in the middle of a transaction; engine_answer_part supplies it later.
+ * The rest of the transaction runs at once, and EXEC's reply waits for all such deferred parts.
+ * `ticket` identifies the part, and is never used twice. */
 void call_defer_part(struct call *call, uint64_t ticket);
 /* Supplies one deferred part of a reply; `line` is as for engine_answer_blocked. The last part
  * sends the reply and unblocks the session. */

@@ -22,10 +22,10 @@ struct deferred_reply {
     size_t count, capacity;
     size_t answered_count; /* how many leading parts are answered */
 
-    bool is_withheld;           /* the request has ended; the fields below are valid */
+    bool is_withheld;           /* the request has run, and its reply waits in the fields below */
     size_t from;                /* the size of the session's output before the reply */
-    struct buffer rest;         /* the reply without its parts */
-    uint64_t uncommitted_write; /* the last write that the reply tells of */
+    struct buffer rest;         /* the transaction's reply without its deferred parts */
+    uint64_t uncommitted_write; /* the last write that must be committed before the reply leaves */
 };
 
 void deferred_reply_drop(struct session *session)

@@ -39,7 +39,8 @@ void migration_lock_slot(struct engine *engine, unsigned slot, enum slot_lock lo
     if (lock == SLOT_UNLOCKED) waits_wake(engine); /* other slots may still be locked */
 }
 
-/* A request with undeclared keys may write to any key. Only throttling can tolerate that. */
+/* A request with undeclared keys may write to any key, so it waits while a migration has locked any
+ * key or slot. A slot whose writers are merely slowed down does not stop it. */
 static enum wait_reason find_for_any_key(const struct engine *engine)
 {
     uint32_t strict = engine->waits.set & MIGRATION_LOCK_REASONS & ~(1u << WAIT_SLOT_THROTTLE);

@@ -12,7 +12,7 @@
 
 enum slot_lock {
     SLOT_UNLOCKED,
-    SLOT_THROTTLED, /* slows writers down: a write that slips through does no harm */
+    SLOT_THROTTLED, /* writers to the migrating slot are slowed down; missing one does no harm */
     SLOT_LOCKED,    /* also stops requests that may write to undeclared keys: scripts, FLUSHALL */
     SLOT_LOCK_KINDS,
 };

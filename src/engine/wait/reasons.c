@@ -34,8 +34,8 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
     [WAIT_SLOT_HANDOVER] = {
         .name = "slot_handover", .stops = CMD_WRITE, .decided_by = "migration_locks_find",
         .summary = "The target of a slot migration is applying the last changes." },
-    /* WAIT_SLOT_UNDECIDED and WAIT_ASK_BARRIER also stop reads, which are never on the fast path in
-     * the slots concerned. */
+    /* WAIT_SLOT_UNDECIDED and WAIT_ASK_BARRIER also delay reads. Their rows name only writes,
+     * because reads of the migrating slots are off the fast path anyway. */
     [WAIT_SLOT_UNDECIDED] = {
         .name = "slot_undecided", .stops = CMD_WRITE, .decided_by = "decide_slot",
         .summary = "The voters have not yet decided which node owns a migrated slot." },
@@ -43,7 +43,8 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
         .name = "ask_barrier", .stops = CMD_WRITE, .decided_by = "delay_ask",
         .summary = "An ASK redirect is delayed until the replicas have the deletion of migrated "
                    "keys." },
-    /* The deadline of WAIT_LEASE is a grace period: it matters only while the node has no lease. */
+    /* Without a lease, requests wait until the deadline of WAIT_LEASE, and then fail. While the
+     * node has a lease, that deadline has no effect. */
     [WAIT_LEASE] = {
         .name = "lease", .decided_by = "decide_cluster",
         .timeout = TIMEOUT_FAILS, .error = error_cluster_down,
@@ -67,8 +68,8 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
     [WAIT_SNAPSHOT] = {
         .name = "snapshot", .decided_by = "snapshot_must_wait",
         .summary = "A snapshot is encoding the large collection that the command changes." },
-    /* The deadline of WAIT_COPIES is a grace period, in which replicas attach to a new primary or
-     * reconnect. */
+    /* A synchronous command that lacks in-sync replicas waits until the deadline of WAIT_COPIES, so
+     * that replicas have time to attach to a new primary or to reconnect. */
     [WAIT_COPIES] = {
         .name = "copies", .decided_by = "synchronous_admit", .timeout = TIMEOUT_FAILS,
         .error = error_few_copies,

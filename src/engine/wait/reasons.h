@@ -46,7 +46,7 @@ enum wait_pause {
     PAUSES_STREAM, /* the replication offset does not move, not even for a PING */
 };
 
-/* What happens at the deadline that was given to wait_set. */
+/* What happens to waiting requests at the deadline of their wait reason. */
 enum wait_timeout {
     TIMEOUT_LIFTS,  /* the reason is lifted, and the requests run */
     TIMEOUT_ADMITS, /* the requests run, but the reason stays set until its owner lifts it */
@@ -64,7 +64,7 @@ struct wait_row {
     const char *decided_by;
     enum wait_pause pauses;
     enum wait_timeout timeout;
-    const char *error; /* for TIMEOUT_FAILS */
+    const char *error; /* the reply to requests whose wait times out (TIMEOUT_FAILS) */
 };
 
 const struct wait_row *wait_row(enum wait_reason reason);

@@ -4,8 +4,8 @@
 
 #include "engine/call.h"
 
-/* The encoding budget left in this turn. All waiting requests share it, so that their number does
- * not lengthen the turn. */
+/* How much of large collections a snapshot may still encode in this turn for writes that wait for
+ * it. All those writes share the budget, so that their number does not lengthen the turn. */
 struct snapshot_wait {
     uint64_t turn;
     size_t pieces;

@@ -1,5 +1,6 @@
-/* Wait statistics are updated only when a wait begins or ends, and reading them visits no session:
- * the time waited is the balance plus the present time once for each client that still waits. */
+/* Wait statistics are updated only when a wait begins or ends, and reading them visits no session.
+ * The total time waited is the sum of all end times minus the sum of all start times, where a wait
+ * that still lasts counts as ending now. */
 #include "engine/wait/statistics.h"
 
 #include "engine/internal.h"

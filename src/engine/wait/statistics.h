@@ -24,9 +24,11 @@ void wait_statistics_set_time(struct engine *engine, time_ms now_ms);
 /* A session's current wait. A request that is woken and stopped again for the same reason, as
  * happens in every turn with some reasons, continues its wait instead of starting another. */
 struct session_wait {
-    uint8_t reason;         /* enum wait_reason; WAIT_NONE while it does not wait */
-    uint8_t previous;       /* the request's last reason; cleared when the slow path runs it */
-    uint64_t command_count; /* at since_ms; a change shows that the fast path ran a request */
+    uint8_t reason;   /* enum wait_reason; WAIT_NONE while it does not wait */
+    uint8_t previous; /* the request's last wait reason; cleared when the slow path runs it */
+    /* The session's count of commands when the wait began. A change shows that the request has run
+     * on the fast path since. */
+    uint64_t command_count;
     time_ms since_ms;
 };
 
@@ -35,7 +37,7 @@ struct wait_statistics {
     struct wait_count {
         uint64_t clients;
         uint64_t requests;
-        time_ms balance_ms; /* the sum of all end times minus the sum of all start times */
+        time_ms balance_ms; /* the sum of the waits' end times minus that of their start times */
     } of[WAIT_REASON_COUNT];
 };
 

@@ -71,8 +71,9 @@ static bool request_may_read_any_slot(const struct call *call)
     return call->session->watch_count > 0;
 }
 
-/* From the final mark of a slot move on, the target may be writing before this node hears of it. A
- * barrier would not show that: the replicas here still acknowledge. */
+/* Synchronous reads wait while their slot is handed over to another shard, which may accept writes
+ * before this node hears of it. A barrier would not reveal the stale read, because this node's
+ * replicas still acknowledge it. */
 static enum wait_reason find_slot_wait(const struct call *call, int32_t slot)
 {
     const struct engine *engine = call->engine;
@@ -122,7 +123,7 @@ void synchronous_admit(const struct call *call, struct refusal *refusal)
         refusal->until_ms = copies_until_ms;
     } else if (error != NULL) {
         bytes_to_text(bytes_text(error), refusal->text, sizeof(refusal->text));
-        refusal->slot = -1; /* no redirect: EXEC says that it is aborted */
+        refusal->slot = -1; /* not a redirect, so EXEC reports this error as EXECABORT */
     } else if (may_wait && uncommitted_throttles(engine, call->session, SYNCHRONOUS_WITHHELD_MAX)) {
         refusal->wait = WAIT_BARRIER;
         refusal->until_ms = call->now_ms + RECHECK_MS;

@@ -29,8 +29,8 @@ void engine_set_synchronous_default(struct engine *engine, bool is_default);
 
 /* Applies cluster-sync-default to a session that is new or reset. */
 void synchronous_session_begin(const struct engine *engine, struct session *session);
-/* The last check of a request of a synchronous session, when nothing else stands against it. It
- * leaves an error or a wait in `refusal`, or lets the request run. */
+/* Decides whether a request of a synchronous session may run, after all other checks have passed.
+ * If it may not, `refusal` gets an error or a wait reason. */
 void synchronous_admit(const struct call *call, struct refusal *refusal);
 
 #endif

@@ -26,7 +26,7 @@ struct uncommitted {
     struct number_map by_hash;
     struct list keys; /* owned; ordered by write number */
 
-    uint64_t closed_barrier; /* the open barrier has the next number */
+    uint64_t closed_barrier; /* the last barrier that was issued; new replies wait for the next */
     uint64_t passed_barrier;
     time_ms next_expiry_ms; /* no reply expires before this */
     bool wants_barrier;
@@ -178,7 +178,7 @@ void uncommitted_note_evicted(struct engine *engine, struct bytes key)
 /* A session's queue of replies that wait for a commit. The items before `first` are committed. */
 struct uncommitted_replies {
     size_t first, count, capacity;
-    uint64_t last_write, last_barrier; /* the highest of the items */
+    uint64_t last_write, last_barrier; /* the highest that any queued reply waits for */
     struct uncommitted_reply items[];
 };
 
@@ -230,8 +230,8 @@ static bool is_uncommitted(const struct engine *engine, const struct uncommitted
            reply_depends_on(engine, reply, DEPENDS_ON_BARRIER);
 }
 
-/* Returns the barrier that a reply waits for. A deferred reply takes its barrier only when the node
- * supplies it. */
+/* Returns the number of the barrier that a synchronous reply waits for. A reply that the node
+ * supplies in a later turn gets its barrier only then. */
 static uint64_t take_barrier(struct engine *engine, struct session *session, bool has_reply)
 {
     if (session->blocked.reason != BLOCK_HOST) session->needs_barrier = false;
@@ -279,7 +279,9 @@ const struct uncommitted_reply *session_first_uncommitted(const struct engine *e
 bool session_depends_on(const struct engine *engine, const struct session *session,
                         enum dependency dependency)
 {
-    ensure(dependency != DEPENDS_ON_EXPIRED); /* the highest barrier does not tell */
+    /* Only the highest barrier of the session's replies is checked, which cannot show whether one
+     * of them has expired. */
+    ensure(dependency != DEPENDS_ON_EXPIRED);
     const struct uncommitted_replies *replies = session->uncommitted;
     if (replies == NULL) return false;
     struct uncommitted_reply all = { .write = replies->last_write,
@@ -388,8 +390,8 @@ static time_ms expire_replies(const struct engine *engine, struct uncommitted_re
     return next_ms;
 }
 
-/* A reply that is committed in time leaves `next_expiry_ms` too early. That costs one walk for each
- * SYNCHRONOUS_EXPIRY_MIN_MS. */
+/* `next_expiry_ms` is not updated when a withheld reply is committed before it expires. That costs
+ * at most one needless pass over the sessions per SYNCHRONOUS_EXPIRY_MIN_MS. */
 void engine_expire_replies(struct engine *engine, time_ms now_ms)
 {
     struct uncommitted *uncommitted = engine->uncommitted;

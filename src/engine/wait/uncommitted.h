@@ -28,16 +28,17 @@ enum uncommitted_tracking { UNCOMMITTED_NOTHING, UNCOMMITTED_WRITES, UNCOMMITTED
 /* The barrier number of a reply that was withheld until a TTL that its command set ran out. */
 #define BARRIER_EXPIRED (UINT64_MAX - 1)
 
-/* What a withheld reply may wait for. With DEPENDS_ON_EXPIRED its barrier is BARRIER_EXPIRED. */
+/* Why a reply is withheld: a write is not committed, a barrier is not acknowledged, or a TTL that
+ * its command set ran out during the wait (BARRIER_EXPIRED). */
 enum dependency { DEPENDS_ON_WRITE, DEPENDS_ON_BARRIER, DEPENDS_ON_EXPIRED };
 
 /* One reply, or `count` consecutive replies of one turn. */
 struct uncommitted_reply {
     uint64_t from, to; /* offsets in the session's total output */
-    uint64_t write;    /* the last write that it depends on */
+    uint64_t write;    /* the number of the last write that the reply depends on */
     uint64_t barrier;  /* 0: none */
     time_ms since_ms;
-    time_ms expiry_ms; /* on the clock of since_ms; 0: none */
+    time_ms expiry_ms; /* when a TTL that the command set runs out, on since_ms's clock; 0: none */
     uint64_t turn;
     uint32_t count;
 };
@@ -47,7 +48,8 @@ static inline uint64_t session_output_end(const struct session *session)
     return session->bytes_out - session->sent_suspended + session->output.size;
 }
 
-/* Replies that are uncommitted remain so when tracking is switched off. */
+/* Sets how uncommitted writes are tracked. Replies that already wait for a commit keep waiting when
+ * tracking is switched off. */
 void engine_track_uncommitted(struct engine *engine, enum uncommitted_tracking tracking);
 /* The number of the last write; with `of_whole_requests`, of the last whose request has
  * finished. */
@@ -55,14 +57,16 @@ uint64_t engine_last_write(const struct engine *engine, bool of_whole_requests);
 void engine_commit_writes(struct engine *engine, uint64_t write);
 uint64_t engine_committed_write(const struct engine *engine);
 
-/* Whether a reply depends on the open barrier. */
+/* Whether a reply waits for a barrier that is not in the replication stream yet. */
 bool engine_wants_barrier(const struct engine *engine);
-/* Returns the number of the open barrier, and opens the next. */
+/* Returns the number of the barrier to append to the stream. Later replies wait for the next. */
 uint64_t engine_close_barrier(struct engine *engine);
 void engine_pass_barriers(struct engine *engine, uint64_t barrier);
-/* Gives up all pending barriers, the open one included: their replies get BARRIER_LOST. */
+/* Gives up all barriers that are not acknowledged or not sent yet. The replies that wait for them
+ * are marked BARRIER_LOST. */
 void engine_lose_barriers(struct engine *engine);
-/* Gives BARRIER_EXPIRED to uncommitted replies past their expiry. Call it before committing. */
+/* Marks a withheld reply as BARRIER_EXPIRED if a TTL that its command set has run out. Call it
+ * before replies are committed. */
 void engine_expire_replies(struct engine *engine, time_ms now_ms);
 
 bool reply_depends_on(const struct engine *engine, const struct uncommitted_reply *reply,
@@ -77,8 +81,8 @@ const struct uncommitted_reply *session_first_uncommitted(const struct engine *e
                                                           struct session *session);
 /* When the session's first uncommitted reply was written, or TIME_NEVER if there is none. */
 time_ms session_uncommitted_since_ms(const struct engine *engine, const struct session *session);
-/* Replaces each uncommitted reply with this error, up to the first that does not have this
- * dependency. All output before them must have been sent. */
+/* Replaces the session's withheld replies with `error`, up to the first reply that does not wait
+ * for `dependency`. All output before them must have been sent. */
 void session_fail_uncommitted(struct engine *engine, struct session *session,
                               enum dependency dependency, const char *error);
 

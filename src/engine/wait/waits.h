@@ -25,9 +25,10 @@ bool wait_is_set(const struct engine *engine, enum wait_reason reason);
 time_ms wait_until_ms(const struct engine *engine, enum wait_reason reason);
 uint32_t wait_stops(const struct engine *engine, enum wait_reason reason);
 
-/* The data must not change now: a reason with PAUSES_DATA or more is set and not yet due. */
+/* Whether the data must not change now: a wait reason that pauses changes is set, and its deadline
+ * has not come. */
 bool engine_is_paused(const struct engine *engine);
-/* The latest deadline of the set reasons with PAUSES_STREAM, which may have passed; 0: none. */
+/* Until when wait reasons pause the replication stream. The time may have passed; 0: no pause. */
 time_ms engine_stream_paused_until_ms(const struct engine *engine);
 
 static inline bool engine_stream_is_paused(const struct engine *engine)
@@ -38,23 +39,24 @@ static inline bool engine_stream_is_paused(const struct engine *engine)
 /* --- for the engine ------------------------------------------------------------------------ */
 
 struct waits {
-    uint32_t set; /* one bit for each reason */
+    uint32_t set; /* one bit for each wait reason that is set */
     time_ms until_ms[WAIT_REASON_COUNT];
     uint32_t stops[WAIT_REASON_COUNT];
 
     /* The following fields are recomputed whenever a wait reason changes, so that no request or
      * turn walks the table. */
     uint32_t mask;                  /* command flags that leave the fast path, or STOPS_ALL */
-    bool has_pause;                 /* a reason with PAUSES_DATA or more is set */
-    time_ms paused_until_ms;        /* the latest deadline of the reasons that pause */
-    time_ms stream_paused_until_ms; /* the latest deadline with PAUSES_STREAM */
-    time_ms next_lift_ms;           /* the earliest deadline with TIMEOUT_LIFTS */
+    bool has_pause;                 /* a wait reason that forbids changes of the data is set */
+    time_ms paused_until_ms;        /* until when wait reasons forbid changes of the data */
+    time_ms stream_paused_until_ms; /* until when wait reasons pause the replication stream */
+    time_ms next_lift_ms;           /* when the next wait reason is lifted by its timeout */
 };
 
 void waits_init(struct waits *waits);
-/* The first reason without `decided_by` that stops a command with these flags, or WAIT_NONE. */
+/* Returns the first wait reason that stops a command with these flags, or WAIT_NONE. Reasons that
+ * need a closer look at the request (those with `decided_by`) are skipped. */
 enum wait_reason waits_find(const struct engine *engine, uint32_t flags);
-/* Lifts the reasons with TIMEOUT_LIFTS whose deadline has come. */
+/* Lifts the wait reasons that end at their deadline (TIMEOUT_LIFTS), if it has come. */
 void waits_lift_due(struct engine *engine);
 /* Wakes all waiting requests. Those that are still stopped will wait again. */
 void waits_wake(struct engine *engine);
