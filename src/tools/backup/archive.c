@@ -16,7 +16,7 @@
 #define LAYERS_MAX 26 /* a file can unpack to itself */
 
 struct layer {
-    struct byte_source input; /* `from`, including its head */
+    struct byte_source input; /* reads `from`, starting with the bytes saved in `head` */
     struct byte_source *from; /* borrowed */
     struct buffer head;       /* the first bytes of `from` */
     bool has_given_head;
@@ -24,9 +24,9 @@ struct layer {
     enum err from_err;
 
     struct byte_source *gzip;   /* owned; NULL unless the layer is gzip */
-    struct archive *archive;    /* owned; NULL unless the library reads the layer */
-    struct byte_source content; /* of the library's current member */
-    bool has_ended;             /* the library has no more members */
+    struct archive *archive;    /* owned; NULL unless libarchive reads the layer */
+    struct byte_source content; /* reads the archive's current member */
+    bool has_ended;             /* libarchive has found no more members */
     char *slice;                /* owned */
     char why[200];
 };

@@ -12,8 +12,8 @@ struct input {
     uint64_t offset;
     uint64_t *done; /* borrowed; counts the bytes that were read */
     struct buffer slice;
-    bool keeps;                     /* standard input: all that is read stays in `kept` */
-    struct buffer kept;             /* for input_spool */
+    bool keeps;                     /* all bytes read from standard input are copied to `kept` */
+    struct buffer kept;             /* a copy of standard input so far, for input_spool */
     struct archive_reader *archive; /* owned; set by input_rewind */
 };
 

@@ -20,7 +20,8 @@ void backup_reader_warn(struct backup_reader *reader, const char *format, ...)
 bool backup_reader_parse_member(struct backup_reader *reader, const char *name,
                                 struct backup_manifest *manifest);
 
-/* Sets index, manifest, parts and root from the sorted listing. */
+/* Finds the backup in the sorted list of files, and sets the reader's `index`, `manifest`, `parts`
+ * and `root`. */
 bool backup_locate(struct backup_reader *reader);
 /* After backup_locate, warns of skipped files, and fails if one may hold keys of the backup. */
 bool backup_check_skipped(struct backup_reader *reader);

@@ -213,7 +213,7 @@ static char *full_path(const struct backup_listing *listing, const char *path)
 
 struct directory_walk {
     struct backup_listing *listing;
-    const char *below; /* empty at the top */
+    const char *below; /* the sub-directory being listed; empty at the top */
 };
 
 static void see_entry(void *context, const char *name)

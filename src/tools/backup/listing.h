@@ -15,10 +15,10 @@ extern const char *const listing_suffixes[5];
 
 struct listed_file {
     char *path;         /* owned */
-    struct bytes plain; /* the path without one of listing_suffixes */
+    struct bytes plain; /* the path without its compression suffix */
     size_t ordinal;     /* in an archive: how many members precede it */
     bool is_regular;    /* in an archive: the member is a regular file */
-    struct buffer text; /* in an archive: the content of an index */
+    struct buffer text; /* in an archive: the content, if this is a manifest or another index */
     enum err text_err;
     bool may_have_keys; /* in an archive: the content may be keys */
     bool is_entered;    /* it is a directory, and its entries are listed too */
@@ -31,7 +31,7 @@ struct backup_listing {
     size_t count;
     /* The paths of hidden files, and of second forms of a file. Each ends with a zero byte. */
     struct buffer unlisted;
-    size_t size; /* of all paths and texts */
+    size_t size; /* total bytes of the stored paths and file contents */
     bool is_full;
 };
 
@@ -55,7 +55,7 @@ NODISCARD enum err listing_open(const struct backup_listing *listing, const char
                                 struct file **file);
 /* Returns true if the file begins like a snapshot or an archive, or cannot be read. */
 bool listing_may_have_keys(const struct backup_listing *listing, const struct listed_file *file);
-/* Appends the decompressed content of an index. */
+/* Appends the decompressed content of a file that lists a backup's parts, such as a manifest. */
 NODISCARD enum err listing_read_text(const struct backup_listing *listing,
                                      const struct listed_file *file, struct buffer *into);
 /* Appends the decompressed content of an archive's current member. */

@@ -241,11 +241,12 @@ static bool is_dated_manifest(struct bytes home, const struct listed_file *file)
 /* The backups of a directory of --cluster-keep. */
 struct series {
     struct bytes home;                /* the directory: empty, or ending in '/' */
-    const struct listed_file *plain;  /* the manifest of a backup in it that is not dated */
-    const struct listed_file *newest; /* a manifest; NULL: this is no such directory */
+    const struct listed_file *plain;  /* the manifest of an undated backup in the directory */
+    const struct listed_file *newest; /* the newest dated backup's manifest, or NULL */
 };
 
-/* After FLUSHALL, or when all nodes have lost their disks, the newest backup is empty. */
+/* Compares the newest backup's key count with those of older backups. After FLUSHALL, or when all
+ * nodes have lost their disks, the newest backup is empty. */
 static bool has_kept_keys(struct backup_reader *reader, const struct series *series)
 {
     struct backup_manifest last = { 0 };
@@ -270,7 +271,7 @@ static bool has_kept_keys(struct backup_reader *reader, const struct series *ser
         backup_manifest_fini(&older);
     }
     backup_manifest_fini(&last);
-    if (is_good) reader->err = ERR_NONE; /* an older backup may be damaged */
+    if (is_good) reader->err = ERR_NONE; /* damage to an older backup is no error */
     return is_good;
 }
 

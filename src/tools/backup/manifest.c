@@ -137,8 +137,8 @@ uint64_t backup_manifest_key_count(const struct backup_manifest *manifest)
     return count;
 }
 
-/* Two backups must share at least two nodes, which are most of the shorter list and half of the
- * longer one: a cluster may have doubled. */
+/* Two backups count as of one cluster if they share at least two nodes, which are most of the
+ * shorter node list and half of the longer one: a cluster may have doubled. */
 static bool share_most_nodes(const struct backup_manifest *a, const struct backup_manifest *b)
 {
     size_t shared = 0;
@@ -234,7 +234,7 @@ struct manifest_parser {
     struct backup_manifest *manifest;
     struct backup_part *snapshot;       /* the part that the next lines describe, or NULL */
     uint64_t key_count;                 /* in the current snapshot so far */
-    struct slot_bitmap named, imported; /* by any part */
+    struct slot_bitmap named, imported; /* the slots that the snapshots so far own, and import */
 };
 
 static struct bytes take_until(struct bytes *rest, char separator)

@@ -18,7 +18,7 @@ static bool is_snapshot(const struct pass *pass, size_t index)
     return pass->reader->manifest.parts[index].kind == BACKUP_PART_SNAPSHOT;
 }
 
-/* A part that is no snapshot is only checked, and only in the first reading. */
+/* A backup's files other than snapshots are only checked, and only in the first pass over it. */
 static bool is_wanted(const struct pass *pass, size_t index)
 {
     const struct part_reading *part = &pass->reader->parts[index];
@@ -27,7 +27,8 @@ static bool is_wanted(const struct pass *pass, size_t index)
     return pass->consumer->wanted == NULL || pass->consumer->wanted[index];
 }
 
-/* A fault of a part that a restore does not need is only a warning, and ends that part. */
+/* Damage to a backup's file that a restore does not need is only a warning, and the rest of that
+ * file is skipped. */
 static bool fail_part(struct pass *pass, size_t index, enum err err, const char *why)
 {
     struct backup_reader *reader = pass->reader;
@@ -317,7 +318,8 @@ static bool read_archive(struct pass *pass)
         input_rewind(&reader->input, true);
         if (file_size(reader->input.file, &reader->total)) reader->total = 0;
     }
-    /* Opening a pipe has reached the start of its only file, or the end of its header. */
+    /* Opening a pipe has already read up to the start of its only file, or past the header of a
+     * backup stream, so reading goes on from there. */
     if (reader->is_pipe && !reader->is_chunked) return read_whole_part(pass, 0, false);
     if (!read_members(pass)) return false;
     if (reader->awaits_manifest)

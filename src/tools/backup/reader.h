@@ -16,13 +16,13 @@
 enum source_index {
     SOURCE_MANIFEST,
     SOURCE_NODES_JSON,
-    SOURCE_ONE_FILE, /* no index: one RDB file holds all slots */
-    SOURCE_FILES,    /* no index: each RDB file may hold any slot */
+    SOURCE_ONE_FILE, /* the backup is a single RDB file, which holds all slots */
+    SOURCE_FILES,    /* the backup is only RDB files, each of which may hold any slot */
 };
 
-/* What a reading has seen of a part. */
+/* What has been read so far of one part of a backup, such as a shard's snapshot. */
 struct part_reading {
-    const struct listed_file *file; /* borrowed; NULL: it is in chunks, or absent */
+    const struct listed_file *file; /* borrowed; NULL if the part comes in chunks, or is absent */
     uint64_t chunk_count, size, checksum;
     struct buffer text; /* the content of a part that is no snapshot */
     bool has_ended;
@@ -33,12 +33,13 @@ struct part_reading {
 /* All zero is a closed reader. It must not move while it is open. */
 struct backup_reader {
     enum source_index index;
-    /* The manifest, a stream's header, or what stands in for them. */
+    /* The list of the backup's parts: its manifest, a stream's header, or else a list built from
+     * the files that were found. */
     struct backup_manifest manifest;
     struct part_reading *parts; /* owned; one for each part of the manifest */
     bool is_pipe;               /* the backup can be read only once */
     bool may_lack_shards;       /* files of a backup of a cluster, without its index */
-    bool lacks_extras;          /* a part that is no snapshot is absent or has changed */
+    bool lacks_extras;          /* nodes.json or users.acl, say, is absent or has changed */
     uint64_t done, total;       /* bytes of input in this reading; a total of 0 is unknown */
     struct buffer warnings;     /* lines; the caller prints and clears them */
     enum err err;               /* after a failure; ERR_NONE if the consumer stopped */
@@ -46,12 +47,12 @@ struct backup_reader {
 
     struct disk *disk;             /* borrowed */
     char *directory;               /* owned */
-    struct backup_listing listing; /* of named files: their paths, in the given order */
+    struct backup_listing listing; /* the files found; files named one by one keep their order */
     struct input input;            /* the one file or pipe; closed if there is none */
     struct buffer root;            /* where in the listing the backup is: empty, or ending in '/' */
     size_t text_size;              /* bytes of text that all parts have kept */
     bool is_chunked;
-    bool awaits_manifest; /* `manifest` is a stream's header */
+    bool awaits_manifest; /* only the backup stream's header has been read into `manifest` */
 };
 
 struct backup_consumer {
@@ -60,7 +61,8 @@ struct backup_consumer {
     bool (*take)(void *context, size_t part_index, struct bytes bytes);
     bool (*end)(void *context, size_t part_index);
     void *context;
-    const bool *wanted; /* one for each part; NULL: all. The first reading takes all */
+    /* Whether to read each part of the backup; NULL means all. The first pass reads all parts. */
+    const bool *wanted;
 };
 
 /* Opens a backup: a directory, a file, "-" for standard input, or several RDB files. Call

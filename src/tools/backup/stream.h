@@ -26,8 +26,9 @@ struct backup_chunk {
 
 void backup_chunk_print_name(struct backup_chunk chunk, char name[BACKUP_CHUNK_NAME_MAX]);
 bool backup_chunk_parse_name(struct bytes name, struct backup_chunk *chunk);
-/* Gives the header what was known only at the end: sizes, checksums, and why there is no cut. A
- * restore acts on the header, so this fails if the manifest has other parts or slots. */
+/* Copies into a backup stream's header what only its final manifest knows: sizes, checksums, and
+ * why there is no cut. A restore acts on the header, so this fails if the manifest has other parts
+ * or slots. */
 bool backup_stream_complete_header(struct backup_manifest *header,
                                    const struct backup_manifest *manifest);
 

@@ -18,10 +18,10 @@ struct part_survey {
     bool has_checksum;               /* the RDB file has a checksum of its own */
     bool has_excess;                 /* bytes follow the end of the snapshot */
     char first_excess;
-    bool is_of_restore;                   /* the snapshot was taken during a restore */
-    uint64_t key_offset;                  /* where the value at hand begins */
-    struct buffer large_values;           /* the offsets of values above 1 MB, as uint64_t */
-    size_t large_values_passed;           /* bytes of large_values that decoding has passed */
+    bool is_of_restore;         /* the snapshot was taken during a restore */
+    uint64_t key_offset;        /* where the value at hand begins */
+    struct buffer large_values; /* the offsets of values above 1 MB, as uint64_t */
+    size_t large_values_passed; /* how many bytes of the list `large_values` are used up */
     struct unsupported_keys *unsupported; /* owned; NULL if it has none */
 };
 
@@ -37,7 +37,8 @@ struct snapshot_survey {
     uint64_t stray_count;              /* keys in a part that does not name their slot */
     bool has_documents;
     uint64_t last_database;
-    struct database_set pinned, ordinary; /* the databases with keys, as far as a set has room */
+    /* The pinned and the ordinary databases that have keys, up to the capacity of a set. */
+    struct database_set pinned, ordinary;
     /* Estimated memory of each slot's keys. It lacks the overhead of elements, so it is low. */
     uint64_t slot_bytes[SLOT_COUNT];
     struct buffer *libraries; /* owned; the code of the first library of each name */

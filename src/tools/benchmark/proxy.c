@@ -13,9 +13,10 @@
 #define ROUND_MS       100
 #define CLIENTS        50
 #define VALUE_SIZE     64
-#define KEYS           10000 /* a forwarder keeps none, so more would only take longer to fill */
+#define KEYS           10000 /* a proxy stores no keys, so more would only slow the setup */
 #define FILL_PIPELINE  64
-/* After 16 requests each, only 3 x (2/3)^16 = 0.5% of the clients lack a connection to a shard. */
+/* The warm-up makes the proxy connect each client to all three shards. After 16 requests each, only
+ * 3 x (2/3)^16 = 0.5% of the clients still lack a connection. */
 #define WARMUP_REQUESTS 16
 
 enum process { PROXY, RELAY, TWEMPROXY, PROCESSES };

@@ -14,7 +14,8 @@
 #define LOOPBACK  "127.0.0.1"
 #define WORDS_MAX 400
 
-/* A core that is busy with the load must not look like a failure. */
+/* The options of a cluster node. Its timeouts are long or off, so that a node on a busy CPU is not
+ * marked as failed. */
 #define MEMBER "--cluster-enabled yes --cluster-node-timeout 600000 --cluster-silence-timeout 0 "
 
 static uint16_t free_port(void)
@@ -174,7 +175,8 @@ bool forwarder_start_twemproxy(struct forwarder *forwarder, const struct compari
     for (size_t i = 0; i < FORWARDER_SHARDS; i++)
         if (add_server(forwarder, comparison, "") == NULL) return false;
     uint16_t port = free_port();
-    snprintf(stats_port, sizeof(stats_port), "%u", port + 10000); /* free as well */
+    /* The port 10,000 above the one that free_port returns is free as well. */
+    snprintf(stats_port, sizeof(stats_port), "%u", port + 10000);
     snprintf(pool, sizeof(pool), "%s/pool.yml", forwarder->servers[0].directory);
     if (!write_pool(forwarder, pool, port)) return false;
 

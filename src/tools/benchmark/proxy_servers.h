@@ -6,7 +6,7 @@
 
 #define FORWARDER_SHARDS 3
 
-/* The databases of the proxy; 0 is an ordinary one. */
+/* The databases through which the proxy is measured, beside the ordinary database 0. */
 #define FORWARDER_SPLIT_DB  "1"
 #define FORWARDER_PINNED_DB "2"
 

@@ -14,11 +14,12 @@
 #define ROUNDS_DEFAULT     7
 #define CLIENTS_DEFAULT    16
 #define VALUE_SIZE_DEFAULT 16
-#define ROUND_CPU_US       30000.0 /* what a round costs the average server, unless -n is given */
-#define PIPELINES_MIN      4       /* in a round */
-#define COMMANDS_MAX       16      /* in a request */
-#define PAUSE_MS           3
-#define ROWS_MAX           256
+/* One round of measurement is sized to cost the average server this much CPU time, without -n. */
+#define ROUND_CPU_US  30000.0
+#define PIPELINES_MIN 4  /* in one round of measurement */
+#define COMMANDS_MAX  16 /* in a request */
+#define PAUSE_MS      3
+#define ROWS_MAX      256
 
 struct result {
     const char *name;
@@ -39,7 +40,7 @@ struct sweep_trial {
     struct request_template requests[CONTESTANTS_MAX];
     bool takes_part[CONTESTANTS_MAX]; /* a peer may lack a command */
     size_t pipeline;
-    uint64_t request_count; /* in a round */
+    uint64_t request_count; /* in one round of measurement */
 };
 
 /* --- Selecting --- */
@@ -252,8 +253,8 @@ static double cpu_us(const struct comparison *comparison, size_t server)
     return quantile(comparison->contestants[server].samples[FIGURE_CPU], comparison->rounds, 50);
 }
 
-/* Returns Eir's CPU time relative to the peer with the lowest median, or 0 if no peer ran the
- * row. */
+/* Returns Eir's CPU time relative to that of the other server with the lowest median, or 0 if no
+ * other server ran the workload. */
 static double ratio_to_best(const struct comparison *comparison, const struct sweep_trial *trial)
 {
     size_t best = 0;
@@ -340,7 +341,7 @@ static void summarize(struct sweep *sweep)
         printf("The median row takes %.2f of the best peer's CPU time\n", median);
         return;
     }
-    /* This ends the array of rows, and leaves another for the caller to close. */
+    /* The JSON array of rows ends here. The caller closes the array "peer_ahead". */
     struct json *json = &sweep->comparison->json;
     json_close(json, ']');
     json_number(json, "median_ratio", median);

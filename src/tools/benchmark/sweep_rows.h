@@ -4,23 +4,24 @@
 
 #include "base/units.h"
 
-/* A row leaves its data about as it found it, so that every round does the same work. */
+/* One workload of the benchmark "sweep". It leaves its data about as it found them, so that every
+ * round does the same work. */
 struct sweep_row {
     const char *name;    /* for -t: the command, and after a '-' its size or variant */
     const char *request; /* words quoted as in eir-cli; ';' stands between commands */
     uint32_t pipeline;
-    uint32_t keyspace;   /* __rand_int__ and __rand_1st__ are below it */
-    uint32_t value_size; /* of __data__; 0: 16 bytes */
-    /* A row sets at most one of `script` and `dumped_key`. Each server's reply to it replaces the
-     * word __reply__ in the request. */
-    const char *script;     /* __reply__ is this script's digest */
-    const char *dumped_key; /* __reply__ is this key's DUMP payload */
+    uint32_t keyspace;   /* the upper bound for the placeholders __rand_int__ and __rand_1st__ */
+    uint32_t value_size; /* bytes that replace the placeholder __data__; 0 means 16 */
+    /* The placeholder __reply__ in a request is replaced by a value that each server supplies, for
+     * `script` or for `dumped_key`. A row sets at most one of the two. */
+    const char *script;     /* a script whose digest replaces __reply__ in the request */
+    const char *dumped_key; /* a key whose DUMP payload replaces __reply__ in the request */
 };
 
 struct sweep_group {
-    const char *name; /* for -t */
-    const char *fill; /* a script that writes the data of its rows into an empty server */
-    const struct sweep_row *rows; /* the last has no name */
+    const char *name; /* the name by which -t selects these workloads */
+    const char *fill; /* a script that writes the data for these workloads into an empty server */
+    const struct sweep_row *rows; /* an array that ends with a row without a name */
     bool is_clustered;
 };
 

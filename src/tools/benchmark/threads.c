@@ -23,18 +23,22 @@
 /* The keys are filled in long pipelines, because a thread that spins on the clients' core makes
  * each pipeline wait for a time slice. */
 #define FILL_BYTES (512 * KIB)
-/* A request costs the client about as much as the server; the second thread is a margin. */
+/* A request costs the client about as much as the server, so each server thread needs one client
+ * thread. The second client thread is a margin. */
 #define CLIENT_THREADS_PER_THREAD 2
 
 static const struct threads_part {
     const char *name;
     struct number_list io_threads;
-    /* Pinned parts compare their two values of io-threads, in alternating rounds. An unpinned part
-     * measures one server after the other, since connections take a while to follow the load. */
+    /* With threads pinned to CPUs, two values of io-threads are compared in alternating rounds.
+     * Without pinning, one server is measured after the other, since connections take a while to
+     * move between threads as the load changes. */
     bool is_pinned;
     bool is_always_active;
     bool has_one_client;
-    uint64_t keys_max; /* filling takes time, and a lone client's cost is not in the cache */
+    /* The most keys to write beforehand. Writing takes time, and cache misses hardly matter to the
+     * cost of a single client. */
+    uint64_t keys_max;
     uint64_t warmup_ms;
     uint64_t round_ms;
     unsigned figures;
@@ -57,11 +61,11 @@ static const struct threads_part {
     /* clang-format on */
 };
 
-/* The servers of a part that exist at the same time, and their load. */
+/* The servers that the benchmark runs at the same time, and the load that it sends them. */
 struct trial {
     struct comparison *comparison;
     const struct threads_part *part;
-    size_t server_core_count; /* servers start on the comparison's first so many cores */
+    size_t server_core_count; /* how many of the comparison's CPUs the servers start on */
     struct threads_clients clients;
     struct comparison_row row;
     uint64_t key_count;
@@ -313,7 +317,8 @@ bool benchmark_threads(struct comparison *comparison)
     if (options->rounds == 0) comparison->rounds = ROUNDS_DEFAULT;
     if (options->shares_cores)
         fprintf(stderr, "Threads may share cores: rates and latencies mean nothing\n");
-    /* cpu_limit looks at the affinity too, which by now is the clients' core. */
+    /* This process is pinned to the clients' CPU by now. It gets all CPUs back first, because
+     * cpu_limit counts only those of its affinity. */
     if (!pin_self(comparison->cores, comparison->core_count)) return false;
     size_t usable = cpu_limit("");
     for (size_t i = 0; i < COUNT_OF(parts); i++)

@@ -4,11 +4,11 @@
 
 #include "tools/benchmark/measure.h"
 
-/* The first four figures are microseconds per request. */
+/* What the benchmark "threads" measures. The first four figures are microseconds per request. */
 enum threads_figure {
     THREADS_MAIN_CPU,
-    THREADS_MAIN_ACTIVE, /* by INFO; it leaves out the time in which Valkey's main thread spins */
-    THREADS_IO_CPU,      /* of all I/O threads */
+    THREADS_MAIN_ACTIVE, /* active time from INFO, without the spinning of Valkey's main thread */
+    THREADS_IO_CPU,      /* the CPU time of all I/O threads together */
     THREADS_ALL_CPU,
     THREADS_PER_ITERATION, /* requests per iteration of the main thread's loop */
     THREADS_RATE,
@@ -32,7 +32,7 @@ struct threads_subject {
 struct threads_clients {
     size_t connection_count;
     size_t thread_count; /* at most one for each connection is used */
-    const int *cores;    /* borrowed; the threads go round them */
+    const int *cores;    /* borrowed: the CPUs, assigned to the threads round-robin */
     size_t core_count;
     uint64_t seed;
 };

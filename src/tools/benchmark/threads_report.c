@@ -33,8 +33,8 @@ static double ratio_of(const struct comparison *comparison, const double *a, con
     return ratio_quantile(a, b, comparison->rounds, 50);
 }
 
-/* Compares Eir with I/O threads to Eir without them, and to the peer with them. The peer's threads
- * may spin, so its CPU time is not a cost to divide by; its active time is. */
+/* Compares Eir with I/O threads to Eir without them, and to the other server with them. That
+ * server's threads may spin, so the ratio uses its active time and not its CPU time. */
 static size_t ratios_of(const struct comparison *comparison, const struct threads_row *row,
                         struct ratio *ratios)
 {

@@ -7,13 +7,13 @@
 
 #define THREADS_SHOWS(figure) (1u << (figure))
 
-/* One test of one part, on all servers of the comparison. */
+/* The results of one test of the benchmark "threads", on all compared servers. */
 struct threads_row {
     const char *part;
     unsigned figures; /* a THREADS_SHOWS bit for each figure to print */
     const struct comparison_row *load;
-    /* Each contestant has a subject. Of two values of io-threads, the second half has the
-     * higher. */
+    /* The measurements of each compared server. If two values of io-threads are compared, the
+     * second half of the array has the higher value. */
     const struct threads_subject *subjects;
 };
 

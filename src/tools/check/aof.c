@@ -46,7 +46,7 @@ static bool fail(struct examination *exam, const char *what, const char *name, c
 
 static uint64_t lines_of(const struct aof_reader *reader, enum aof_step step)
 {
-    /* Valkey does not count comments. */
+    /* valkey-check-aof leaves an AOF's annotations out of its count of lines. */
     if (step != AOF_READ_RUN && reader->record.argc == 0) return 0;
     if (step != AOF_READ_RUN) return 1 + 2 * (uint64_t)reader->record.argc;
     uint64_t lines = 0;
@@ -362,7 +362,8 @@ bool check_aof(struct disk *disk, const struct check_options *options)
     const char *failure = exam.is_torn ? "torn" : "broken";
     bool is_refused = check_support_is_refused(&exam.support);
     bool fails = check_support_fails(&exam.support);
-    /* The server would cut a torn tail, and refuse the AOF all the same. */
+    /* An AOF with unsupported data is reported as refused even if its last write is torn: the
+     * server would truncate that write, and still refuse the file. */
     bool is_readable = is_good || exam.is_torn || exam.support.has_unknown_type;
     json_text(json, "verdict", is_readable && is_refused ? "refused" : is_good ? "good" : failure);
     check_support_json(&exam.support, json);

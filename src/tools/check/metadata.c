@@ -9,7 +9,7 @@
 
 struct metadata_findings {
     struct consensus_store store;
-    struct metadata *metadata; /* owned; of the committed value; NULL: there is none */
+    struct metadata *metadata; /* owned: the file's committed metadata, or NULL */
 };
 
 bool check_is_metadata(const char *path)

@@ -11,7 +11,7 @@ struct check_options {
     const char *output; /* NULL: standard output */
     enum check_format format;
     enum check_action action;
-    int64_t until_s; /* of CHECK_TRUNCATE */
+    int64_t until_s; /* the Unix time at which CHECK_TRUNCATE cuts the AOF */
     bool has_stats;
     bool is_json;
     bool is_confirmed; /* --yes */

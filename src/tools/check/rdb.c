@@ -89,7 +89,7 @@ static uint64_t count_duplicates(struct duplicates *duplicates)
     return found.count;
 }
 
-/* If `name` is NULL, no result is printed. */
+/* Checks a snapshot, and prints the result unless `name` is NULL. */
 static struct check_outcome check(struct rdb_source *source, const char *name,
                                   struct check_report *report)
 {

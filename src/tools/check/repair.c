@@ -74,7 +74,7 @@ bool repair_cut(struct disk *disk, const char *path, uint64_t size)
 struct file_copy {
     struct aof_window from;
     struct file *to;
-    uint64_t valid_size; /* of a snapshot */
+    uint64_t valid_size; /* the length of a snapshot's undamaged start */
     int version;
 };
 typedef enum err (*copy_filter)(struct file_copy *copy);

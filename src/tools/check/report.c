@@ -83,7 +83,8 @@ void check_report_visit(void *context, const struct snapshot_sighting *sighting)
     case SNAPSHOT_SEES_RECORD: take_record(report, sighting->record); break;
     case SNAPSHOT_SEES_VERSION:
         report->support->is_of_redis |= snapshot_version_is_redis((int)sighting->number);
-        report->support->has_redis_json = true; /* unless a field says who else wrote it */
+        /* Redis is taken to have written the file, until a field names another server. */
+        report->support->has_redis_json = true;
         if (sighting->is_relaxed) report->support->later_version = (int)sighting->number;
         break;
     case SNAPSHOT_SEES_FIELD:

@@ -12,9 +12,9 @@ struct check_report {
     bool is_json; /* nothing is printed before the end */
     time_ms wall_ms;
     struct check_stats *stats;     /* borrowed; NULL without --stats */
-    struct check_support *support; /* borrowed; filled in */
+    struct check_support *support; /* borrowed; collects the data that Eir does not support */
     struct duplicates *duplicates; /* borrowed; NULL: duplicate keys are not looked for */
-    uint64_t duplicate_count;      /* set before the end */
+    uint64_t duplicate_count;      /* duplicate keys; set before the result is printed */
     uint32_t db;
     uint64_t keys;
     uint64_t whole_keys; /* keys whose values were read completely */

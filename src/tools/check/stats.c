@@ -32,10 +32,10 @@ struct counters {
     uint64_t expired;
     uint64_t key_bytes;
     uint64_t value_bytes;
-    uint64_t elements;             /* as Valkey counts them */
-    uint64_t members;              /* the plain count of members */
-    struct histogram *per_key;     /* owned; elements; NULL until there is a key */
-    struct histogram *per_element; /* owned; bytes */
+    uint64_t elements;             /* elements of collections, as valkey-check-rdb counts them */
+    uint64_t members;              /* elements of collections, each counted once */
+    struct histogram *per_key;     /* owned: elements per key; NULL until there is a key */
+    struct histogram *per_element; /* owned: bytes per element */
 };
 
 struct database_stats {

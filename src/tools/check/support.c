@@ -69,7 +69,8 @@ void check_support_add_command(struct check_support *support, uint32_t db, const
     if (aof_is_json_write(name) && (!support->has_redis_json || aof_json_write_is_ours(name)))
         return;
     if (aof_foreign_write(argv, argc, &write)) {
-        /* Only Redis 8 has commands of other types that are no module's. */
+        /* Modules' commands have a dot in their names. Any other command of a type that Eir lacks
+         * shows that Redis 8 wrote the file. */
         support->is_of_redis |= bytes_index_of(name, '.') < 0;
         support->keys.index_writes += write.kind == FOREIGN_INDEX;
         for (uint32_t at = 1; write.key_step > 0 && at < argc; at += write.key_step)

@@ -9,13 +9,13 @@
 
 /* The unsupported data found in a file. Start with all zero, and set `is_aof`. */
 struct check_support {
-    bool is_aof; /* a key may be met many times, so the names of unsupported ones are remembered */
+    bool is_aof;         /* an AOF may name a key many times, so unsupported keys are remembered */
     bool is_of_redis;    /* Redis 7.4 or later wrote the file, or a part of it */
-    bool has_redis_json; /* its JSON writes are those of Redis, of any version */
+    bool has_redis_json; /* the file's JSON commands come from Redis, of any version */
     struct aof_foreign_keys keys;
     struct snapshot_losses losses;
-    int later_version;        /* needs rdb-version-check relaxed; 0: none was met */
-    bool has_unknown_type;    /* a later type, which even the relaxed check refuses */
+    int later_version;        /* an RDB version that needs rdb-version-check relaxed, or 0 */
+    bool has_unknown_type;    /* an RDB type that even rdb-version-check relaxed refuses */
     struct keyspace *scratch; /* owned: for decoding payloads; NULL before the first */
 };
 

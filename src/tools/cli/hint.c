@@ -105,7 +105,7 @@ static enum fit fit_argument(const struct resp_value *argument, struct hint_word
         fit = fit_once(argument, &left, rest);
         if (fit != FIT_NONE) *words = left;
     }
-    if (words->count > 0) return FIT_WHOLE; /* something else follows */
+    if (words->count > 0) return FIT_WHOLE; /* the other words belong to later arguments */
     if (rest->size > 0) buffer_append_byte(rest, ' ');
     cli_syntax_append_repeat(argument, rest);
     return FIT_PART;

@@ -76,7 +76,7 @@ void cli_preferences_load(struct cli_preferences *preferences)
     struct request words;
     request_init(&words);
     if (find_file(&path, &text)) {
-        path.data[path.size - 1] = ':'; /* the prefix of error messages */
+        path.data[path.size - 1] = ':'; /* the path becomes the prefix of error messages */
         buffer_append_text(&path, " ");
         buffer_append_byte(&path, '\0');
         struct bytes rest = buffer_bytes(&text);

@@ -37,7 +37,7 @@ static bool changes_reply_count(size_t argc, const struct bytes *argv)
     return false;
 }
 
-/* Databases from 64 on have no bit, so every SELECT of them is a barrier. */
+/* Only databases below 64 are remembered, so --pipe waits at every SELECT of a higher one. */
 static uint64_t bit_of(int64_t database)
 {
     return database >= 0 && database < 64 ? UINT64_C(1) << database : 0;
@@ -70,7 +70,7 @@ static void note(struct cli_requests *requests, size_t argc, const struct bytes 
     } else if (bytes_is_word(argv[0], "multi")) {
         requests->is_in_transaction = true;
     } else if (cli_context_is_changed_by(argc, argv)) {
-        if (!is_select) { /* another user */
+        if (!is_select) { /* a login, which may change the user */
             requests->selected = 0;
             requests->database = -1;
         }
@@ -94,7 +94,7 @@ static bool take_one(struct cli_requests *requests, struct bytes rest, struct bu
 {
     size_t size = requests->is_broken ? 0 : noise_size(rest);
     if (size > 0) {
-        /* The parser may have seen the beginning of the skipped bytes. */
+        /* The parser is reset, since it may have read the start of the bytes that are skipped. */
         request_parser_fini(&requests->parser);
         request_parser_init(&requests->parser);
         requests->taken += size;

@@ -26,10 +26,10 @@ struct cli_requests {
     enum cli_barrier barrier;
     bool is_in_transaction;
     struct cli_queue queue;
-    uint64_t selected; /* a bit for each low database that this user has selected successfully */
-    uint64_t existing; /* a bit for each low database that has passed CLI_BARRIER_QUEUED */
-    int64_t database;  /* of the barrier's SELECT; -1: none */
-    bool is_uncounted; /* replies no longer correspond to requests: there are no more barriers */
+    uint64_t selected; /* a bit for each database below 64 that this user has selected */
+    uint64_t existing; /* a bit for each database below 64 found to exist for a SELECT in MULTI */
+    int64_t database;  /* the database of the SELECT that is waited for; -1: none */
+    bool is_uncounted; /* replies no longer match requests one to one, so none is waited for */
     bool is_broken;    /* not RESP: the rest passes unchanged, and the server reports the error */
 };
 
@@ -37,7 +37,8 @@ void cli_requests_init(struct cli_requests *requests);
 void cli_requests_fini(struct cli_requests *requests);
 /* Appends whole requests to `into`, until the input has no more or a barrier is reached. */
 void cli_requests_take(struct cli_requests *requests, struct buffer *into);
-/* Takes the barrier's reply, which is reply number `count`. False: nothing more may be sent. */
+/* Takes the reply that --pipe has stopped sending to wait for, which is reply number `count`.
+ * Returns false if nothing more may be sent. */
 bool cli_requests_pass_barrier(struct cli_requests *requests, const struct resp_value *reply);
 
 #endif

@@ -33,7 +33,7 @@ static void append_plain(const struct resp_value *argument, struct buffer *into)
     const char *token = cli_syntax_text(argument, "token");
     bool is_token = strcmp(cli_syntax_text(argument, "type"), "pure-token") == 0;
     buffer_append_text(into,
-                       /* MIGRATE has an empty token. */
+                       /* An empty keyword, as in MIGRATE's syntax, is shown as "". */
                        is_token && *token == '\0' ? "\"\"" : token);
     if (*token != '\0' && !is_token) buffer_append_byte(into, ' ');
     if (!is_token) append_value(argument, into);

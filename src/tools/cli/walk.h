@@ -11,9 +11,9 @@ struct cli_walk {
     struct cli_link *link;
     struct buffer cursor;
     struct resp_value *page;       /* owned */
-    const struct resp_value *keys; /* of this page; borrowed from it */
+    const struct resp_value *keys; /* the keys of the last SCAN reply; borrowed from `page` */
     uint64_t total;                /* DBSIZE at the start */
-    uint64_t seen;                 /* keys of earlier pages */
+    uint64_t seen;                 /* the number of keys in earlier SCAN replies */
     uint64_t steps;
     bool is_over;
     bool has_failed;

@@ -27,8 +27,8 @@ struct cluster_options {
     const char *to;
     const char *primary_id;
     const char *flush;
-    const char *since, *level; /* of events */
-    const char *stopped;       /* ids or addresses, between commas */
+    const char *since, *level; /* the filters of the subcommand events */
+    const char *stopped;       /* --cluster-stopped: node ids or addresses, between commas */
     bool aborts;
     bool asks_from_password;
     bool says_yes;

@@ -8,7 +8,7 @@
 
 struct cli_login {
     bool has_user;
-    struct bytes user; /* both borrowed from the command */
+    struct bytes user; /* borrowed from the command, as is the password */
     struct bytes password;
 };
 

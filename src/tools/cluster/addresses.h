@@ -8,7 +8,7 @@ struct address_rules {
     enum {
         ADDRESSES_NONE,     /* no addresses, or only new nodes', which have no defaults */
         ADDRESSES_ONLY_ONE, /* as "host:port" or "host port" */
-        ADDRESSES_FIRST,    /* other arguments follow it */
+        ADDRESSES_FIRST,    /* the first argument is an address, and other arguments follow */
     } kind;
     size_t most;     /* the maximum number of arguments */
     bool only_reads; /* the subcommand changes nothing, so it may default to 127.0.0.1:6379 */

@@ -17,7 +17,7 @@ struct remote_node *adopt_choose(struct view *view, const int64_t *keys, size_t 
 bool adopt_claim(struct mover *mover, struct remote_node *owner, size_t slot, const int64_t *keys);
 /* Migrates the keys from all other nodes to the owner, and sets the slot to STABLE. */
 bool adopt_gather(struct mover *mover, struct remote_node *owner, size_t slot, const int64_t *keys);
-/* adopt_claim, then adopt_gather. */
+/* Makes `owner` the slot's only owner, and then migrates the slot's keys to it. */
 bool adopt_slot(struct mover *mover, struct remote_node *owner, size_t slot, const int64_t *keys);
 
 #endif

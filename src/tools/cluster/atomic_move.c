@@ -161,7 +161,8 @@ static enum atomic_result judge(const struct resp_value *job, const struct move_
     return ATOMIC_FAILED;
 }
 
-/* Destroys the reply. An error is a refusal; any other reply lets the move go on. */
+/* Destroys a node's reply, and returns what it means for the slot migration: an error is a refusal,
+ * and any other reply lets the migration go on. */
 static enum atomic_result result_of(struct resp_value *reply)
 {
     enum atomic_result result = reply == NULL               ? ATOMIC_FAILED

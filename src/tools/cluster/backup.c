@@ -242,8 +242,8 @@ static bool refuse_unreachable(const struct view *view)
     return false;
 }
 
-/* Keys that moved to a primary that had been read are missing. Such a backup is better than no
- * backup, but must not take the place of an earlier one. */
+/* Without a cut, a backup lacks the keys that moved to a primary after that was read. Such a backup
+ * is better than none, but must not take the place of an earlier one. */
 static bool may_commit_without_cut(struct backup *backup)
 {
     static const char why[] = "slots moved while the shards were read, so keys may be missing";

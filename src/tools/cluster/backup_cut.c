@@ -9,7 +9,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-/* Requests for pieces in flight on each connection. Unread replies wait outside this process. */
+/* Requests for pieces of a snapshot that are in flight on each connection. Their unread replies
+ * take no memory in this process. */
 #define READS_AHEAD 4
 /* The server may first have to encode a large value, or finish a script. */
 #define READ_WORK_MS 50000
@@ -135,7 +136,8 @@ enum cut_result backup_cut_take(struct remote_node **primaries, size_t count,
     uint64_t started_ns = clock_ticks();
     for (size_t i = 0; i < count; i++) send_step(primaries[i], "BACKUP-HOLD");
     for (size_t i = 0; i < count; i++) holds[i] = read_reply(primaries[i]);
-    /* Release also after a refusal, or the other primaries hold writes until their timeout. */
+    /* Writes are resumed even if a primary has refused the cut, or the other primaries would hold
+     * them back until their timeout. */
     for (size_t i = 0; i < count; i++) {
         judge_reply(&attempt, primaries[i], holds[i]);
         if (holds[i] != NULL && holds[i]->type != RESP_ERROR)
@@ -199,7 +201,7 @@ static bool read_piece(struct remote_node *server, size_t index, struct shard_re
     }
     resp_value_destroy(reply);
     if (is_good && !shard->is_over) send_step(server, "BACKUP-READ");
-    /* The requests that went past the end are answered with errors. */
+    /* Requests that were pipelined past the snapshot's end get errors, which are discarded. */
     for (int i = 1; is_good && shard->is_over && i < READS_AHEAD; i++)
         resp_value_destroy(read_reply(server));
     return is_good;

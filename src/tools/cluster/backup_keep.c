@@ -77,7 +77,7 @@ static size_t select_own(const struct backup_writer *writer, struct older_backup
 struct conversion_search {
     const char *directory;
     const struct backup_manifest *manifest;
-    char found[BACKUP_NAME_MAX]; /* empty: none */
+    char found[BACKUP_NAME_MAX]; /* the name of a compressed or encrypted part, or empty */
 };
 
 /* Looks for a part that was compressed or encrypted. The file is not ours to remove, and is of

@@ -65,7 +65,8 @@ static bool has_checksum(const char *directory, const char *name, uint64_t expec
     return !err && checksum == expected;
 }
 
-/* Only users.acl is of use outside its backup, so a change in any other part is damage. */
+/* Of a backup's files, only users.acl is of use elsewhere and may have been replaced on purpose. A
+ * change in any other file is damage. */
 bool backup_part_is_replaced(const char *directory, const struct backup_part *part)
 {
     return part->kind == BACKUP_PART_USERS && exists(directory, part->name) &&
@@ -101,8 +102,8 @@ static bool describes_cluster(struct disk *disk, const char *directory,
     return is_same;
 }
 
-/* `earlier` is NULL without a valid manifest: valkey-cli writes none, nor does an incomplete
- * backup. */
+/* Returns what a new backup must not overwrite in the directory, or NULL. `earlier` is the valid
+ * manifest there, or NULL: valkey-cli writes none, nor does an incomplete backup. */
 static const char *find_obstacle(struct disk *disk, const char *directory,
                                  const struct backup_manifest *earlier,
                                  const struct backup_manifest *manifest, uint64_t users_checksum)

@@ -124,7 +124,7 @@ static void remove_superseded(struct backup_writer *writer, const struct backup_
 static void keep_staging(struct backup_writer *writer)
 {
     console_print(writer->console, CONSOLE_BAD, "[ERR] The new backup is in %s\n", writer->staging);
-    memory_free(writer->staging); /* so that it is not discarded */
+    memory_free(writer->staging); /* forgetting the path keeps the directory from being removed */
     writer->staging = NULL;
 }
 

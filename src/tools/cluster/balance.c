@@ -26,8 +26,8 @@ static size_t find_extreme(const int64_t *balances, size_t count, int64_t sign)
     return found;
 }
 
-/* Afterwards the balances sum to 0, unless no primary needs slots; the surplus then stays in
- * place. */
+/* Gives the slots left over by rounding to primaries that need slots, so that the balances sum to
+ * 0. If no primary needs slots, the surplus stays in place. */
 static void settle_rounding(int64_t *balances, size_t count)
 {
     int64_t left = 0;

@@ -215,7 +215,7 @@ bool check_pinned(struct view *view)
 
 /* ---- whether it serves ---- */
 
-/* A node that has just joined, or a planned failover, makes a node refuse for a moment. */
+/* A join or a planned failover makes a node refuse requests briefly, so the check waits. */
 #define REFUSAL_WATCH_MS 2000
 #define REFUSAL_PAUSE_US 100000
 
@@ -232,7 +232,8 @@ static struct resp_value *ask_cluster(struct remote_node *server, const char *su
     return server_try(server, COUNT_OF(argv), argv);
 }
 
-/* Asks an owner of slots whether it refuses them. In Valkey and earlier releases, only it knows. */
+/* Asks a primary whether it refuses requests for its slots. In Valkey and earlier releases of Eir,
+ * no other node knows that. */
 static bool refuses_by_info(struct remote_node *server)
 {
     if (server->self.is_replica || server->self.slots.count == 0) return false;
@@ -329,12 +330,13 @@ void check_warn_if_excluded(struct console *console, struct remote_node *server)
 
 bool check_service(struct view *view, struct json *json)
 {
-    /* Only owners are asked below, and they know nothing of a node that they have removed. */
+    /* An entry node without slots is asked whether it was removed from the cluster. The owners of
+     * slots, which are asked next, know nothing of a node that they have removed. */
     if (view->servers[0]->self.slots.count == 0)
         check_warn_if_excluded(view->console, view->servers[0]);
     struct slot_bitmap covered;
     view_covered(view, &covered);
-    /* With uncovered slots the check fails anyway. */
+    /* If slots have no owner the check fails anyway, so it does not wait for refusals to end. */
     time_ms until_ms = clock_now_ms() + (covered.count == SLOT_COUNT ? REFUSAL_WATCH_MS : 0);
     struct opinion worst = find_worst_opinion(view);
     while (worst.refuses && clock_now_ms() < until_ms) {

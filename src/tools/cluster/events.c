@@ -27,15 +27,15 @@ struct event_source {
     char id[MEMBER_ID_SIZE + 1];
     struct member member; /* for its addresses; port 0: it has none */
     char address[ADDRESS_TEXT_MAX];
-    bool is_listed;             /* by the last node that was asked for the members */
+    bool is_listed;             /* the node is in the last list of members */
     bool is_failed;             /* marked FAIL in the last list of members */
-    bool is_heard;              /* by the last node that was asked for the members */
-    bool is_reached;            /* by the last attempt */
+    bool is_heard;              /* the last node that was asked for the members hears this node */
+    bool is_reached;            /* the last attempt to reach the node succeeded */
     struct remote_node *server; /* owned; NULL: not connected */
-    struct resp_value *reply;   /* owned; of this round */
+    struct resp_value *reply;   /* owned: the node's events from the current poll */
     int64_t last_id;
     time_ms retry_ms;
-    char problem[160]; /* empty: it has answered */
+    char problem[160]; /* why the node gave no events; empty if it has answered */
     bool is_problem_shown;
 };
 
@@ -62,7 +62,7 @@ static void set_address(const struct history *history, struct event_source *sour
                         const struct member *member)
 {
     source->member = *member;
-    source->member.open = NULL; /* not owned, and not needed */
+    source->member.open = NULL; /* the copy neither owns nor needs the open slots */
     source->member.open_count = 0;
     reach_print_address(&history->route, member, source->address);
 }

@@ -228,7 +228,7 @@ static bool fix_coverage(struct mover *mover, const struct slot_bitmap *uncovere
         console_print(view->console, CONSOLE_PLAIN, "%s\n%s\n", texts[i][0], list.data);
         buffer_fini(&list);
         if (!console_confirm(view->console, texts[i][1], true))
-            is_good = false; /* the user may still accept the next group */
+            is_good = false; /* the user may still agree to repair the next group of slots */
         else if (!cover(mover, &groups[i]))
             return false;
     }

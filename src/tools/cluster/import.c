@@ -91,8 +91,8 @@ static bool is_source_here(const struct import *import)
     return route_is_loopback(remote.ip) || strcmp(remote.ip, local.ip) == 0;
 }
 
-/* The source is a client of the cluster, and is taken to be on this tool's side of it. But a
- * loopback address means another machine to a source that is not on this one. */
+/* The source of an import is assumed to reach the nodes at the same addresses as this tool. But a
+ * loopback address is of no use to a source on another machine. */
 static struct node_address address_for_source(const struct import *import,
                                               struct remote_node *owner)
 {
@@ -121,8 +121,8 @@ static bool import_key(struct import *import, struct bytes key)
     char port[NUMBER_TEXT_MAX];
     char timeout[NUMBER_TEXT_MAX];
     struct node_address to = address_for_source(import, owner);
-    /* Whatever listens at a loopback address on the source's host would get the key, and the source
-     * would delete it. */
+    /* A source on another host must not MIGRATE to a loopback address: whatever listens there on
+     * its own host would get the key, and the source would delete it. */
     if (!import->is_source_here && route_is_loopback(to.host)) {
         console_print(console, CONSOLE_BAD,
                       "[ERR] Node %s has only a loopback address, and the source is on another "
@@ -150,7 +150,7 @@ static bool import_key(struct import *import, struct bytes key)
     bool is_good = value != NULL && value->type != RESP_ERROR;
     if (is_good)
         console_print(console, CONSOLE_PLAIN, "%s\n",
-                      value->text.data); /* OK, or NOKEY: it expired */
+                      value->text.data); /* MIGRATE says OK, or NOKEY if the key has expired */
     else if (value != NULL)
         console_print(console, CONSOLE_BAD, "Source %s replied with error:\n%s\n",
                       import->source->address, value->text.data);

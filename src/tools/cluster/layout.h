@@ -10,7 +10,7 @@
 struct layout_node {
     const char *host;
     size_t primary; /* index of the node that it replicates; LAYOUT_NONE: it is a primary */
-    size_t first;   /* slots of a primary */
+    size_t first;   /* a primary's first slot */
     size_t last;
 };
 

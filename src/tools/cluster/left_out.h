@@ -15,7 +15,7 @@ enum skipping {
 enum skipping left_out_ask(struct remote_node *server);
 /* Does the node read this later version of RDB? If not, that is reported. */
 bool left_out_accepts_version(struct console *console, struct remote_node *server, int version);
-/* `place` is where the keys are: a server or a file. */
+/* These report unsupported keys, as an error or a warning. `place` names their server or file. */
 void left_out_refuse(struct console *console, const char *place,
                      const struct unsupported_keys *keys);
 void left_out_warn(struct console *console, const char *place, const struct unsupported_keys *keys);

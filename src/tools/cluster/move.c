@@ -365,7 +365,8 @@ static enum atomic_result move_at_once(struct mover *mover, struct remote_node *
      * reports a conflict. */
     struct slot_bitmap orphaned = { 0 };
     size_t *key_counts = memory_alloc_zero(SLOT_COUNT * sizeof(*key_counts));
-    from->is_quiet = to->is_quiet = true; /* MIGRATE needs no permission to count keys */
+    /* A failure to count keys is not printed: the move then falls back to MIGRATE. */
+    from->is_quiet = to->is_quiet = true;
     bool is_possible = server_find_keys(to, slots, &orphaned) && orphaned.count == 0 &&
                        (mover->is_brief || server_count_keys_by_slot(from, slots, key_counts));
     from->is_quiet = to->is_quiet = false;

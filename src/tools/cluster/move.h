@@ -8,9 +8,9 @@
 struct mover {
     struct view *view;
     const struct cluster_options *options; /* timeout, keys per request, replace */
-    size_t moved_count;                    /* slots */
+    size_t moved_count;                    /* slots moved so far */
     int64_t batch_keys;                    /* current adaptive number of keys per MIGRATE */
-    bool is_brief;                         /* a # for each slot; no line, and no dot for each key */
+    bool is_brief; /* progress is one # per slot, without a line or a dot per key */
 };
 
 /* Checks that the source can move these slots: any server can move an empty slot, but one with keys

@@ -7,13 +7,13 @@
 
 struct progress_meter {
     const char *label; /* borrowed */
-    uint64_t total;    /* in any unit; 0: not known, and `done` counts bytes */
+    uint64_t total;    /* all the work, in any unit; 0: not known, and `done` counts bytes */
     time_ms started_ms, shown_ms;
     bool is_on_terminal, has_line;
 };
 
 void progress_begin(struct progress_meter *progress, const char *label, uint64_t total);
-/* `done` is the sum so far. Cheap enough for every piece of work. */
+/* Updates the progress to `done`, the total so far. The call is cheap enough to make often. */
 void progress_advance(struct progress_meter *progress, uint64_t done);
 /* Clears the line. Call it before printing anything else; it may be repeated. */
 void progress_end(struct progress_meter *progress);

@@ -14,7 +14,7 @@ struct reachability {
 enum reach_failure {
     REACH_NO_ANSWER,
     REACH_REFUSED,    /* a server answers, but does not say who it is: a wrong password, say */
-    REACH_OTHER_NODE, /* at the address that the member most probably has */
+    REACH_OTHER_NODE, /* another node answers at the member's most probable address */
 };
 
 /* `members` is the list of the entry node, which the user has named. */

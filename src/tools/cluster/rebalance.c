@@ -10,7 +10,7 @@
 
 struct balance {
     struct remote_node **servers; /* owned: the primaries that take part */
-    struct slot_share *shares;    /* owned: one for each */
+    struct slot_share *shares;    /* owned: one for each primary */
     size_t count;
     double total_weight;
     struct transfers transfers; /* owned */

@@ -20,9 +20,9 @@ struct recover {
     struct recover_survey approved; /* what the operator was shown */
     struct buffer error;
     struct buffer said;  /* the last line of progress */
-    struct buffer steps; /* sent in the last SETTLE_MS, one on each line */
+    struct buffer steps; /* the commands sent in the last SETTLE_MS, one on each line */
     time_ms steps_ms;
-    time_ms worse_ms; /* since when the surveys show more missing than the approved one; or 0 */
+    time_ms worse_ms; /* since when more is missing than in the plan that was approved; or 0 */
 };
 
 static void say_waiting(struct recover *recover, const struct recover_survey *survey)
@@ -124,7 +124,8 @@ static void promote(struct recover *recover, const struct recover_survey *survey
     const struct recover_plan *plan = &survey->plan;
     const struct recover_node *best = shard->best;
     if (shard->primary->answers && !shard->primary->is_waiting) {
-        /* Right after other steps, the primary's lease may still be on the way. */
+        /* Right after other recovery commands, the primary may be about to get its lease, so its
+         * absent replicas are not forgotten yet. */
         if (clock_now_ms() - recover->steps_ms >= SETTLE_MS)
             forget_absent_replicas(recover, survey, shard->primary);
         return;
@@ -134,9 +135,10 @@ static void promote(struct recover *recover, const struct recover_survey *survey
         STEP(recover, best, "CLUSTER", "SERVE-EMPTY");
         return;
     }
-    /* FORCE waits for the fence. TAKEOVER would end consensus mode if the quorum went right now,
-     * except with synchronous copies, where only it promotes a node outside the set. A primary
-     * that answers here serves nothing, and casts no vote for a Valkey replica. */
+    /* CLUSTER FAILOVER FORCE is preferred: it waits for the fence, while TAKEOVER would end
+     * consensus mode if the quorum were lost right now. That does not hold with synchronous copies,
+     * where only TAKEOVER promotes a node outside the in-sync set. A Valkey replica also needs
+     * TAKEOVER if its primary answers: that primary serves nothing, and casts no vote for it. */
     bool skips_election = !plan->has_quorum || (plan->is_in_consensus && best->has_sync_copies) ||
                           (shard->primary->answers && !best->is_eir);
     STEP(recover, best, "CLUSTER", "FAILOVER", skips_election ? "TAKEOVER" : "FORCE");

@@ -19,7 +19,7 @@ struct recover_node {
     struct member member;
     char address[MEMBER_HOST_MAX + 8];
     bool answers;
-    bool is_heard;      /* by a node that answers; or it runs, and refuses this tool */
+    bool is_heard;      /* an answering node hears this node, or it runs and refuses this tool */
     bool is_missed;     /* a node that answers does not hear this node */
     bool is_stopped;    /* the operator has named it in --cluster-stopped */
     bool was_recovered; /* it was sent CLUSTER RECOVER for its own shard */
@@ -27,12 +27,12 @@ struct recover_node {
     /* The remaining fields are valid only if the node answers. */
     struct remote_node *server; /* owned */
     bool is_eir, is_witness, is_loading;
-    bool is_ok; /* it knows of no slots that are refused */
+    bool is_ok; /* the node knows of no slots whose requests are refused */
     bool is_in_consensus, has_quorum, has_sync_copies;
-    bool is_excluded; /* it says that the others have removed it, or do not admit it */
-    bool is_forked;   /* it has seen two different metadata, so no quorum counts */
-    bool lacks_lease; /* in classic mode */
-    bool is_waiting;  /* its shard waits for data */
+    bool is_excluded; /* the node says that the others have removed it, or do not admit it */
+    bool is_forked;   /* the node has seen conflicting metadata, so no quorum counts */
+    bool lacks_lease; /* the node has no lease, in classic mode */
+    bool is_waiting;  /* the node's shard waits for data */
     time_ms wait_ms;  /* until its shard serves by itself; or TIME_NEVER */
     struct data_position position;
     int64_t key_count;
@@ -41,8 +41,8 @@ struct recover_node {
 /* A shard that does not serve. */
 struct recover_shard {
     const struct recover_node *primary;
-    const struct recover_node *best; /* NULL: none of its nodes answers */
-    time_ms heals_in_ms;             /* by itself; or TIME_NEVER */
+    const struct recover_node *best; /* the node with the newest data; NULL if none answers */
+    time_ms heals_in_ms;             /* until the shard serves without help; or TIME_NEVER */
 };
 
 enum recover_obstacle {

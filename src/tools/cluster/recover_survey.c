@@ -116,7 +116,7 @@ static void set_member(const struct recover_survey *survey, struct recover_node 
                        const struct member *member)
 {
     node->member = *member;
-    node->member.open = NULL; /* not owned, and not needed */
+    node->member.open = NULL; /* the copy neither owns nor needs the open slots */
     node->member.open_count = 0;
     reach_print_address(&survey->route, member, node->address);
 }

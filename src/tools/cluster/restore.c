@@ -228,7 +228,8 @@ static bool accepts_gaps(struct cluster_restore *restore)
 
 /* ---- closing and loading ---- */
 
-/* If a primary refuses to close, nothing has been deleted yet, and the others are opened again. */
+/* Closes all primaries to clients for the restore. If one refuses, nothing has been deleted yet,
+ * and the others are opened again. */
 static bool close_all(struct cluster_restore *restore)
 {
     struct restore_targets *targets = &restore->targets;
@@ -305,7 +306,8 @@ static bool open_all(struct cluster_restore *restore, struct restore_mark mark)
     mark.stage = RESTORE_OPEN;
     TARGETS_EACH(targets, target)
     {
-        /* If the first primary refuses to open, it may not be too late to start over. */
+        /* If the first primary refuses to open to clients, the others stay closed, so that the
+         * restore may still be able to start over. */
         if (!is_open && target == targets->items + 1) break;
         is_open &= target_step(targets, target, "OPEN", mark.run);
     }
@@ -386,8 +388,8 @@ static bool reload_targets(struct cluster_restore *restore)
     return restore_targets_load(&restore->targets, run);
 }
 
-/* Has another restore taken over? An earlier run's mark does not count: a replica shows it if it
- * was promoted before it had this run's mark. */
+/* Has another restore taken over? The restore mark of an earlier run does not count: a replica
+ * shows that mark if it was promoted before it had this run's. */
 static bool is_displaced(const struct restore_targets *before, const struct restore_targets *now)
 {
     TARGETS_EACH(now, target)
@@ -401,7 +403,8 @@ static bool is_displaced(const struct restore_targets *before, const struct rest
     return false;
 }
 
-/* Aborts a run from a pipe. Returns the end of the sentence that says what state is left. */
+/* Cleans up after a failed restore, and aborts it if it read from a pipe. Returns the end of the
+ * error message, which says in what state the cluster is left. */
 static const char *clean_up(struct cluster_restore *restore)
 {
     struct restore_targets before = restore->targets;
@@ -423,7 +426,7 @@ static const char *clean_up(struct cluster_restore *restore)
 
 static bool finish_earlier(struct cluster_restore *restore)
 {
-    /* The connections may time out while a pipe is read. */
+    /* The nodes are connected anew after a pipe is read, since idle connections may time out. */
     if (!restore->source.is_checked &&
         !(source_read(&restore->source, NULL, NULL) && reload_targets(restore)))
         return false;
@@ -450,8 +453,8 @@ static bool run_restore(struct cluster_restore *restore)
     const struct cluster_options *options = restore->run->options;
     if (!source_open_all(source, restore->console, options->words + 1, options->word_count - 1))
         return false;
-    source->survey->skips_unsupported = true; /* accepts_types decides */
-    source->survey->is_relaxed = true;        /* accepts_types checks the version too */
+    source->survey->skips_unsupported = true; /* accepts_types checks the key types later */
+    source->survey->is_relaxed = true;        /* accepts_types checks the RDB version later */
     if (source->is_pipe && options->flush != NULL) {
         console_print(restore->console, CONSOLE_BAD,
                       "[ERR] --cluster-flush takes no pipe, which cannot be checked first.\n");

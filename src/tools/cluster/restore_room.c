@@ -61,9 +61,10 @@ static bool seems_to_fit(struct restore_targets *targets, const struct restore_t
 
 /* ---- the dry run ---- */
 
-/* The load fills the backlog, which counts against maxmemory. The node leaves it out of its
- * verdict, since it may have been emptier when the backup was taken. So this only warns, unless no
- * key would be left. `all` and `least` come from LOADBACKUP FITS. */
+/* A restore fills the backlog, which counts against maxmemory. A node ignores the backlog when it
+ * decides whether the backup fits, since the backlog may have been emptier when the backup was
+ * taken. So this only warns, unless no key would be left. `all` and `least` come from LOADBACKUP
+ * FITS. */
 static bool fits_beside_backlog(struct restore_targets *targets,
                                 const struct restore_target *target, uint64_t all, uint64_t least)
 {

@@ -1,11 +1,12 @@
-/* A restore and maxmemory. On failure, each function prints an error and returns false. */
+/* Checking a restore against maxmemory. On failure, each function prints an error and returns
+ * false. */
 #ifndef EIR_TOOLS_CLUSTER_RESTORE_ROOM_H
 #define EIR_TOOLS_CLUSTER_RESTORE_ROOM_H
 
 #include "tools/cluster/source.h"
 #include "tools/cluster/targets.h"
 
-/* Before anything is closed: does the backup fit into every target? */
+/* Does the backup fit into each primary's memory? Call this before any is closed to clients. */
 bool restore_room_check(struct restore_targets *targets, struct backup_source *source);
 /* Allows eviction, and waits until flushed keys are freed. Call it before sending the first
  * part. */

@@ -1,4 +1,4 @@
-/* The steps PART, DATA and END of a restore. The bytes are forwarded as they are read. */
+/* Sending snapshots to primaries by LOADBACKUP PART, DATA and END, as their bytes are read. */
 #include "tools/cluster/restore_send.h"
 
 #include "base/number.h"
@@ -30,7 +30,8 @@ static bool has_share(const struct sending *sending, size_t part_index,
     return any != 0;
 }
 
-/* `moving` has the slots that any part was importing. */
+/* Starts sending a snapshot to a primary, if that needs keys from it. `moving` has the slots that
+ * any shard was importing when the backup was taken. */
 static bool begin_part(struct sending *sending, size_t part_index, struct restore_target *target,
                        const uint8_t moving[SLOT_COUNT / 8])
 {

@@ -13,14 +13,14 @@ struct remote_node {
     struct console *console;    /* borrowed */
     struct cli_options options; /* for the link; its strings are borrowed */
     struct cli_link link;
-    bool has_no_password;              /* according to its reply to AUTH */
-    bool is_quiet;                     /* error replies are not printed */
-    bool is_identified;                /* it has told its id on this connection */
-    bool is_other_node;                /* it has answered with another id than that in `self` */
-    bool has_asked_inner, hides_inner; /* CLUSTER ADDRESSES */
+    bool has_no_password; /* according to its reply to AUTH */
+    bool is_quiet;        /* error replies are not printed */
+    bool is_identified;   /* the node has told its id on this connection */
+    bool is_other_node;   /* the node has answered with another id than that in `self` */
+    bool has_asked_inner, hides_inner; /* CLUSTER ADDRESSES was sent; the node refused it */
     bool is_witness, has_told_witness;
     int64_t database_count;     /* 0: not asked yet */
-    struct database_set pinned; /* see server_pinned */
+    struct database_set pinned; /* the node's pinned databases, cached by server_pinned */
     bool has_asked_pinned, hides_pinned;
     struct member self;             /* owned */
     char address[ADDRESS_TEXT_MAX]; /* as this tool reaches it */
@@ -36,7 +36,7 @@ bool address_read(struct bytes text, char host[MEMBER_HOST_MAX], uint16_t *port)
  * `options` must outlive the server. */
 struct remote_node *server_create(const struct cli_options *options, struct console *console,
                                   const char *host, uint16_t port);
-/* The two halves of server_create. */
+/* server_create in two steps: the first creates the object, the second connects and logs in. */
 struct remote_node *server_create_closed(const struct cli_options *options, struct console *console,
                                          const char *host, uint16_t port);
 bool server_connect(struct remote_node *server, const struct cli_options *options);

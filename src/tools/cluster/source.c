@@ -90,7 +90,7 @@ static bool take_bytes(void *context, size_t index, struct bytes bytes)
     source->progress.total = source->reader.total;
     progress_advance(&source->progress, source->reader.done);
     if (reading->survey != NULL && !survey_feed(reading->survey, index, bytes)) {
-        /* For a tar archive, the survey's message would advise running this very tool. */
+        /* A tar archive gets its own error, since the usual one advises running this very tool. */
         bool is_tar = source->reader.parts[index].size == bytes.size &&
                       other_format_detect(bytes) == OTHER_FORMAT_TAR;
         return fail(source, source->manifest->parts[index].name,
@@ -116,8 +116,9 @@ static bool read_parts(struct source_reading reading)
     return report(source, backup_reader_read(&source->reader, &consumer));
 }
 
-/* A manifest shows that a running server wrote the values. Other files may come from any program,
- * whose checksum does not say that a server would take them. */
+/* Values are decoded as a test only if the backup has no manifest, which would show that a server
+ * wrote them. Other files may come from any program, so a right checksum does not say that a server
+ * would load them. */
 static bool decode_values(struct backup_source *source)
 {
     if (source->index == SOURCE_MANIFEST || source->is_pipe) return true;

@@ -13,8 +13,9 @@ struct backup_source {
     struct disk *disk;       /* owned */
     bool is_pipe;            /* the backup can be read only once */
     enum source_index index;
-    /* The manifest, a stream's header, or what stands in for them. Of several RDB files without
-     * an index, each names all slots before source_read, and after it those of its keys. */
+    /* The list of the backup's parts: its manifest, a stream's header, or else a list built from
+     * the files. Of several bare RDB files, each is listed with all slots before source_read, and
+     * afterwards with the slots of its keys. */
     const struct backup_manifest *manifest;
     struct snapshot_survey *survey; /* owned; complete after source_read */
     bool is_checked;                /* source_read has succeeded */

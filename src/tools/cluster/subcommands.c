@@ -9,11 +9,11 @@
 
 struct subcommand_row {
     const char *name;
-    int (*run)(struct cluster_run *run); /* NULL: the help */
+    int (*run)(struct cluster_run *run); /* NULL: the subcommand prints the help */
     size_t least, most;                  /* the number of arguments */
     bool takes_port;                     /* also accepts "host port" as two arguments */
-    const char *words;                   /* for the help */
-    const char *options;                 /* one per line */
+    const char *words;                   /* the arguments, as the help shows them */
+    const char *options;                 /* the options for the help, one per line */
 };
 
 #define ANY  SIZE_MAX
@@ -185,7 +185,7 @@ static struct address_rules address_rules_of(const struct subcommand_row *row)
         .kind = row->takes_port ? ADDRESSES_ONLY_ONE : ADDRESSES_FIRST,
         .most = row->most,
         .only_reads = run == subcommand_check || run == subcommand_info || run == subcommand_events,
-        .needs_port = run == subcommand_restore, /* a host looks like one more file */
+        .needs_port = run == subcommand_restore, /* a host without a port looks like a file name */
     };
 }
 

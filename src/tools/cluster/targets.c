@@ -291,7 +291,8 @@ static bool await_node(struct restore_targets *targets, struct remote_node *serv
 {
     bool is_replica = server->self.is_replica;
     for (struct target_state state;; terminal_pause(POLL_US)) {
-        /* The primary knows whether a replica that is gone may still take over. */
+        /* An unreachable replica is no failure here: its primary knows whether that replica may
+         * still take over. */
         if (!target_read_state(server, &state)) return is_replica;
         if (is_replica && !state.can_restore) return true;
         bool has_mark = restore_mark_equal(&state.mark, mark);
@@ -337,7 +338,8 @@ bool targets_await(struct restore_targets *targets, const struct restore_mark *m
     {
         if (!await_node(targets, target->server, mark, deadline_ms)) return false;
     }
-    /* A primary cannot tell a replica without an AOF from one that is rewriting it. */
+    /* Each replica is asked itself whether the restore mark is on its disk: a primary cannot tell a
+     * replica without an AOF from one that is rewriting its AOF. */
     for (size_t i = 0; i < view->count; i++) {
         struct remote_node *server = view->servers[i];
         if (is_replica_of_target(targets, server) && server->link.channel.fd >= 0 &&

@@ -14,7 +14,8 @@ struct target_state {
     struct restore_mark mark;
     char waits_for[16];
     uint64_t replica_count, evicted_count;
-    uint64_t memory_max, memory_at_start, memory_counted; /* memory_counted counts for maxmemory */
+    /* `memory_counted` is the part of the used memory that counts against maxmemory. */
+    uint64_t memory_max, memory_at_start, memory_counted;
     uint64_t backlog_held, backlog_max; /* 0 if the backlog does not count against maxmemory */
     bool can_evict;  /* maxmemory-policy lets the node evict some key that it may have */
     bool is_freeing; /* deleted keys are being freed in the background */
@@ -24,9 +25,9 @@ struct restore_target {
     struct remote_node *server; /* borrowed from the view */
     struct slot_bitmap slots;
     struct target_state state;
-    bool has_new_steps;   /* it is newer than release 0.3: MEASURE, FITS, FLUSH and EVICT */
-    bool needs_flush;     /* it had keys when this run closed it */
-    bool is_displaced;    /* it has ended this run's restore or dry run */
+    bool has_new_steps;   /* the node has LOADBACKUP MEASURE, FITS, FLUSH and EVICT (after 0.3) */
+    bool needs_flush;     /* the node had keys when this restore closed it to clients */
+    bool is_displaced;    /* the node has ended this run's restore or dry run */
     size_t awaited_count; /* replies to target_send that are still due */
     uint64_t unconfirmed; /* bytes sent since its replicas were last waited for */
 };
@@ -73,8 +74,8 @@ bool target_step(struct restore_targets *targets, struct restore_target *target,
                  int64_t number);
 bool target_close(struct restore_targets *targets, struct restore_target *target, bool is_forced);
 bool target_flush(struct restore_targets *targets, struct restore_target *target);
-/* Waits until the mark is on all primaries and their replicas, and in their AOFs. Fails if one of
- * the primaries has lost its role or a slot. */
+/* Waits until the restore mark is on all primaries and their replicas, and in their AOFs. Fails if
+ * one of the primaries has lost its role or a slot. */
 bool targets_await(struct restore_targets *targets, const struct restore_mark *mark);
 /* Counts the replicas that were never reached, or whose connection was lost since. */
 size_t targets_count_missed_replicas(const struct restore_targets *targets);

@@ -12,7 +12,7 @@ struct view {
     struct remote_node **servers; /* owned; the entry node is first */
     size_t count;
     struct members absent;        /* owned: unreachable nodes, as the entry node lists them */
-    size_t unreachable_primaries; /* that own slots */
+    size_t unreachable_primaries; /* counts only primaries that own slots */
     struct slot_bitmap unchecked; /* the slots of nodes that run, but refuse the login */
 };
 

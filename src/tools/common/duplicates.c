@@ -10,19 +10,19 @@
 #include "os/disk.h"
 
 #define BUCKET_COUNT 1024
-#define BLOCK_NOTES  255       /* a block takes 4 KB, and all buckets 4 MB */
-#define TABLE_SIZE   (1 << 19) /* 8 MB, half filled: one round for 268 million keys */
+#define BLOCK_NOTES  255       /* fingerprints per block: a block takes 4 KB, one per bucket 4 MB */
+#define TABLE_SIZE   (1 << 19) /* 8 MB; half filled, it searches 268 million keys in one pass */
 #define PART_MASK    0xffff
 
-/* All zero is a free place in the table. */
+/* The fingerprint of one key. All zero marks a free entry of the hash table. */
 struct note {
     uint64_t high;
-    uint64_t low; /* its last 16 bits are the index of the part, plus one */
+    uint64_t low; /* the fingerprint's low half; its last 16 bits are the snapshot's index + 1 */
 };
 
 struct block {
-    uint64_t previous; /* its number in the file, from 1; 0: none */
-    uint64_t total;    /* notes in this block and those before */
+    uint64_t previous; /* the previous block's number in the temporary file, from 1; 0: none */
+    uint64_t total;    /* key fingerprints in this block and in those before it */
     struct note notes[BLOCK_NOTES];
 };
 
@@ -84,11 +84,11 @@ void duplicates_add(struct duplicates *duplicates, size_t part_index, uint64_t d
 struct duplicates_round {
     struct note *table; /* borrowed */
     size_t size, used;
-    uint64_t number, count; /* the round takes the hashes that are `number` modulo `count` */
+    uint64_t number, count; /* this pass searches the hashes that equal `number` modulo `count` */
     struct duplicates_found *found;
 };
 
-/* False if the table is full. */
+/* Adds a key's fingerprint, or counts it as a duplicate. Returns false if the table is full. */
 static bool insert(struct duplicates_round *round, struct note note)
 {
     size_t at = (size_t)(note.low >> 16) & (round->size - 1);

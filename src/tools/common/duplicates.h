@@ -11,8 +11,8 @@
 struct duplicates;
 
 struct duplicates_found {
-    uint64_t count;          /* of copies beyond the first of each key */
-    size_t parts[2];         /* the parts that have one duplicate key; they may be equal */
+    uint64_t count;  /* surplus copies of keys: all but the first of each */
+    size_t parts[2]; /* the two snapshots that hold one of the duplicate keys; may be equal */
     uint64_t fingerprint[2]; /* of one duplicate key */
 };
 

@@ -23,18 +23,20 @@ struct node_addresses {
     struct node_address of[ADDRESS_KIND_COUNT];
 };
 
-/* Where the tool runs, as far as the address of its first node shows that. */
+/* Where the tool runs relative to the cluster's network, as far as the address of the first node
+ * shows. This decides which addresses of the other nodes are tried. */
 struct route {
-    enum { SIDE_UNKNOWN, SIDE_INSIDE, SIDE_OUTSIDE } side; /* of the nodes' own network */
+    /* Whether the tool runs inside or outside the nodes' own network. */
+    enum { SIDE_UNKNOWN, SIDE_INSIDE, SIDE_OUTSIDE } side;
     bool is_local;           /* the first node was reached by a loopback address */
-    bool has_password;       /* the tool sends one to every address that it tries */
+    bool has_password;       /* the tool sends a password to every address that it tries */
     enum address_kind first; /* the caller sets it to the kind that has worked last */
 };
 
 struct route_step {
     struct node_address address;
     enum address_kind kind;
-    bool is_doubtful; /* from here it probably leads to something else than the node */
+    bool is_doubtful; /* from this host, the address probably does not lead to the node */
 };
 
 bool route_is_loopback(const char *host);

@@ -7,7 +7,7 @@
 
 struct since {
     time_ms wall_ms;
-    bool is_local; /* it names no zone, and `wall_ms` reads it as UTC */
+    bool is_local; /* the date has no time zone, and `wall_ms` treats it as UTC */
 };
 
 /* Reads an age before `wall_ms`, such as "90s", "15m", "1h30m" or "2d", or a date such as

@@ -4,7 +4,7 @@
 
 #include "base/bytes.h"
 
-/* A part that the text leaves out is NULL or -1. */
+/* A parsed server URI. A field that the URI leaves out is NULL or -1. */
 struct uri {
     bool is_tls;
     char *user;     /* owned */

@@ -54,7 +54,7 @@ static void add_user_option(struct word_list *argv, const char *option)
     struct bytes name = bytes_of(option, strcspn(option, "="));
     words_adopt(argv, word_format("--%.*s", (int)name.size, option));
     struct bytes rest = bytes_text(option + name.size + (option[name.size] == '=')), value;
-    /* A password is one value, whatever it contains. */
+    /* An option's value is split at spaces, unless it is a password. */
     char separator = bytes_is_word(name, "requirepass") ? '\0' : ' ';
     while (bytes_next_part(&rest, separator, &value)) words_adopt(argv, bytes_copy_text(value));
 }
@@ -106,7 +106,8 @@ struct word_list arguments_list(const struct local *local, const struct local_st
 {
     struct word_list argv = { 0 }, pairs = { 0 };
     words_add(&argv, state->server, place->config_file, (char *)NULL);
-    /* Paths are given anew in any case, because the cluster's directory may have been copied. */
+    /* A node always gets its paths on the command line, even after CONFIG REWRITE, because the
+     * cluster's directory may have been copied. */
     words_add(&argv, "--dir", place->directory, (char *)NULL);
     if (state->has_tls)
         certificates_add_options(local, "--tls-ca-cert-file", "--tls-cert-file", "--tls-key-file",

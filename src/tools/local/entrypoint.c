@@ -56,7 +56,7 @@ static bool add_variables(struct word_list *argv)
         return false;
     if (has_proxy) words_add(argv, "--proxy", (char *)NULL);
     if (!read_switch("EIR_CLUSTER_TLS", &has_tls)) return false;
-    /* A job cannot fetch a client's certificate from its service container. */
+    /* Client certificates are optional: a CI job cannot fetch one from its service container. */
     if (has_tls) words_add(argv, "--tls", "--option", "tls-auth-clients=optional", (char *)NULL);
     return true;
 }
@@ -111,8 +111,9 @@ static void list_server(const char *server, char **words, struct word_list *argv
     if (variable("EIR_CLUSTER_PASSWORD") != NULL)
         (void)fputs("eir-cli: EIR_CLUSTER_PASSWORD is ignored without EIR_CLUSTER=yes\n", stderr);
     words_add(argv, server, (char *)NULL);
-    /* Clients of a container are never local. An option would override what a file says, and
-     * --version and --help must come first. */
+    /* Protected mode is turned off, since a container's clients are never local. The option is left
+     * out with a configuration file, which it would override, and with --version or --help, which
+     * must come first. */
     const char *first = words[0] != NULL ? words[0] : "--";
     if (strncmp(first, "--", 2) == 0 && strcmp(first, "--version") != 0 &&
         strcmp(first, "--help") != 0)

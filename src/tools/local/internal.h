@@ -26,15 +26,15 @@ struct local {
     struct local_state state;      /* no nodes: there is no cluster */
     struct cli_options client;     /* for connections to nodes; owns only its TLS setup */
     bool has_open_line;            /* a step's progress is on the terminal */
-    bool has_lost_reader;          /* of standard output */
-    bool is_quiet;                 /* local_fail prints nothing: the verb has another way */
+    bool has_lost_reader;          /* the reader of standard output has closed the pipe */
+    bool is_quiet;                 /* errors are not printed, because the caller has a fallback */
     char denial[160];              /* the last NOAUTH or NOPERM of a node; empty: none */
-    int *reservations;             /* owned: see ports.c */
+    int *reservations;             /* owned: descriptors that reserve ports against other runs */
     size_t reservation_count;
 
     /* The remaining fields collect the result for --json. */
     struct number_list changed; /* the indexes of the nodes that the verb has acted on */
-    struct json result;         /* more fields, which only this verb has */
+    struct json result;         /* JSON fields that only this subcommand prints */
     char *failure;              /* owned: the first message of local_fail; may be NULL */
     bool has_result;            /* the result has been printed */
 };
@@ -230,7 +230,7 @@ enum obstacle_kind {
     OBSTACLE_NONE,
     OBSTACLE_DATA,      /* a node is loading or copying its data, which may take long */
     OBSTACLE_SUCCESSOR, /* the only problem is that a replica could not take over */
-    OBSTACLE_SHARD,     /* all nodes of a shard are missing; only settled_judge_node tells */
+    OBSTACLE_SHARD,     /* all nodes of a shard are missing; set only by settled_judge_node */
     OBSTACLE_OTHER,
 };
 

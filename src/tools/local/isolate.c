@@ -62,9 +62,9 @@ bool local_isolate(struct local *local)
 {
     struct node_range range;
     if (!nodes_find(local, local->options.argument, &range) || !ask_prepare(local)) return false;
-    /* A node must not be restarted with an option that its server refuses. So the servers first
-     * get the value that they have. The new one is saved before any link is cut, so that `status`
-     * shows the work of a run that was interrupted. */
+    /* A node must not be restarted with an option that its server refuses. So the servers first get
+     * their current debug-unreachable-ports, as a test. The new value is saved before any link is
+     * cut, so that `status` shows the work of a run that was interrupted. */
     for (size_t i = 0; i < local->state.node_count; i++)
         if (!tell(local, &local->state.nodes[i])) return false;
     for (struct local_node *node = range.first; node != range.end; node++) node->is_isolated = true;

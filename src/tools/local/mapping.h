@@ -17,7 +17,7 @@ struct mapping {
 
 void mapping_fini(struct mapping *mapping);
 enum host_kind mapping_host_kind(const char *host);
-/* The functions that read return NULL, or what is wrong; the caller owns that text. */
+/* The mapping_read functions return NULL, or an error message that the caller owns. */
 char *mapping_read_host(struct mapping *mapping, const char *host);
 /* Reads an inner port and its published port, such as "7000=32771". */
 char *mapping_read_pair(struct mapping *mapping, struct bytes pair);
@@ -25,7 +25,7 @@ char *mapping_read_pair(struct mapping *mapping, struct bytes pair);
 char *mapping_read_listing(struct mapping *mapping, struct bytes text);
 /* Refuses two ports that are published as one. */
 char *mapping_check(const struct mapping *mapping);
-/* The port for clients; 0: it is not published. */
+/* Returns the port at which clients reach a node's `inner` port, or 0 if it is not published. */
 int mapping_port(const struct mapping *mapping, int64_t inner);
 /* "host:port" of a published port; the caller owns it. */
 char *mapping_address(const struct mapping *mapping, int64_t inner);

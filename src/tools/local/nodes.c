@@ -80,12 +80,13 @@ static bool can_check(const char *server)
 
 bool nodes_check_options(struct local *local, const struct local_state *plan)
 {
-    /* New certificates are made later, so only those of the stopped cluster can be named. */
+    /* The options are checked with TLS only if the stopped cluster has left certificates, because
+     * new ones are made later. */
     struct local_state checked = *plan;
     checked.has_tls = plan->has_tls && local->state.has_tls;
     if (plan->options.count == 0 || !can_check(plan->server)) return true;
-    /* A new node starts in an empty directory at this depth, to which relative paths refer. The
-     * files of the stopped cluster must not count. */
+    /* The options are checked in an empty directory beside those of the nodes, so that relative
+     * paths resolve as for a new node, and find no files of the stopped cluster. */
     char *directory = store_path(local, "check");
     const char *place = directory_create_private(directory) ? local->directory : directory;
     struct local_node first = { .port = (uint16_t)plan->port };
@@ -141,7 +142,7 @@ static bool launch(struct local *local, struct local_node *node, const char *dir
 {
     if (!directory_is_real(directory))
         return local_fail(local, "%s is not the directory that was made there", directory);
-    /* Whoever has the port would answer in the node's place. */
+    /* The node's ports must be free, or another process would answer in the node's place. */
     int taken = ports_await(&local->state, (size_t)node->index, 1);
     if (taken != 0) return local_fail(local, "port %d is in use", taken);
     /* A node gets a configuration file so that CONFIG REWRITE works. */

@@ -9,7 +9,7 @@
 
 struct verb_row {
     const char *name;
-    const char *argument; /* "": it takes none */
+    const char *argument; /* for the help; "" if the verb takes no argument */
     const char *help;
 };
 

@@ -25,7 +25,7 @@ enum local_verb {
     VERB_COUNT
 };
 
-/* Texts are borrowed from the arguments. */
+/* The options of --cluster local. Their strings are borrowed from the command line. */
 struct local_options {
     enum local_verb verb;
     const char *argument;  /* a node, the count of `add`, or the host of `announce` */
@@ -50,7 +50,7 @@ struct local_options {
 
 void local_options_init(struct local_options *options);
 void local_options_fini(struct local_options *options);
-/* Returns NULL, or what is wrong; the caller owns that text. */
+/* Parses the command line. Returns NULL, or an error message that the caller owns. */
 char *local_options_read(struct local_options *options, size_t argc, char **argv);
 void local_options_append_help(struct buffer *into);
 

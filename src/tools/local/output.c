@@ -102,7 +102,7 @@ struct local_step step_begin(const char *format, ...)
 void step_show_text(struct local *local, const struct local_step *step, const char *text)
 {
     if (!terminal_is_attached(TERMINAL_OUT) || local->options.is_json) return;
-    /* A line that wraps cannot be cleared. */
+    /* The progress line is cut to the terminal's width: a line that wraps cannot be cleared. */
     char *line = word_format("%s ... %s", step->text, text);
     local_say(local, CLEAR_LINE "%.*s", (int)terminal_columns() - 1, line);
     memory_free(line);

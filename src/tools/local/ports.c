@@ -83,7 +83,8 @@ bool ports_choose(struct local *local, struct local_state *plan, size_t count)
         unsigned block = (start + i) % BLOCK_COUNT;
         int64_t port = SEARCH_START + block / BLOCKS_IN_A_ROW * ROW_SIZE +
                        block % BLOCKS_IN_A_ROW * BLOCK_SIZE;
-        /* Ports that the user has named are not judged here: no other block would help. */
+        /* The search for free ports ignores those that the user has named: they stay the same
+         * whichever range is chosen. */
         struct local_state tried = { .port = port,
                                      .plain_port = port + LOCAL_PLAIN_OFFSET,
                                      .has_proxy = plan->has_proxy,

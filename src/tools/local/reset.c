@@ -38,7 +38,8 @@ static bool has_file(struct local *local, const struct local_node *node, const c
     return has;
 }
 
-/* A restart would load what an empty node still has on disk. An AOF in use has the FLUSHALL. */
+/* A flushed node must have no keys on disk either, or a restart would load them. An AOF that is in
+ * use has recorded the FLUSHALL already. */
 static bool empty_files(struct local *local, const struct local_node *node)
 {
     if (has_file(local, node, "appenddirname") &&
@@ -50,7 +51,7 @@ static bool empty_files(struct local *local, const struct local_node *node)
 
 static bool empty_all(struct local *local, const struct local_step *step)
 {
-    /* A node that stayed away would bring its keys back later. */
+    /* All nodes are brought back before the flush, or an absent one would return with its keys. */
     if (!isolation_heal(local) || !verbs_launch(local, local_nodes_from(local, 0)) ||
         !wait_until_settled(local, step))
         return false;
@@ -61,7 +62,8 @@ static bool empty_all(struct local *local, const struct local_step *step)
             !empty(local, node, role.role == ROLE_PRIMARY && !ask_is_spare(local, node, role)))
             return false;
     }
-    /* What an earlier test has lost is no concern of the next. Other servers lack the command. */
+    /* A data loss in an earlier test is acknowledged, so that the next test does not see it. Errors
+     * are ignored, since only Eir has the command. */
     resp_value_destroy(ask_node(local, &local->state.nodes[0], "CLUSTER ACKNOWLEDGE-LOSS"));
     local->denial[0] = '\0';
     /* The replicas are empty only once the cluster has settled again. */
@@ -84,7 +86,7 @@ static bool replace_all(struct local *local)
            up_start_and_form(local);
 }
 
-/* If the options define users, new nodes would refuse a login that the old ones refuse. */
+/* Do the server options define users? Then replacing the nodes cannot cure a refused login. */
 static bool has_own_users(const struct local_state *state)
 {
     for (size_t i = 0; i < state->options.count; i++) {

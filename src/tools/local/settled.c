@@ -12,7 +12,7 @@
 /* What one node has said. */
 struct node_view {
     char id[MEMBER_ID_SIZE + 1]; /* empty: not known */
-    struct members members;      /* none: it is not present, or has not answered */
+    struct members members;      /* the node's CLUSTER NODES; empty if it is absent or silent */
     const struct member *self;
     struct resp_value *info; /* owned: CLUSTER INFO; may be NULL */
 };
@@ -138,7 +138,8 @@ static bool follows_primary(struct cluster_survey *survey, int index)
     if (primary >= 0 && survey->views[primary].self == NULL)
         return note_obstacle(survey, OBSTACLE_OTHER,
                              "node %d is a replica of node %d, which is missing", index, primary);
-    /* The primary is asked first: under a load of writes the two offsets are never equal. */
+    /* The primary's offset is read first, and the replica need only reach it: under a load of
+     * writes the two offsets are never equal. */
     int64_t wanted = primary >= 0 ? ask_role(local, &local->state.nodes[primary]).offset : 0;
     struct role_reply role = ask_role(local, &local->state.nodes[index]);
     if (strcmp(role.link, "connected") == 0 && role.offset >= wanted) return true;

@@ -8,7 +8,7 @@
 
 #define LOCAL_STATE_SIZE_MAX (16 * MIB)
 /* The offsets from a node's client port to its other ports. */
-#define LOCAL_PLAIN_OFFSET    100 /* primary-port or proxy-port, unless it is named */
+#define LOCAL_PLAIN_OFFSET    100 /* to the default primary-port or proxy-port */
 #define LOCAL_SENTINEL_OFFSET 200
 #define LOCAL_BUS_OFFSET      10000
 #define LOCAL_PORT_MAX        (UINT16_MAX - LOCAL_BUS_OFFSET)

@@ -50,7 +50,7 @@ static void describe_running(struct local *local, const struct local_node *node,
     memory_free(slots);
 }
 
-/* One row for each node. */
+/* Builds the table that `status` prints, with one row for each node. */
 static struct status_row *rows_create(struct local *local)
 {
     struct status_row *rows =

@@ -63,7 +63,8 @@ void store_unlock(struct local *local)
     local->lock = -1;
 }
 
-/* Start times repeat after a reboot, and a copy of the directory names the original's nodes. */
+/* Forgets the recorded pids after a reboot, when pid and start time may match another process, and
+ * in a copy of the cluster's directory, where they name the original's nodes. */
 static void forget_foreign_processes(struct local *local)
 {
     struct local_state *state = &local->state;
@@ -214,7 +215,8 @@ static bool read_end(struct file *file, uint64_t size_max, struct buffer *into)
     return size <= size_max;
 }
 
-/* Where the wanted lines begin; 0 if there are not that many. */
+/* Returns the offset of a log's last `lines` lines, or 0 if it has fewer. A negative number skips
+ * that many lines from the start. */
 static size_t find_lines(struct bytes text, int64_t lines)
 {
     size_t at = 0;

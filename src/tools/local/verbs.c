@@ -111,7 +111,7 @@ static bool start_nodes(struct local *local, struct node_range range)
 {
     struct local_step step = step_begin("Starting");
     if (!ask_prepare(local) || !verbs_launch(local, range)) return false;
-    /* Restarts take turns, or two of one shard would lose its keys. */
+    /* `restart` keeps the lock: two nodes of a shard that restart at once would lose its keys. */
     if (local->options.verb != VERB_RESTART) store_unlock(local);
     size_t count = local->changed.count;
     (void)snprintf(step.text, sizeof(step.text), "Starting %zu node%s", count, plural(count));
@@ -170,7 +170,7 @@ bool local_down(struct local *local)
         return true;
     }
     size_t count = nodes_count_running(local);
-    /* The data are removed, so nothing has to be handed over or saved. */
+    /* The nodes are killed at once: their data are removed, so no failover or save is needed. */
     if (!nodes_end(local, local_nodes_from(local, 0), 0) || !store_remove(local)) return false;
     store_remove_directory(local);
     local_say(local, "%zu node%s stopped, %s data removed.\n", count, plural(count),

@@ -43,7 +43,7 @@ bool wait_for_formation(struct local *local)
     return false;
 }
 
-/* The obstacle that is waited out, and since when it has been of this kind. */
+/* The problem whose end is waited for, and since when problems of its kind have lasted. */
 struct wait_state {
     struct obstacle obstacle;
     enum obstacle_kind last_kind;
@@ -90,7 +90,8 @@ bool wait_until_settled(struct local *local, const struct local_step *step)
     }
 }
 
-/* `start 0; start 1; start 2` must work after all were down, although the first cannot serve. */
+/* Does the node need others that are down? Then `start` does not wait for it: starting the nodes
+ * one by one must work, although the first cannot serve alone. */
 static bool needs_others(const struct local *local, const struct local_node *node,
                          enum obstacle_kind kind, time_ms copied_ms)
 {
@@ -102,8 +103,9 @@ static bool needs_others(const struct local *local, const struct local_node *nod
     return 2 * present <= count || clock_now_ms() - copied_ms >= WITHOUT_OTHERS_MS;
 }
 
-/* `copied_ms` is when the wait began, or last saw a copy in progress. The nodes of one verb share
- * it: they have all had that time, and one wait for each would outlast the timeout. */
+/* Waits until a node is in sync. `copied_ms` is when waiting began, or last saw data being copied.
+ * All nodes that a command waits for share it, since a full wait for each would outlast the
+ * timeout. */
 static bool wait_until_in_sync(struct local *local, const struct local_step *step, int index,
                                time_ms *copied_ms, bool *is_in_sync)
 {
@@ -129,7 +131,8 @@ bool wait_for_sync(struct local *local, const struct local_step *step, struct no
     time_ms copied_ms = clock_now_ms();
     int first = range.first->index, end = first + (int)(range.end - range.first);
     for (int i = first; i < end && (size_t)i < local->state.node_count; i++) {
-        /* A node that already ran may still be copying, as after a run that has timed out. */
+        /* Nodes that were already running are waited for too: one may still be in a full sync, for
+         * example after an earlier `start` has timed out. */
         const struct local_node *node = &local->state.nodes[i];
         if (!local_has_changed(local, i) && !local_is_present(node) && !node->is_isolated) continue;
         bool is_in_sync = false;
