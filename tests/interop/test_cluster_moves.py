@@ -120,7 +120,7 @@ class Resharding(TestCase):
         ends = [node.client(password="secret") for node in nodes[:2]]
         wait_until(lambda: ends[0].call("SET", tag, "v") == "OK")
         for options in (["-a", "secret"], ["--user", "default", "--pass", "secret"]):
-            source, target = [end.id for end in ends]
+            source, target = [end.text("CLUSTER", "MYID") for end in ends]
             eir("reshard", self.first, "--cluster-from", source, "--cluster-to", target,
                 "--cluster-slots", 1, "--cluster-yes", *BY_KEYS, options=options)
             ends.reverse()
