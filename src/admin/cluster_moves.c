@@ -364,7 +364,8 @@ void cluster_syncslots(struct call *call)
 {
     bool is_alone =
         call->session->kind == SESSION_CLIENT && !(call->session->flags & SESSION_EXECUTING);
-    if (call_arg_is(call, 2, "conf")) call_note_redis_write(call); /* Redis's job state: ignored */
+    /* SYNCSLOTS CONF carries the state of a Redis slot migration, which Eir ignores. */
+    if (call_arg_is(call, 2, "conf")) call_note_redis_write(call);
     if (call_arg_is(call, 2, "establish"))
         establish(call);
     else if (call_arg_is(call, 2, "finish"))

@@ -15,7 +15,7 @@ struct metric {
     const char *name; /* gets the prefix "redis_", unless it begins with "eir_" */
     const char *help; /* one line without a full stop */
     enum metric_type type;
-    const char *suffix; /* of a sample: "_sum", "_count", "_bucket"; NULL: none */
+    const char *suffix; /* the end of a sample's name: "_sum", "_count", "_bucket" or NULL */
 };
 
 struct metric_label {

@@ -15,8 +15,8 @@ enum health_contact {
     CONTACT_UNHEARD,   /* the peer has not answered since this node started */
     CONTACT_SILENT,    /* silent for the heartbeat timeout; the peer may well serve others */
     CONTACT_SUSPECTED, /* silent, and marked PFAIL */
-    CONTACT_CRASHED,   /* its links have closed, and its host refuses connections */
-    CONTACT_FAILED,    /* FAIL */
+    CONTACT_CRASHED,   /* the node's links have closed, and its host refuses connections */
+    CONTACT_FAILED,    /* the node is marked FAIL */
 };
 
 struct health_node {

@@ -89,6 +89,7 @@ enum err daemon_begin(bool keeps_input)
 void daemon_notify_ready(void)
 {
     enum err err = process_write_all(STDERR_FILENO, "", 1);
-    (void)err; /* the parent has already exited */
+    /* Ignore a failure to notify the parent process, which has then already exited. */
+    (void)err;
     dup2(STDOUT_FILENO, STDERR_FILENO);
 }

@@ -54,7 +54,8 @@ static bool is_being_written(int directory, const char *name)
     int fd = openat(directory, name, O_RDWR | flags);
     int kind = fd >= 0 ? LOCK_EX : LOCK_SH;
     if (fd < 0) fd = openat(directory, name, O_RDONLY | flags);
-    if (fd < 0) return false; /* an unreadable file may still be removable */
+    /* An unreadable file counts as not being written, because it may still be removable. */
+    if (fd < 0) return false;
     bool is_locked = flock(fd, kind | LOCK_NB) < 0 && (errno == EWOULDBLOCK || errno == EACCES);
     close(fd);
     return is_locked;

@@ -91,7 +91,8 @@ enum err program_signal(struct program program, int signal)
 #endif
     if (result == 0) return ERR_NONE;
     if (program_state(program) == PROGRAM_ENDED) return ERR_NOT_FOUND;
-    if (kill((pid_t)program.pid, signal) == 0) return ERR_NONE; /* kernels before 5.3 */
+    /* Fall back to kill(), because kernels before 5.3 have no pidfd_open. */
+    if (kill((pid_t)program.pid, signal) == 0) return ERR_NONE;
     return errno == ESRCH ? ERR_NOT_FOUND : err_from_errno(errno);
 }
 

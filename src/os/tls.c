@@ -102,7 +102,8 @@ struct tls_link *tls_connect(const struct tls_setup *setup, const char *name)
 void tls_destroy(struct tls_link *link)
 {
     if (link == NULL) return;
-    /* Most clients close without close_notify, which would make OpenSSL discard their sessions. */
+    /* Mark the link as shut down, or OpenSSL would discard the TLS sessions of the many clients
+     * that close without close_notify. */
     if (link->end != ERR_MALFORMED) openssl.SSL_set_shutdown(link->ssl, SSL_SENT_SHUTDOWN);
     openssl.SSL_free(link->ssl);
     buffer_fini(&link->wire);
@@ -158,7 +159,8 @@ void tls_send(struct tls_link *link, struct bytes plain)
     if (plain.size == 0 || link->end == ERR_MALFORMED) return;
     if (openssl.SSL_write_ex(link->ssl, plain.data, plain.size, &written)) return;
     note_failure(link);
-    link->end = ERR_MALFORMED; /* even if retryable: nothing may follow lost bytes */
+    /* Even a retryable write error ends the link, because nothing may follow lost bytes. */
+    link->end = ERR_MALFORMED;
 }
 
 void tls_shutdown(struct tls_link *link)

@@ -144,7 +144,7 @@ static bool take_identity(SSL_CTX *context, const struct tls_identity *identity,
     openssl.SSL_CTX_set_default_passwd_cb_userdata(context, NULL);
     if (!has_key) return refuse_file(why, "Failed to load private key", key);
 
-    /* If the file has no chain, OpenSSL would build and verify one in every handshake. */
+    /* Build a missing certificate chain once, or OpenSSL would do so in every handshake. */
     STACK_OF(X509) *chain = NULL;
     SSL_CTX_get0_chain_certs(context, &chain);
     if (sk_X509_num(chain) <= 0)
@@ -230,7 +230,7 @@ static bool take_protocols(SSL_CTX *context, const char *text, struct buffer *wh
 
 static bool take_common(SSL_CTX *context, const struct tls_options *options, struct buffer *why)
 {
-    /* A renegotiation would run a handshake in the event loop. */
+    /* Forbid TLS renegotiation, because it would run a handshake in the event loop. */
     openssl.SSL_CTX_set_options(context, SSL_OP_NO_COMPRESSION | SSL_OP_NO_RENEGOTIATION);
     /* An idle link releases its buffers, which saves 33 KB. */
     SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);

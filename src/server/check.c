@@ -21,11 +21,9 @@ static bool check_tls(const struct config *config, struct node_clock clock)
 static bool check_node(struct config *config, struct node_clock clock)
 {
     struct node_options options = {
-        .rows = admin_rows, /* ACL rules and rename-command may name them */
-        .config = config,
-        .disk = dry_disk_create(),
-        .seed = clock_entropy(),
-        .ticks = clock_ticks,
+        /* Include the admin commands, because ACL rules and rename-command may name them. */
+        .rows = admin_rows,      .config = config,     .disk = dry_disk_create(),
+        .seed = clock_entropy(), .ticks = clock_ticks,
     };
     char why[256];
     enum err err = node_check(&options, clock, why);

@@ -112,7 +112,8 @@ static void take_event(struct heartbeat_responder *responder, const struct loop_
 {
     if (event->type != LOOP_RECEIVED && event->type != LOOP_CLOSED) return;
     struct responder_link *link = number_map_find(&responder->links_by_tag, event->tag);
-    if (link == NULL) return; /* closed earlier in this batch of events */
+    /* Ignore the event if its link was closed earlier in this batch of events. */
+    if (link == NULL) return;
     if (event->type == LOOP_CLOSED || !link_read(link, event->bytes) ||
         !link_write(responder, link))
         link_close(responder, link);

@@ -79,7 +79,8 @@ void io_order_send(struct server *server, struct connection *connection)
     if (connection->is_sending || connection->is_moving) return;
     struct io_peer *peer = peer_of(server, connection);
     if (peer->overflow.size == 0 && try_next(server, peer, connection)) return;
-    connection->is_sending = true; /* so that the send is postponed only once */
+    /* Mark the connection as sending, so that its send is postponed only once. */
+    connection->is_sending = true;
     postpone(peer, (struct io_message){ .connection = connection->number, .type = IO_SEND });
 }
 

@@ -208,8 +208,9 @@ static const struct finding {
     const char *one, *several;
 } findings[] = {
     /* clang-format off */
+    /* Loading is reported first, because a loading node's view of the others is not current. */
     { LEVEL_CHANGING, "Wait: this ends by itself",
-      .say = say_loading }, /* this node's view of the others is not current */
+      .say = say_loading },
     { LEVEL_CHANGING, NULL, .say = say_forming },
     { LEVEL_CRITICAL, NULL, .say = say_outage },
     { LEVEL_CRITICAL, NULL, .say = say_refusal },
@@ -228,8 +229,9 @@ static const struct finding {
     { LEVEL_CHANGING, "", NULL, is_loading, "is loading its data", "are loading their data" },
     { LEVEL_CHANGING, "", .say = say_moves },
     { LEVEL_CHANGING, "", NULL, syncs, "is in a full sync", "are in a full sync" },
+    /* A missed shape ranks below a full sync, because the sync may be restoring the shape. */
     { LEVEL_WARNING, "Add what is missing, or change the shape with eir-cli --cluster scale",
-      .say = say_shape_missed }, /* a running sync may be restoring the shape */
+      .say = say_shape_missed },
     { LEVEL_CHANGING, "", .say = say_shape_changing },
     { LEVEL_OK, "", .say = say_unreported },
     /* clang-format on */

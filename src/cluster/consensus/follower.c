@@ -28,7 +28,8 @@ void follower_on_proposal(struct consensus *consensus, const struct consensus_me
     }
     consensus_become(consensus, ROLE_FOLLOWER);
     consensus->leader = message->sender;
-    learn_if_accepted(consensus, message->committed); /* before a new value is accepted */
+    /* Learn whether the accepted value is committed, before a new value replaces it. */
+    learn_if_accepted(consensus, message->committed);
     if (message->value != NULL && is_above_accepted(consensus, message->value->stamp))
         consensus_accept(consensus, message->value);
     learn_if_accepted(consensus, message->committed);

@@ -9,17 +9,20 @@
 
 /* The optional fields of a group message, in their order on the wire. Sizes are in bytes. */
 enum field {
-    FIELD_STATUS = 1 << 0, /* store id 8, answered 8, digest 8, flags 2, standing 1, bits 1 */
+    /* The sender's status. In bytes: store id 8, answered 8, digest 8, flags 2, standing 1, further
+     * bits 1. */
+    FIELD_STATUS = 1 << 0,
     FIELD_NODE = 1 << 1,   /* an optional id */
-    FIELD_SHARD = 1 << 2,  /* an optional id, revision 8 */
+    FIELD_SHARD = 1 << 2,  /* an optional shard id, then 8 bytes of revision */
     FIELD_TOKEN = 1 << 3,  /* 8 bytes */
     FIELD_OFFSET = 1 << 4, /* 8 bytes */
-    FIELD_TIMES = 1 << 5,  /* asked 8, length 4 */
+    FIELD_TIMES = 1 << 5,  /* 8 bytes of `asked_ms`, then 4 bytes of `length_ms` */
     FIELD_SLOTS = 1 << 6,
     FIELD_REQUEST = 1 << 7,
     FIELD_STAMP = 1 << 8,
-    FIELD_BODY = 1 << 9,  /* all that is left */
-    FIELD_NAME = 1 << 15, /* a name, hash 8; or nothing */
+    FIELD_BODY = 1 << 9, /* all remaining bytes of the message */
+    /* The sender's member name and an 8-byte hash of the cluster name; absent without a name. */
+    FIELD_NAME = 1 << 15,
 };
 
 /* These bits are in the last byte of a group status, because the 16 bits of the flags are all used.

@@ -8,31 +8,55 @@
 
 /* The comments name the fields that each type uses. The numbers are on the wire. */
 enum group_message_type {
-    GROUP_STATUS = 1,  /* status, shard.id, wants_reply, name, cluster_name_hash */
-    GROUP_CONSENSUS,   /* body: a message of messages.h */
-    GROUP_DELTA,       /* body: a committed value, as delta.h writes it */
-    GROUP_FETCH,       /* asks for the receiver's committed value */
-    GROUP_REQUEST,     /* request; node: who made it, if the sender only passes it on */
-    GROUP_FENCE,       /* a voter confirms: shard.id, its tenure in shard.revision, token */
-    GROUP_LEASE_ASK,   /* token, asked_ms */
-    GROUP_LEASE_GRANT, /* token, asked_ms, length_ms (0: refused) */
+    /* Tells the sender's state regarding consensus mode. Uses `status`, `shard.id`, `wants_reply`,
+     * `name` and `cluster_name_hash`. */
+    GROUP_STATUS = 1,
+    /* Carries a message of the consensus core (messages.h) in `body`. */
+    GROUP_CONSENSUS,
+    /* Carries a committed value in `body`, encoded as a delta (delta.h). */
+    GROUP_DELTA,
+    GROUP_FETCH, /* asks for the receiver's committed value */
+    /* Asks for the metadata change in `request`. If the sender only forwards the request, `node` is
+     * its author. */
+    GROUP_REQUEST,
+    /* A voter confirms that its lease grants for a tenure have expired. Uses `shard.id`,
+     * `shard.revision` for the tenure's version, and `token` for the set of voters. */
+    GROUP_FENCE,
+    /* A primary asks a voter for a lease grant. Uses `token` for the tenure, and `asked_ms`. */
+    GROUP_LEASE_ASK,
+    /* A voter grants a lease for `length_ms` (0: refused). Repeats the request's `token` and
+     * `asked_ms`. */
+    GROUP_LEASE_GRANT,
     /* For a slot move or planned failover: the primary of `shard` has paused `slots`, or all its
      * writes at `offset` if `slots` is empty. */
     GROUP_OFFER,
-    GROUP_RELEASE,         /* shard, slots, node: an operator wants them to go to that node */
-    GROUP_RELEASE_REFUSED, /* slots: their owner has keys in them */
-    GROUP_RESCUE_ASK,      /* token: the ballot; stamp: of the sender's accepted value */
-    GROUP_RESCUE_VOTE,     /* token: the highest ballot voted for; node: that ballot's candidate */
-    GROUP_REPORT_ASK,      /* token: 1 if the load is wanted too */
-    GROUP_REPORT,          /* body: a member's report (planner/messages.h) */
-    GROUP_STEP,            /* body: a step of the planner, for the node that carries it out */
-    GROUP_RESCUE_REFUSAL,  /* token: the version of a commit that the candidate lacks */
+    /* Tells the owner of `slots` that an operator wants them to go to `node`. Uses `shard` too. */
+    GROUP_RELEASE,
+    /* The owner of `slots` refuses to give them away, because it has keys in them. */
+    GROUP_RELEASE_REFUSED,
+    /* Asks for a vote in a rescue. Uses `token` for the ballot, and `stamp` for the sender's
+     * accepted value. */
+    GROUP_RESCUE_ASK,
+    /* Tells the highest rescue ballot that the sender has voted for (`token`), and that ballot's
+     * candidate (`node`). */
+    GROUP_RESCUE_VOTE,
+    /* Asks a member for its report to the planner. `token` is 1 if the load is wanted too. */
+    GROUP_REPORT_ASK,
+    /* Carries a member's report to the planner (planner/messages.h) in `body`. */
+    GROUP_REPORT,
+    /* Carries a step of the planner in `body`, to the node that performs the step. */
+    GROUP_STEP,
+    /* Refuses a rescue, because the candidate lacks the commit whose version is in `token`. */
+    GROUP_RESCUE_REFUSAL,
     /* What data the sender has of `shard`: its position in the body, and flags in the token. */
     GROUP_COPY,
     /* The messages about tenures pass only between nodes with EIR_CAN_AGE
      * (group/voter_answers.c). */
-    GROUP_TENURE_ASK,    /* shard.id, the version of its last tenure in shard.revision */
-    GROUP_TENURE_ANSWER, /* the fields of GROUP_TENURE_ASK, and body */
+    /* Asks a voter what it remembers of a shard's last tenure. Uses `shard.id`, and
+     * `shard.revision` for the tenure's version. */
+    GROUP_TENURE_ASK,
+    /* Tells in `body` what a voter remembers of the tenure that `shard` names. */
+    GROUP_TENURE_ANSWER,
     GROUP_MESSAGE_END
 };
 

@@ -74,15 +74,18 @@ struct consensus {
     struct consensus_value *commits_when_saved;
 
     enum consensus_role role;
-    struct voter_identity leader; /* of this term; no identity: none is known */
+    struct voter_identity leader; /* this term's leader; no identity: none is known */
     struct voter_identity suspects[VOTERS_MAX];
     unsigned suspect_count;
 
     /* The following fields track elections. */
-    time_ms election_ms; /* of the next attempt; TIME_NEVER while the leader is trusted */
-    unsigned attempts;   /* election attempts since a leader was last trusted */
-    unsigned prevotes;   /* of this attempt: a bit for each voter of the accepted value */
-    unsigned votes;      /* of this term: a bit for each voter of the accepted value */
+    /* When this node next tries to be elected; TIME_NEVER while it trusts the leader. */
+    time_ms election_ms;
+    unsigned attempts; /* election attempts since a leader was last trusted */
+    /* The pre-votes won in this attempt, as a bit for each voter of the accepted value. */
+    unsigned prevotes;
+    /* The votes won in this term, as a bit for each voter of the accepted value. */
+    unsigned votes;
 
     /* Only the leader uses the following fields. */
     struct voter_progress progress[VOTERS_MAX]; /* in the order of the accepted value's voters */

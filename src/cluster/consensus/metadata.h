@@ -15,8 +15,8 @@
 enum group_phase {
     GROUP_PREPARING,
     GROUP_ON,
-    GROUP_OFF,       /* final, after GROUP_ON */
-    GROUP_CANCELLED, /* final, after GROUP_PREPARING */
+    GROUP_OFF,       /* consensus mode was on and has ended; this phase is final */
+    GROUP_CANCELLED, /* the group was given up while preparing; this phase is final */
     GROUP_PHASE_COUNT
 };
 
@@ -32,8 +32,8 @@ struct metadata_member {
     struct voter_identity identity;
     uint16_t shard; /* an index; NO_SHARD for a witness. A spare is alone in an empty shard */
     bool is_witness;
-    bool is_draining;               /* CLUSTER DRAIN: it gives up its data and its vote */
-    char name[MEMBER_NAME_MAX + 1]; /* cluster-member-name; empty: it has none */
+    bool is_draining;               /* after CLUSTER DRAIN: the member gives up its data and vote */
+    char name[MEMBER_NAME_MAX + 1]; /* cluster-member-name; empty: the member has none */
     bool is_succeeded; /* a successor has taken the name; this member waits to be removed */
     uint64_t in_sync_incarnation; /* of the member's process in the in-sync set; 0: none is */
 };
@@ -41,7 +41,7 @@ struct metadata_member {
 /* One period in which one process is the primary of a shard. */
 struct tenure {
     struct node_id node;  /* none: there is no such tenure */
-    uint64_t incarnation; /* of the process */
+    uint64_t incarnation; /* identifies the primary's process */
     uint64_t version;     /* of the metadata that promoted the process */
 };
 
@@ -79,7 +79,7 @@ struct metadata_shard {
 
 struct metadata {
     struct metadata_group group;
-    struct node_id leader; /* that proposed this value */
+    struct node_id leader; /* the leader that proposed this version of the metadata */
     uint64_t highest_epoch;
     uint64_t members_revision;       /* the version that last added or removed a member */
     struct metadata_member *members; /* owned; sorted by node id */

@@ -11,21 +11,36 @@
 
 /* The comments name the fields that each type uses. */
 enum metadata_request_type {
-    REQUEST_CANCEL = 1,  /* shard: only a new revision, which settles other requests for it */
-    REQUEST_PROMOTE,     /* shard, node, incarnation, promotion, position */
-    REQUEST_END_TENURE,  /* shard: it is fenced, although there is no successor */
-    REQUEST_RAISE_EPOCH, /* shard */
+    /* Only gives `shard` a new revision, so that no pending request for that shard can apply. */
+    REQUEST_CANCEL = 1,
+    /* Makes `node` the primary of `shard`. Uses `incarnation`, `promotion` and `position` too. */
+    REQUEST_PROMOTE,
+    /* Ends the tenure of the primary of `shard` with a fence, although there is no successor. */
+    REQUEST_END_TENURE,
+    /* Raises the config epoch of `shard`. */
+    REQUEST_RAISE_EPOCH,
     /* Moves `slots` from `shard` (none: they are unassigned) to `target` (none: they become
      * unassigned). A `position` other than zero becomes the target's minimum position. */
     REQUEST_MOVE_SLOTS,
-    REQUEST_JOIN_SHARD, /* shard, node, target. A primary without slots takes its replicas along */
-    REQUEST_NEW_SHARD,  /* shard, node, incarnation, new_shard: a replica founds a new shard */
-    REQUEST_REMOVE_MEMBER, /* members_revision, node, and shard if it is in one */
-    REQUEST_RESHAPE,       /* members_revision, which covers the shape too; reshape, node, slots */
-    REQUEST_SHARE,       /* shared_base: the settings' revision; change_id; change: encoded items */
-    REQUEST_NOTE_FILES,  /* node; shared_base: the digest of its note; change: the new note */
-    REQUEST_SET_IN_SYNC, /* shard, in_sync: by its primary */
-    REQUEST_LEAVE_IN_SYNC, /* shard, node: by a replica that stops */
+    /* Moves `node` from `shard` to `target`. A primary without slots takes its replicas along. */
+    REQUEST_JOIN_SHARD,
+    /* The replica `node` leaves `shard` and founds `new_shard`. Uses `incarnation` too. */
+    REQUEST_NEW_SHARD,
+    /* Removes the member `node`. Uses `members_revision`, and `shard` if the node is in one. */
+    REQUEST_REMOVE_MEMBER,
+    /* Changes the shape as `reshape` says. Uses `node`, `slots` and `members_revision`, which is
+     * the revision of the shape too. */
+    REQUEST_RESHAPE,
+    /* Applies the encoded items in `change` to the shared settings, whose revision must be
+     * `shared_base`. Uses `change_id` too. */
+    REQUEST_SHARE,
+    /* Stores `change` as the note of `node` on the shared settings in its files. `shared_base` is
+     * the digest of the node's previous note. */
+    REQUEST_NOTE_FILES,
+    /* The primary of `shard` makes `in_sync` the shard's in-sync set. */
+    REQUEST_SET_IN_SYNC,
+    /* The replica `node`, which is stopping, leaves the in-sync set of `shard`. */
+    REQUEST_LEAVE_IN_SYNC,
     REQUEST_TYPE_END
 };
 
@@ -35,7 +50,7 @@ enum promotion_kind {
      * starts at once: the primary writes nothing until it knows the outcome. */
     PROMOTION_PLANNED,
     PROMOTION_FORCED,  /* by an operator, or by a primary that has lost data */
-    PROMOTION_RESTART, /* of the last primary itself */
+    PROMOTION_RESTART, /* the shard's last primary is itself promoted again */
     /* Only a recovery or a takeover promotes a process outside the in-sync set. That process then
      * becomes the set's only member. */
     PROMOTION_RECOVERY, /* no in-sync process can lead, and the node has all acknowledged writes */

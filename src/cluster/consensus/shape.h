@@ -45,12 +45,12 @@ struct metadata_shape {
 /* An operator's change of the shape. The comments name the fields that each kind uses, in struct
  * reshape or in the request. */
 enum reshape_kind {
-    RESHAPE_SCALE,   /* size */
-    RESHAPE_DRAIN,   /* node; size, which becomes the shape if none is declared */
-    RESHAPE_UNDRAIN, /* node */
-    RESHAPE_PAUSE,   /* pause_s */
-    RESHAPE_PIN,     /* slots */
-    RESHAPE_UNPIN,   /* slots */
+    RESHAPE_SCALE,   /* makes `size` the wanted shape */
+    RESHAPE_DRAIN,   /* drains `node`; `size` becomes the shape if none is declared */
+    RESHAPE_UNDRAIN, /* ends the draining of `node` */
+    RESHAPE_PAUSE,   /* pauses the planner for `pause_s` seconds */
+    RESHAPE_PIN,     /* forbids the planner to move `slots` */
+    RESHAPE_UNPIN,   /* lets the planner move `slots` again */
     RESHAPE_KIND_COUNT
 };
 

@@ -137,7 +137,8 @@ static void claim(struct cluster *cluster)
 {
     struct transfer *transfer = &cluster->transfer;
     struct eir_ballot ballot = question(cluster, BALLOT_VOTE);
-    (void)ballot_record_vote(cluster, &ballot); /* saved below */
+    /* Record this node's vote for its own ballot. The vote is saved with the claimed slots. */
+    (void)ballot_record_vote(cluster, &ballot);
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (slot_set_has(&transfer->slots, slot)) slot_bind(cluster, slot, cluster->me);
     /* An operator may have raised this node's config epoch further meanwhile. */
@@ -229,7 +230,8 @@ static enum transfer_phase phase_wanted(const struct cluster *cluster)
         return is_wanted ? TRANSFER_VOTING : TRANSFER_IDLE;
     }
     const struct peer *partner = peers_find(cluster, &transfer->partner);
-    if (partner == NULL) return TRANSFER_IDLE; /* CLUSTER FORGET is the operator's way out */
+    /* A slot transfer ends if the partner is unknown, so CLUSTER FORGET can end a stuck one. */
+    if (partner == NULL) return TRANSFER_IDLE;
     if (peer_is_replica(cluster->me)) return phase_of_replica(cluster, partner);
     if (transfer->is_in_doubt) return phase_in_doubt(cluster, partner);
     bool is_on_offer = owner_of(cluster, &transfer->slots) == partner &&
@@ -323,7 +325,8 @@ static void on_inquiry(struct cluster *cluster, struct peer *sender,
 {
     const struct transfer *transfer = &cluster->transfer;
     ensure(cluster->me != NULL);
-    if (!cluster->mode->follows_claims) return; /* a commit may still move the slots */
+    /* Ignore an inquiry about a transfer while a consensus commit may still move the slots. */
+    if (!cluster->mode->follows_claims) return;
     for (size_t i = 0; transfer->is_in_doubt && i < sizeof(ballot->slots.bits); i++)
         if (transfer->slots.bits[i] & ballot->slots.bits[i]) return;
     if (owner_of(cluster, &ballot->slots) == cluster->me) tell_settled(cluster, sender, *ballot);

@@ -37,7 +37,7 @@ void epochs_on_collision(struct cluster *cluster, struct peer *sender,
     bool is_first = node_id_compare(&sender->id, &me->id) > 0;
     if (!is_first && !(is_rival && lease_holds(cluster))) return;
     COVERAGE_MARK("rival-with-lease-ends-collision", !is_first);
-    /* While slots leave this node, a new config epoch would claim them back. */
+    /* Take no new config epoch while slots leave this node, because it would claim them back. */
     if (cluster->facts.gives_slots || cluster->transfer.role != TRANSFER_NONE) return;
     /* If two nodes were promoted in one shard, one must raise its epoch even without votes. */
     if (!(is_first && is_rival && is_promoted)) {

@@ -29,7 +29,8 @@ static bool is_first(const struct cluster *cluster, const struct peer *peer,
  * gone or has been silent for too long. */
 static struct link *link_of_first(const struct cluster *cluster, const struct peer *peer)
 {
-    if (peer->incarnation == 0) return NULL; /* no process is known, or it is a Valkey server now */
+    /* A peer has no incarnation if none of its processes is known, or if it now runs Valkey. */
+    if (peer->incarnation == 0) return NULL;
     if (is_first(cluster, peer, peer->outbound)) return peer->outbound;
     return is_first(cluster, peer, peer->inbound) ? peer->inbound : NULL;
 }
@@ -151,8 +152,8 @@ void duplicate_id_on_eir(struct cluster *cluster, struct peer *sender,
     if (eir_duplicate_id_read(message->payload, &duplicate_id) != ERR_NONE ||
         cluster->is_duplicate_id)
         return;
-    if (duplicate_id.incarnation == cluster->incarnation)
-        return; /* a delayed message of this node itself */
+    /* Ignore a report of a duplicate id that a delayed message of this very process has caused. */
+    if (duplicate_id.incarnation == cluster->incarnation) return;
     sender->refuses_me = true;
     unsigned refusing = 0, accepting = 0;
     PEERS_EACH(cluster, peer)

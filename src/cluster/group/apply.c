@@ -147,7 +147,9 @@ static void apply_replicas(struct cluster *cluster, const struct application *ap
             peer_set_replica_of_unknown(cluster, peer);
         if (primary != NULL && (peer_is_primary(peer) || peer->primary != primary)) {
             peer_set_primary(cluster, peer, primary);
-            if (primary == cluster->me) cluster_save_first(cluster); /* see receive.c */
+            /* Save a new replica first: after a restart, this primary must know whom to ask for
+             * newer data. */
+            if (primary == cluster->me) cluster_save_first(cluster);
         }
         set_shard(cluster, peer, &metadata->shards[member->shard].id);
     }

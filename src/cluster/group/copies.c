@@ -89,7 +89,8 @@ void copies_on_report(struct cluster *cluster, const struct peer *sender,
         recovery->reports =
             memory_realloc(recovery->reports, (recovery->report_count + 1) * sizeof(*row));
         row = &recovery->reports[recovery->report_count++];
-        recovery->told_ms = 0; /* the sender may have missed this node's report */
+        /* Report this node's copy of the data again, because a new sender may have missed it. */
+        recovery->told_ms = 0;
     }
     *row = (struct copy_report){ .process = { sender->id, sender->incarnation },
                                  .revision = message->shard.revision,

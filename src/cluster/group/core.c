@@ -103,7 +103,8 @@ void core_perform(struct cluster *cluster, struct consensus_effects *effects)
         switch (effect->type) {
         case CONSENSUS_SAVE: save(cluster, &effect->file); break;
         case CONSENSUS_SEND: send(cluster, effect); break;
-        case CONSENSUS_COMMITTED: break; /* switch_absorb finds it in the store */
+        /* A commit needs no action here, because switch_absorb finds the value in the store. */
+        case CONSENSUS_COMMITTED: break;
         case CONSENSUS_STORE_IS_STALE: group->is_stale = true; break;
         case CONSENSUS_FORKED:
             group->is_forked = true;
@@ -127,7 +128,7 @@ void core_step(struct cluster *cluster, struct consensus_event event)
 void core_hand_over(struct cluster *cluster, const struct voter_identity *preferred)
 {
     struct group *group = cluster->group;
-    /* Asking again would restart the election that the last request has begun. */
+    /* Do not repeat a hand-over of leadership at once, because that would restart its election. */
     if (group->handed_ms != 0 && cluster->now_ms - group->handed_ms < TICK_MS) return;
     struct consensus_effects effects = { 0 };
     if (consensus_hand_over(group->core, preferred, cluster->now_ms, &effects))

@@ -60,7 +60,7 @@ void group_load(struct cluster *cluster, struct bytes file)
         may_have_successor(cluster, file)) {
         lineage_await_replicas(cluster);
         COVERAGE_MARK("only-primary-returns-from-downgrade", true);
-        /* Without a store id in nodes.conf, every later start would look like a downgrade. */
+        /* Record the store id in nodes.conf, or every later start would look like a downgrade. */
         group->is_store_saved = true;
     }
     if (group->standing == STANDING_NONE) return;

@@ -73,7 +73,7 @@ void group_reset(struct cluster *cluster);
 
 /* An order that waits for commits, and how far it is. */
 struct group_order {
-    struct cluster_order order; /* its slots point to `slots` */
+    struct cluster_order order; /* `order.slots` points to this struct's own `slots` */
     struct slot_set slots;
     time_ms began_ms;     /* when the order's turn came; 0: not yet */
     time_ms quorum_ms;    /* when the order last saw a quorum */

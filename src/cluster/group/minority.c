@@ -15,6 +15,7 @@ void minority_review(struct cluster *cluster)
         if (is_in_minority) status_ask(cluster, peer, group_silence_ms(cluster) / 2);
         if (is_in_minority == (peer->minority_ms != 0)) continue;
         peer->minority_ms = is_in_minority ? cluster->now_ms : 0;
-        peer_ping_soon(cluster, peer); /* the peer's answer may count again */
+        /* Ping a primary that enters or leaves a minority, because its answer may count again. */
+        peer_ping_soon(cluster, peer);
     }
 }

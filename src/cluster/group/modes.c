@@ -30,7 +30,8 @@ static void follow_unless_applying(struct cluster *cluster, struct peer *primary
     if (cluster->group->is_applicant)
         joining_follow(cluster, primary, why);
     else if (why == EVENT_FOLLOWS_AS_SPARE && may_be_successor(cluster, primary))
-        status_ask(cluster, primary, 0); /* the spare chooses a primary again later */
+        /* Only ask for the primary's status now. This spare chooses a primary again later. */
+        status_ask(cluster, primary, 0);
     else
         role_follow(cluster, primary, why);
 }

@@ -99,7 +99,8 @@ static enum order_progress replicate(struct cluster *cluster, struct group_order
         return REFUSE(answer,
                       "ERR To set a master the node must be empty and without assigned slots.");
     if (target == mine) return ORDER_IS_DONE;
-    if (target == NULL) return ORDER_WAITS; /* until the primary is admitted */
+    /* The order waits until a commit has admitted the named primary as a member. */
+    if (target == NULL) return ORDER_WAITS;
     if (!in_sync_set_can_spare(group_metadata(cluster), &me->id))
         return REFUSE(answer, TOO_FEW_COPIES);
     pending->has_acted = true;
@@ -286,7 +287,8 @@ static enum order_progress set_slot_node(struct cluster *cluster, struct group_o
     if (peer == NULL || (peer->flags & NODE_HANDSHAKE))
         return REFUSE(answer, "ERR Unknown node " ID_FORMAT, ID_TEXT(order->id));
     if (peer_is_replica(peer)) return REFUSE(answer, "ERR Target node is not a master");
-    if (target == NULL) return ORDER_WAITS; /* until the target is admitted */
+    /* The order waits until a commit has admitted the slot's target node as a member. */
+    if (target == NULL) return ORDER_WAITS;
     slot_set_add(&pending->slots, order->slot);
     return move_slots(cluster, pending, target, answer);
 }

@@ -13,7 +13,7 @@
 /* What the members have reported of one option. */
 struct tally {
     unsigned candidate, lead; /* the only value that can have a majority (Boyer and Moore) */
-    unsigned votes;           /* for the candidate */
+    unsigned votes;           /* how many members have reported the value `candidate` */
     unsigned highest, highest_reached;
 };
 

@@ -310,8 +310,10 @@ static void absorb_committed(struct cluster *cluster, struct consensus_value *co
     requests_on_commit(cluster);
     member_reports_on_commit(cluster);
     if (phase == GROUP_ON || phase == GROUP_OFF) take_effect(cluster, was_started);
-    tenure_on_committed(cluster); /* first: grants of the former voters count no more */
-    tenure_on_accepted(cluster);  /* the view may have new nodes */
+    /* Update this node's lease first, because grants of the former voters count no more. */
+    tenure_on_committed(cluster);
+    /* Decide again which primaries get lease grants, because the commit may have added nodes. */
+    tenure_on_accepted(cluster);
     group->is_survey_due = true;
     cluster_changed(cluster);
     cluster_deadline_set(cluster, DEADLINE_ORDER, cluster->now_ms);

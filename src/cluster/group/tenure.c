@@ -36,7 +36,8 @@ static uint64_t token_of(const struct cluster *cluster, const struct known_value
 void tenure_on_accepted(struct cluster *cluster)
 {
     const struct known_value *accepted = &cluster->group->accepted;
-    (void)tenure_lease_until_ms(cluster); /* this node's grant to itself, up to this moment */
+    /* Extend this voter's lease grant to itself up to now, before the granted tenures change. */
+    (void)tenure_lease_until_ms(cluster);
     PEERS_EACH(cluster, peer) peer->lease.tenure_token = 0;
     bool grants = accepted->value != NULL && !group_is_closed(cluster);
     for (size_t i = 0; grants && i < accepted->metadata->shard_count; i++) {

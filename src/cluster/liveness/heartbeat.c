@@ -333,7 +333,8 @@ void heartbeats_tell_last_offset(struct cluster *cluster)
     ensure(cluster->facts.is_stopping && peer_is_owner(cluster->me));
     if (!cluster_has_heartbeats(cluster)) return;
     successor_review(cluster);
-    if (cluster_lacks_successor(cluster)) cluster->pong_to_voters = true; /* for voters of 0.3 */
+    /* Without a successor, this stopping primary also sends a PONG, for voters of release 0.3. */
+    if (cluster_lacks_successor(cluster)) cluster->pong_to_voters = true;
     PEERS_EACH(cluster, peer)
     if (is_asked(cluster, peer) && peer->heartbeat.link != NULL) ask(cluster, peer);
 }

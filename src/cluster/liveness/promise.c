@@ -149,8 +149,10 @@ static bool may_promise(const struct cluster *cluster, const struct peer *peer)
     if (IS_CLASSIC(cluster) || !peer_is_voter(cluster->me)) return false;
     if (!cluster->mode->has_classic_voters || !peer_is_owner(peer)) return false;
     if (peer->slot_count == 0 && peer_is_replaced(cluster, peer)) return false;
-    if (peer->lease.is_opposed) return false; /* a vote against it may still win */
-    if (peer_is_failed(peer)) return false;   /* marked FAIL: let its lease expire */
+    /* Grant no lease to a primary while a vote for its replacement may still win. */
+    if (peer->lease.is_opposed) return false;
+    /* Grant no lease to a primary that is marked FAIL, so that its lease expires. */
+    if (peer_is_failed(peer)) return false;
     return cluster->now_ms >= peer->lease.withheld_until_ms;
 }
 

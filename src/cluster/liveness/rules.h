@@ -11,7 +11,8 @@
 bool failure_hears_majority(const struct cluster *cluster, time_ms within_ms);
 /* The peer is marked FAIL but has answered since: only the timer keeps the mark. */
 bool failure_is_answered(const struct peer *peer);
-bool failure_is_news(const struct cluster *cluster, const struct peer *peer); /* of a failed peer */
+/* Whether a failed peer was marked FAIL recently, on fresh input, and has not answered since. */
+bool failure_is_news(const struct cluster *cluster, const struct peer *peer);
 /* Call this before the core's time moves on to `now_ms`. A deadline that is long overdue shows that
  * the process was paused. */
 void failure_notice_pause(struct cluster *cluster, time_ms now_ms);

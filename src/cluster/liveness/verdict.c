@@ -138,7 +138,8 @@ struct failover_verdict failover_review(struct cluster *cluster, const struct pe
     if (result.obstacle == FAILOVER_DUE || result.obstacle == FAILOVER_PRIMARY_ANSWERS)
         return result;
     time_ms fresh_ms = cluster->promises.silence_ms / 4;
-    if (cluster->now_ms - primary->evidence.closed_ms < fresh_ms) fresh_ms = 0; /* just crashed */
+    /* If the primary has just crashed, ask its replicas for their offsets again at once. */
+    if (cluster->now_ms - primary->evidence.closed_ms < fresh_ms) fresh_ms = 0;
     PEERS_EACH(cluster, peer)
     {
         if (peer->primary != primary || !peer_is_connected(peer)) continue;

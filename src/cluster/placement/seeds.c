@@ -266,7 +266,8 @@ static bool may_share_bus_port(const struct cluster *cluster, const struct clust
 void seeds_on_resolved(struct cluster *cluster, const struct cluster_event *event)
 {
     ensure(event->seed_index < cluster->options.seed_count);
-    if (cluster->formation.membership == MEMBERSHIP_REMOVED) return; /* since the look-up began */
+    /* Ignore a seed's addresses if this node was removed from the cluster during the look-up. */
+    if (cluster->formation.membership == MEMBERSHIP_REMOVED) return;
     const struct cluster_seed *seed = &cluster->options.seeds[event->seed_index];
     record_outcome(cluster, event);
     for (size_t i = 0; i < event->address_count; i++) {

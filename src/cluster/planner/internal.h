@@ -63,7 +63,7 @@ struct census {
     bool has_marks;
     bool is_any_busy;
     bool is_changing; /* a change of the cluster is under way, and will end by itself */
-    long work_left;   /* for searches that could take more than linear time */
+    long work_left;   /* the remaining work budget of searches that may exceed linear time */
 };
 
 #define SHARDS_EACH(census, shard)                                                                 \

@@ -40,8 +40,8 @@ struct member_report {
     struct member_state state;
     bool has_load;
     struct member_load load;
-    struct slot_set slots; /* with a load: the slots of a primary */
-    struct bytes sizes;    /* of these slots, in their order: 4 bytes each; borrowed */
+    struct slot_set slots; /* the slots of a primary; set only if `has_load` */
+    struct bytes sizes;    /* the data size of each of `slots`, in order: 4 bytes each; borrowed */
 };
 
 void member_report_write(const struct member_report *report, struct buffer *into);

@@ -64,7 +64,8 @@ static void review_shard(struct census *census, const struct census_shard *shard
     const struct census_member *awaited = shard->awaited;
     bool is_syncing = awaited != NULL && member_is_up(awaited) && shard->primary != NULL;
     if (is_syncing && pinned_databases_differ(awaited, shard->primary)) {
-        plan_await_pinned_databases(census, awaited, shard->primary); /* its sync may fail */
+        /* Report that the replica's pinned databases differ, because its sync may fail. */
+        plan_await_pinned_databases(census, awaited, shard->primary);
         return;
     }
     if (shard->is_busy || shard->is_taken || is_syncing) {

@@ -12,7 +12,8 @@ bool replica_fits(struct census *census, const struct census_member *member,
                   const struct census_shard *shard)
 {
     const struct planner_member *primary = shard->primary->facts;
-    if (pinned_databases_differ(member, shard->primary)) return false; /* it might never sync */
+    /* A member with other pinned databases than the primary does not fit: it might never sync. */
+    if (pinned_databases_differ(member, shard->primary)) return false;
     if (shard->slots == 0) return true;
     if (!primary->has_load || !member->facts->has_load) {
         plan_await_loads(census);
@@ -216,7 +217,7 @@ static void remove_member(struct census *census, struct census_member *member,
     MEMBERS_EACH(shard, replica)
     {
         if (!replica_may_take_over(replica)) continue;
-        /* A replica ignores its maxmemory, and would begin to evict once it is the primary. */
+        /* Skip a replica whose maxmemory is too low, because as the primary it would evict keys. */
         if (!replica_fits(census, replica, shard)) {
             has_misfit = true;
             continue;
@@ -259,7 +260,8 @@ void replicas_remove(struct census *census)
     {
         if (steps_are_full(census)) return;
         if (!shard_stays(shard) || !shard_is_settled(shard)) continue;
-        if (shard->slots == 0 && shard->primary->entry->is_draining) continue; /* see shards.c */
+        /* Remove no replica here from a shard without slots whose primary is draining. */
+        if (shard->slots == 0 && shard->primary->entry->is_draining) continue;
         if (drain(census, shard) || shard->kept <= census->size) continue;
         int64_t cost;
         struct census_member *worst = find_worst(census, shard, &cost);

@@ -126,7 +126,8 @@ static bool is_target(const struct round *round, const struct census_shard *sour
 static bool is_ready(struct census *census, struct round *round, const struct census_shard *shard,
                      const struct census_shard *source)
 {
-    /* The target would refuse the slots of pinned databases, and the move be planned for ever. */
+    /* Move no slots to a shard with other pinned databases: it would refuse them, and the move
+     * would be planned for ever. */
     const struct census_member *differing =
         shard == source ? NULL : shard_find_differing(shard, source->primary);
     if (differing != NULL) {
@@ -194,7 +195,8 @@ static void give_leaving(struct census *census, struct round *round)
             plan_wait(census, "the leaving shard of node %.40s has pinned slots",
                       ID_OF(shard->primary));
         } else if (shard->bytes > room) {
-            uint64_t missing = (shard->bytes - room) / 9 * 10; /* shard_room leaves a tenth */
+            /* Scale the missing memory up, because shard_room keeps a tenth of the memory free. */
+            uint64_t missing = (shard->bytes - room) / 9 * 10;
             plan_wait(census,
                       "the data of node %.40s would not fit: the other shards need %llu MB more "
                       "memory",

@@ -132,7 +132,9 @@ struct cluster_message *lease_grant_answer(struct lease_grant *grant,
         atomic_store(&grant->successor_offset, asked->successor_offset);
         atomic_store(&grant->present_offset, asked->present_offset);
     }
-    uint64_t token = asked->is_for_tenure ? asked->tenure_token : 0; /* answers carry no token */
+    /* Grant a lease only if the heartbeat names the expected tenure, because the answer does not
+     * say which tenure it is for. */
+    uint64_t token = asked->is_for_tenure ? asked->tenure_token : 0;
     time_ms length_ms = atomic_load(&grant->tenure_token) == token ? promise(grant, now_ms) : 0;
     if (atomic_load(&grant->tenure_token) != token) length_ms = 0;
     answer.is_for_tenure = token != 0;

@@ -8,7 +8,7 @@
 
 /* The load of one thread in the last period. The main thread has the index 0. */
 struct io_load {
-    unsigned busy_percent; /* of a core */
+    unsigned busy_percent; /* the share of one CPU core that the thread has used */
     unsigned active_count; /* connections that sent something, and could move */
 };
 

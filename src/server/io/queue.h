@@ -5,13 +5,13 @@
 #include "os/loop.h"
 
 #define IO_QUEUE_BYTES   (1 * MIB)
-#define IO_MESSAGE_BYTES (256 * KIB) /* of data, at most */
+#define IO_MESSAGE_BYTES (256 * KIB) /* the most data that one message can carry */
 
 /* In a queue, a message's data follow this head, aligned for any struct. */
 struct io_message {
     uint64_t connection;
     uint32_t value;
-    uint32_t size : 24; /* of the data */
+    uint32_t size : 24; /* the number of data bytes in the message */
     uint32_t type : 8;  /* the kind of message; 0 is reserved for the queue's padding */
 };
 
