@@ -252,7 +252,8 @@ static void load_turn(struct node *node)
 {
     if (!node_is_loading(node)) return;
     load_slice(node);
-    load_begin_services(node); /* now, or a client would find a replica acting as a primary */
+    /* Start the services in this turn, or a client would find a replica acting as a primary. */
+    load_begin_services(node);
     node_mark(node, "loading");
 }
 

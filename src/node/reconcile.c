@@ -40,8 +40,8 @@ enum err reconcile_pinned(struct node *node, const struct database_set *recorded
     if (shard_has_all_slots(node)) {
         node_emit(node, EVENT_PINNED_DATABASE_CHANGED, .count = db,
                   .cause = is_pinned ? "pinned" : "ordinary");
-        /* The old snapshot has other pinned databases, and would prevent a start once a slot has
-         * left this shard. */
+        /* Save a new snapshot, because the old one has other pinned databases, and would prevent a
+         * start once a slot has left this shard. */
         snapshots_renew(node);
         return ERR_NONE;
     }

@@ -16,7 +16,7 @@ struct mark {
 };
 
 struct reference {
-    struct shared *shared; /* counted */
+    struct shared *shared; /* a counted reference that keeps the bytes alive */
     struct bytes bytes;
 };
 

@@ -16,7 +16,7 @@
 #include "types/zset.h"
 
 struct entry_commands {
-    void (*step)(struct entry_commands *cursor); /* NULL: done */
+    void (*step)(struct entry_commands *cursor); /* writes the key's next piece; NULL: done */
     enum value_type type;
     const void *value; /* borrowed; NULL for a string */
     time_ms expiry_ms;

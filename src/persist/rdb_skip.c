@@ -53,7 +53,8 @@ static enum rdb_token begin_score(struct rdb_skip *skip, struct rdb_cursor *curs
 {
     uint8_t size;
     enum rdb_token token = rdb_take_byte(cursor, &size);
-    if (token == RDB_OK && size < 253) skip->left = size; /* above: NaN and the infinities */
+    /* A score's length bytes 253 to 255 stand for NaN and the infinities, and no text follows. */
+    if (token == RDB_OK && size < 253) skip->left = size;
     return token;
 }
 

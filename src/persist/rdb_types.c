@@ -28,7 +28,8 @@ static const struct rdb_codec shared_codecs[RDB_TYPE_SHARED_LAST + 1] = {
     [4] = { "hash", "(ss)", rdb_hash_step },
     [5] = { "sorted set", "(s8)", rdb_zset_step },
     [6] = { .name = "module value of a pre-release" },
-    [7] = { .name = "module value", .layout = "m" }, /* after the id: rdb_take_unsupported_type */
+    /* A module value's layout starts after its module id, which rdb_take_unsupported_type reads. */
+    [7] = { .name = "module value", .layout = "m" },
     [9] = { "hash as zipmap", "s", rdb_hash_zipmap_step },
     [10] = { "list as ziplist", "s", rdb_list_ziplist_step },
     [11] = { "set as intset", "s", rdb_set_intset_step, .is_one_string = true },
@@ -125,7 +126,8 @@ enum rdb_token rdb_take_unsupported_type(struct rdb_cursor *cursor, const struct
     enum rdb_token token = rdb_take_length(cursor, &id);
     if (token != RDB_OK) return token;
     unsigned encoding = (unsigned)(id & RDB_MODULE_ENCODING_MASK);
-    if (id - encoding == RDB_JSON_ID) /* only this encoding of JSON is unsupported */
+    /* For JSON, name the encoding version too, because other versions are supported. */
+    if (id - encoding == RDB_JSON_ID)
         (void)snprintf(name, UNSUPPORTED_TYPE_SIZE, "ReJSON-RL v%u", encoding);
     else
         rdb_module_name(id, name);

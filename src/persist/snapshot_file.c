@@ -104,7 +104,8 @@ void snapshot_file_init(struct snapshot_file *file, struct disk *disk, const cha
 
 enum err snapshot_file_end(struct snapshot_file *file, enum err err, struct snapshot_error *error)
 {
-    if (!err) err = open_once(file); /* an empty data set in command format wrote no bytes */
+    /* Create the file if nothing was written, as for an empty data set in command format. */
+    if (!err) err = open_once(file);
     enum save_step step = file->file == NULL ? SAVE_OPEN : SAVE_WRITE;
     if (!err) err = file_sync(file->file);
     file_close(file->file);

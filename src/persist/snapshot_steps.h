@@ -56,11 +56,11 @@ struct snapshot_file {
     struct sink sink;
     struct disk *disk;              /* borrowed */
     char *name;                     /* owned; the name during writing */
-    char *final_name;               /* owned; NULL: it keeps its name */
+    char *final_name;               /* the finished file's name; owned; NULL: no rename */
     struct file *file;              /* owned */
     struct snapshot_writer *writer; /* borrowed, for yielding; may be NULL */
     uint64_t unsynced;
-    bool syncs_at_end; /* if false, it also syncs every few megabytes */
+    bool syncs_at_end; /* if false, the file is also synced every few megabytes */
 };
 
 /* The snapshot is written as temp-<process id>.rdb, and renamed over `name` in the end. */

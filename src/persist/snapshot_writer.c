@@ -11,7 +11,7 @@ struct snapshot_writer {
     struct rdb_writer out;
     struct sink *packer; /* owned; NULL: the bytes go out as they are */
     bool is_rdb;
-    bool is_urgent;      /* for this run: memory grows while chunks wait */
+    bool is_urgent;      /* this run must hurry, because memory grows while chunks wait */
     void (*yield)(void); /* may be NULL */
     size_t piece_bytes;
 };
@@ -72,7 +72,8 @@ static void put_part(void *context, enum chunk_kind part, struct bytes bytes)
 enum err snapshot_writer_run(struct snapshot_writer *writer, struct chunks *chunks, bool is_urgent)
 {
     writer->is_urgent = is_urgent;
-    writer->out.is_compressed = !is_urgent; /* only compressible strings are marked */
+    /* Compress the strings that the encoder has marked as compressible, unless time is short. */
+    writer->out.is_compressed = !is_urgent;
     chunks_consume(chunks, put_part, writer);
     rdb_flush(&writer->out);
     return writer->out.err;
@@ -83,7 +84,8 @@ enum err snapshot_writer_end(struct snapshot_writer *writer)
     struct rdb_writer *out = &writer->out;
     if (!writer->is_rdb) return out->err;
     rdb_put_byte(out, RDB_END);
-    rdb_flush(out); /* the checksum covers the bytes up to here */
+    /* Flush first, so that the checksum covers all bytes up to here. */
+    rdb_flush(out);
     rdb_put_little(out, out->crc, RDB_CHECKSUM_SIZE);
     rdb_flush(out);
     return out->err || writer->packer == NULL ? out->err : packer_end(writer->packer);

@@ -277,7 +277,8 @@ static void follow_option(struct node *node)
     struct aof *aof = node->aof;
     aof_rewrite_cancel(node);
     aof->rewrite.next_ms = 0;
-    aof->rewrite.failures = 0; /* quick retries of a dead disk must not add up to a long back-off */
+    /* Forget failed rewrites, so that quick retries of a dead disk cause no long back-off. */
+    aof->rewrite.failures = 0;
     aof->rewrite.is_asked_for = false;
     if (node->config->appendonly) {
         aof_set_state(node, AOF_NEEDS_BASE);
@@ -334,7 +335,8 @@ bool aof_check_files(struct node *node)
 {
     struct aof *aof = node->aof;
     if (aof->state != AOF_ON || aof->status.err || aof_is_stalled(node)) return true;
-    if (aof->status.lacks_files) return false; /* the next turn begins the rewrite */
+    /* If AOF files are missing, the next turn begins a rewrite. */
+    if (aof->status.lacks_files) return false;
     if (node->clock.now_ms < aof->files_known_until_ms) return true;
     if (aof->is_checking_files) return false;
     aof->is_checking_files = true;

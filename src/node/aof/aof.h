@@ -26,7 +26,7 @@ enum rewrite_state {
 struct aof_rewrite {
     enum rewrite_state state;
     bool is_asked_for;
-    bool is_probe; /* not requested: it starts only if it would free space on a full disk */
+    bool is_probe; /* an unrequested rewrite, started only if it would free a full disk's space */
     bool is_cancelled;
     bool is_snapshot;
     uint64_t session_id; /* the client of BGREWRITEAOF, until it is answered; 0: none */
@@ -52,7 +52,7 @@ struct aof {
     bool was_read, was_torn;   /* at startup the AOF was loaded; its end was torn */
     bool is_relied_on;         /* the AOF has been on, or was enabled at startup */
     struct aof_writer *writer; /* owned; used by the worker while a job runs */
-    struct aof_replay *replay; /* borrowed; set while its commands run, else NULL */
+    struct aof_replay *replay; /* borrowed; set while the AOF's commands run, else NULL */
     struct aof_recorder recorder;
     struct group_commit group_commit;
     struct inline_writes inline_writes;

@@ -146,7 +146,8 @@ static void sync_done(struct node *node, struct node_job *work)
 {
     const struct sync_job *sync = CONTAINER_OF(work, struct sync_job, job);
     struct aof *aof = node->aof;
-    if (!aof->is_syncing) return; /* the process is exiting and has stopped the writer */
+    /* Ignore the sync's result if the exiting process has stopped the AOF writer. */
+    if (!aof->is_syncing) return;
     aof->sync_took_ms = node->clock.now_ms - aof->sync_began_ms;
     aof->moved_ms = node->clock.now_ms;
     struct aof_job *job = job_create(node, sync->err != ERR_NONE, true);

@@ -13,7 +13,7 @@ struct aof_job {
     /* Runs on the event loop when the job has returned the AOF writer's status; may be NULL. */
     void (*then)(struct node *node, struct aof_job *job);
     struct aof_writer *writer; /* borrowed */
-    struct aof_batch *batch;   /* owned until it runs; may be NULL */
+    struct aof_batch *batch;   /* the records to write, owned until the job runs; may be NULL */
     struct aof_flush flush;
     uint64_t run;
     enum err sync_err; /* the result of the background sync, if `ends_sync` is set */

@@ -36,7 +36,8 @@ void aof_move_turn(struct node *node)
     struct aof *aof = node->aof;
     ensure(aof->move != AOF_STAYS);
     if (aof->move == AOF_MOVE_ASKED) {
-        aof->move = AOF_STAYS; /* the shell has changed the directory between two turns */
+        /* The AOF's move is over: the shell has changed the directory between two turns. */
+        aof->move = AOF_STAYS;
     } else if (aof_is_stalled(node)) {
         /* Fail the change of directory. While it is pending, no other CONFIG SET is accepted, not
          * even the one that disables the AOF. */

@@ -142,6 +142,7 @@ struct aof_batch *aof_recorder_take(struct node *node)
     batch->offset = lineage->offset;
     batch->writes = node->aof->recorded_writes;
     recorder->batch = aof_batch_create(lineage->offset, lineage->db);
-    recorder->is_out_of_step = false; /* the writer ends each batch with its offset */
+    /* The next batch starts at a known offset: the AOF writer ends each batch with its offset. */
+    recorder->is_out_of_step = false;
     return batch;
 }

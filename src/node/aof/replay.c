@@ -334,7 +334,8 @@ static enum err handle_damage(struct aof_replay *replay, struct node *node)
 
 /* ---- commands ----------------------------------------------------------------------------- */
 
-/* CLUSTER FLUSHSLOT would now delete other keys than it did when it was written. */
+/* Refuses to replay CLUSTER FLUSHSLOT if the pinned databases have changed, because it would delete
+ * other keys than when it was written. */
 static bool refuse_flushslot(struct aof_replay *replay, const struct node *node,
                              const struct bytes *argv, uint32_t argc)
 {

@@ -274,7 +274,8 @@ static void suspend(const struct node *node, struct link *link)
 
 void admission_on_created(struct node *node, struct link *link, const struct node_id *dialed)
 {
-    admission_watch(node); /* a password counts for the very next link */
+    /* Review the bus's protection first, so that a new password already applies to this link. */
+    admission_watch(node);
     enum protection protection = admission_of(node)->protection;
     link->is_admitted = protection == PROTECTION_NONE;
     if (link->is_admitted) return;

@@ -67,7 +67,8 @@ bool login_prepare(struct node *node, struct login *login, const struct node_id 
                    enum login_purpose purpose)
 {
     ensure(!login->has_ticket);
-    /* A shared user's password may change at any time, and primaryauth would then be wrong. */
+    /* With primaryauth no login ticket is needed, unless users are shared: a shared user's password
+     * may change at any time, and primaryauth would then be wrong. */
     if (node->config->primaryauth.size > 0 && !cluster_shares(node->cluster, SHARED_USERS))
         return true;
     if (node->secret->authenticator.count == 0 && node->config->requirepass.size == 0) return true;

@@ -42,7 +42,8 @@ static const char *read_file(struct disk *disk, const char *name, struct authent
     /* A secret of random bytes may begin like UTF-16 text, so its end is checked too. */
     *is_utf16 = !err && text_is_utf16(buffer_bytes(&text)) &&
                 (text.data[text.size - 1] == '\0' || text.data[text.size - 2] == '\0');
-    /* In a UTF-16 file, half of the line end would be a second secret, which anybody can guess. */
+    /* Refuse a UTF-16 file that yields two secrets: half of the line end would be the second, which
+     * anybody can guess. */
     if (*is_utf16 && into->count > 1) why = "cluster-secret-file " TEXT_IS_UTF16;
     buffer_fini(&text);
     /* A file that is being written is empty for a moment. */
@@ -74,7 +75,8 @@ const char *secret_configure(struct node *node)
                   ? "cluster-secret and cluster-secret-file cannot both be set"
                   : read_file(node->options.disk, config->cluster_secret_file, &values, &is_utf16);
     uint64_t file_name = crc64(0, bytes_text(config->cluster_secret_file));
-    if (why == pipe_was_read && file_name == node->secret->file_name) return NULL; /* unchanged */
+    /* A pipe can be read only once, so keep the secret that came from the same pipe before. */
+    if (why == pipe_was_read && file_name == node->secret->file_name) return NULL;
     if (why != NULL) return why;
     /* A UTF-16 file is not refused: a cluster in which all nodes have this file works. */
     if (is_utf16)

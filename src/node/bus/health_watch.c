@@ -363,7 +363,8 @@ static void log_outage(struct node *node, struct health_watch *watch, const stru
     health_print_summary(health, &text);
     buffer_append_byte(&text, 0);
     struct bytes remedy = bytes_text(problem_remedy(health->problems));
-    buffer_append(&text, remedy); /* a new remedy is logged too */
+    /* Compare the remedy too, so that an outage is logged again when its remedy changes. */
+    buffer_append(&text, remedy);
     if (!bytes_equal(buffer_bytes(&text), buffer_bytes(&watch->logged)))
         node_emit(node, EVENT_OUTAGE, .cause = text.data, .name = remedy);
     buffer_fini(&watch->logged);

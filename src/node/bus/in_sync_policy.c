@@ -125,7 +125,8 @@ static void add_caught_up(const struct in_sync_policy *policy, const struct in_s
         const struct copy_facts *replica = find_replica(facts, &candidate->process);
         ensure(replica != NULL);
         if (!candidate->is_joining || replica->offset < candidate->offset) continue;
-        processes_remove_node(set, &candidate->process.node); /* its earlier process */
+        /* A joining replica replaces any earlier process of its node in the in-sync set. */
+        processes_remove_node(set, &candidate->process.node);
         if (set->count < IN_SYNC_MAX) processes_add(set, &candidate->process);
     }
 }

@@ -53,7 +53,8 @@ uint64_t load_used_bytes(const struct node *node)
 uint64_t load_limit_bytes(const struct node *node)
 {
     if (node->config->maxmemory_bytes > 0) return (uint64_t)node->config->maxmemory_bytes;
-    if (node->options.memory_total == 0) return INT64_MAX; /* unknown */
+    /* There is no limit if the size of the machine's memory is unknown. */
+    if (node->options.memory_total == 0) return INT64_MAX;
     return (uint64_t)node->options.memory_total / 100 * LIMIT_PERCENT;
 }
 
@@ -65,7 +66,8 @@ static bool differs(uint64_t now, uint64_t before, unsigned part)
 /* The keys of a slot that is being imported, or has moved away, count for its owner. */
 static uint64_t owned_key_count(const struct node *node, unsigned slot)
 {
-    if (!keyspace_is_clustered(node->keyspace)) return 0; /* standalone client mode: no moves */
+    /* Count no keys in standalone client mode, where slots never move. */
+    if (!keyspace_is_clustered(node->keyspace)) return 0;
     return cluster_slot_owners(node->cluster)[slot] == 0 ? data_slot_key_count(node, slot) : 0;
 }
 

@@ -47,7 +47,8 @@ enum err metadata_file_read(struct node *node, struct buffer *into, char why[256
 
     name = name_create(node, "");
     enum err err = disk_read_whole(node->options.disk, name, CONSENSUS_STORE_SIZE_MAX, into);
-    if (err == ERR_NOT_FOUND || err == ERR_TOO_LARGE) err = ERR_NONE; /* lost, or damaged */
+    /* A missing or oversized metadata file counts as lost or damaged, not as a read error. */
+    if (err == ERR_NOT_FOUND || err == ERR_TOO_LARGE) err = ERR_NONE;
     if (err)
         snprintf(why, 256, "Can't read %.100s: %s. Check the disk, and the file's owner and mode",
                  name, err_text(err));

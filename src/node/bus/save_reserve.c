@@ -23,7 +23,8 @@ static void grow(struct save_reserve *reserve, uint64_t size)
 {
     if (reserve->file == NULL || size <= reserve->size) return;
     if (file_allocate(reserve->file, size))
-        shrink(reserve, reserve->size); /* a failed allocation may keep a part */
+        /* Shrink the file to its old size, because a failed allocation may keep some space. */
+        shrink(reserve, reserve->size);
     else
         reserve->size = size;
 }

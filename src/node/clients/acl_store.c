@@ -62,7 +62,8 @@ static void acl_store_follow_config(struct node *node, enum config_stage stage, 
 void acl_store_on_certificate(struct node *node, struct session *session, struct bytes names)
 {
     if (session == NULL || session->kind != SESSION_CLIENT || names.size == 0) return;
-    engine_begin(node->engine, node_engine_clock(node)); /* a refusal is logged with its time */
+    /* Set the engine's clock first, because a refused certificate is logged with its time. */
+    engine_begin(node->engine, node_engine_clock(node));
     acl_session_certified(node->engine, session, names);
 }
 
@@ -145,7 +146,8 @@ enum err acl_store_save(struct node *node)
 {
     struct buffer text = { 0 };
     acl_users_print(&engine_acl(node->engine)->users, &text);
-    enum err err = ERR_TOO_LARGE; /* the next start could not read a larger file */
+    /* Refuse to write an ACL file that is too large for the next start to read. */
+    enum err err = ERR_TOO_LARGE;
     if (text.size <= ACL_FILE_MAX)
         err = disk_rewrite(node->options.disk, node->config->aclfile, buffer_bytes(&text));
     if (!err) acl_saved(node->engine);
@@ -241,7 +243,8 @@ static bool lines_load(struct node *node)
     struct acl_words redis_rules = { 0 };
     struct acl_terms terms = acl_terms_of(node->engine);
     terms.redis_rules = &redis_rules;
-    terms.roles = &users; /* the lines of roles are sorted first */
+    /* Look up roles among the lines read so far, because roles are sorted before users. */
+    terms.roles = &users;
     bool is_read = true;
     for (size_t i = 0; i < lines->count && is_read; i++)
         is_read = line_read(node, &lines->items[i], &terms, &users);

@@ -44,7 +44,8 @@ void limit_events_on_shortage(struct node *node, enum err cause)
  * 0. */
 static int64_t take_growth(const struct node *node, struct limit_watch *watch, uint64_t counter)
 {
-    if (counter < watch->told) watch->told = 0; /* CONFIG RESETSTAT */
+    /* Count from zero again if CONFIG RESETSTAT has reset the counter. */
+    if (counter < watch->told) watch->told = 0;
     if (counter == watch->told || node->clock.now_ms < watch->quiet_until_ms) return 0;
     int64_t growth = (int64_t)(counter - watch->told);
     *watch = (struct limit_watch){ counter, node->clock.now_ms + REPEAT_MS };

@@ -81,7 +81,8 @@ static bool ask_for_successor(struct node *node)
         return true;
     }
     bus_tell_facts(node);
-    return is_failing_over(node); /* if the cluster core has found a successor */
+    /* A failover has begun only if the cluster core has found a successor. */
+    return is_failing_over(node);
 }
 
 static void begin_force(struct node *node)

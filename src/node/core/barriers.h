@@ -12,7 +12,7 @@
 struct barrier {
     uint64_t number; /* the engine's number for this barrier (engine/wait/uncommitted.h) */
     int64_t offset;  /* what the in-sync copies must acknowledge */
-    time_ms sent_ms; /* TIME_NEVER: the turn that appended it has not ended */
+    time_ms sent_ms; /* TIME_NEVER: the turn that appended the barrier has not ended */
 };
 
 /* A zeroed struct is an empty queue of barriers. */

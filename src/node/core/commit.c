@@ -147,7 +147,8 @@ void commit_request_copies(struct node *node)
 {
     if (primary_count_online(node->primary) > 0) commit_request_acks(node);
     if (has_syncing_aof(node->commit)) commit_request_sync(node);
-    commit_request_barrier(node); /* so that a member which does not answer is removed */
+    /* Request a barrier, so that a replica that does not answer leaves the in-sync set. */
+    commit_request_barrier(node);
 }
 
 /* ---- does a write survive a failover? ----------------------------------------------------- */
@@ -769,7 +770,8 @@ void commit_defer_for_lease(struct node *node)
         count++;
     }
     if (count == 0) return;
-    node->commit->are_slots_lost = false; /* slots lost earlier do not concern these writes */
+    /* Forget earlier losses of slots: they do not concern the writes that now await the lease. */
+    node->commit->are_slots_lost = false;
     log_verbose("The lease expired during an event loop iteration: %zu clients wait for the next "
                 "one",
                 count);

@@ -10,7 +10,7 @@
 #define IDS_PER_MS 1000
 
 struct kind {
-    uint32_t hash; /* of its name */
+    uint32_t hash; /* of the event's name */
     uint32_t count;
 };
 

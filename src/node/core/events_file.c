@@ -26,7 +26,7 @@ struct events_file {
     size_t count;
     uint64_t last_id;
 
-    enum err last_err; /* of a rewrite */
+    enum err last_err; /* the result of the last rewrite of the events file */
     time_ms retry_ms;
 };
 
@@ -36,7 +36,7 @@ struct save_job {
     char *name;        /* owned */
     struct buffer content;
     bool is_rewrite;
-    uint64_t offset; /* of an append */
+    uint64_t offset; /* where in the file an append writes */
     enum err err;
 };
 

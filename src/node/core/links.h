@@ -23,8 +23,8 @@ struct link {
     uint32_t uses;            /* how often this place has been used */
     enum connection_kind kind;
     bool is_closing;      /* NODE_CLOSE or NODE_CLOSE_FLUSHED was issued */
-    bool wants_send;      /* it is listed in links.sends */
-    bool is_held;         /* reading from it is suspended (NODE_HOLD) */
+    bool wants_send;      /* the link is listed in links.sends */
+    bool is_held;         /* reading from the link is suspended (NODE_HOLD) */
     uint8_t deferred_for; /* CLIENT: a bit for each condition that its replies wait for */
     bool wants_primary;   /* CLIENT that came through a primary-port, of this node or another */
     time_ms created_wall_ms;
@@ -53,20 +53,20 @@ struct link {
     uint64_t moved_bytes; /* the client's transferred bytes at the last check */
     time_ms stalled_since_ms;
 
-    struct output output;       /* of every kind that has no session */
+    struct output output;       /* the bytes to send, for a link without a session */
     struct buffer input;        /* BUS: a partial message. CLIENT: its certificate's user names */
-    bool is_for_heartbeats;     /* BUS: the peer serves it on its heartbeat responder thread */
+    bool is_for_heartbeats;     /* BUS: the peer serves this link on its responder thread */
     link_number bus_link;       /* BUS: the cluster core's number for this link */
     bool speaks_eir;            /* BUS: a message has shown that the peer runs Eir */
-    bool has_spoken;            /* BUS: it has announced its capabilities. CLIENT: bytes came */
+    bool has_spoken;            /* BUS: the peer has sent its capabilities. CLIENT: bytes came */
     bool takes_logins;          /* BUS: the peer has EIR_CAN_LOGIN */
     bool takes_keys;            /* BUS: the peer has EIR_CAN_RECOVERY, and so proves member keys */
     bool takes_additions;       /* BUS: the peer has EIR_CAN_AGE, so light messages may be longer */
     bool is_admitted;           /* BUS: the cluster core may hear the peer (auth/admission.h) */
     bool has_unrecorded_key;    /* BUS: the peer has proved a key, to be stored once it is known */
-    bool takes_health;          /* BUS: this node sends its health reports on it */
+    bool takes_health;          /* BUS: this node sends its health reports on this link */
     bool is_of_member;          /* BUS: the peer was seen to be a member (bus/proxy_reports.c) */
-    uint64_t publication_count; /* BUS: of PUBLISH messages that were put on it, or have come */
+    uint64_t publication_count; /* BUS: PUBLISH messages sent or received on this link */
     uint64_t report_digest;     /* BUS: of the last proxy report sent on this link; 0: none */
     struct link_secret *secret; /* BUS: owned; NULL until authentication needs it */
     uint64_t repl_link;         /* PRIMARY: the replica core's number for this link */

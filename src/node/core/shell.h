@@ -93,7 +93,7 @@ enum node_effect_type {
     NODE_CONNECT,       /* connect to `host` and `port`; answer NODE_CONNECTED or NODE_CLOSED */
     NODE_CLOSE,         /* close the connection at once; no NODE_CLOSED follows */
     NODE_CLOSE_FLUSHED, /* close when the output is sent, or fails to be; NODE_CLOSED follows */
-    NODE_END_OUTPUT,    /* when its output is sent, the peer is told that no more will come */
+    NODE_END_OUTPUT,    /* once all output is sent, the peer is told that no more will come */
     NODE_WATCH_PATH,    /* notice soon if a relay has closed this hop during a partition */
     NODE_HOLD,          /* do not read from the connection until NODE_UNHOLD */
     NODE_UNHOLD,

@@ -277,7 +277,7 @@ bool slot_exports_received(struct node *node, struct link *link)
 
 static void open_iterator(struct node *node, struct slot_job *job)
 {
-    /* Writes that still await propagation would be sent twice: in the snapshot, and as changes. */
+    /* No write may await propagation: it would be sent twice, in the snapshot and as a change. */
     ensure(engine_propagation_count(node->engine) == 0);
     struct snapshot_iterator_options options = { .slots = job->slots->bits,
                                                  .TEST_FIELD(misses_changes) =
@@ -331,7 +331,8 @@ static void pause_or_throttle(struct node *node, struct slot_job *job, const str
 {
     struct slot_export *export = job->export;
     const struct slot_stream *stream = &export->stream;
-    if (!export->is_eir) /* only the bytes sent are known */
+    /* Only Eir reports what it has applied. For other targets, sent bytes count as applied. */
+    if (!export->is_eir)
         export->applied_size = stream->sent_size - MIN(link->output.size, stream->sent_size);
     struct throttle_facts facts = {
         .written = stream->changes_size,
@@ -341,7 +342,8 @@ static void pause_or_throttle(struct node *node, struct slot_job *job, const str
     };
     if (may_pause(node, job, facts.behind)) {
         lock_slots(node, job, SLOT_LOCKED);
-        job->listener = NULL; /* keys may still expire here; the new owner expires them itself */
+        /* Stop forwarding writes. Keys may still expire here, but the target expires them too. */
+        job->listener = NULL;
         send_syncslots(export, "PAUSED", -1);
         slot_job_move(node, job, EXPORT_PAUSED);
         return;
@@ -377,7 +379,8 @@ static void advance(struct node *node, struct slot_job *job, struct link *link, 
         slot_handover_give(node, job, &epoch))
         send_syncslots(export, "FAILOVER-GRANTED", (int64_t)epoch);
     if (job->state == EXPORT_GRANTED && job->is_voted)
-        lock_slots(node, job, SLOT_UNLOCKED); /* undecided.c blocks the clients from here on */
+        /* Unlock the slots, because undecided.c blocks their clients from here on. */
+        lock_slots(node, job, SLOT_UNLOCKED);
     send_slice(node, job, link);
 }
 
@@ -488,7 +491,8 @@ time_ms slot_exports_deadline(const struct node *node)
         bool has_more = job->state == EXPORT_COPYING ? export->read_due_us <= now_ms * 1000
                                                      : slot_stream_waiting(&export->stream) > 0;
         if (has_more && link->output.size < SLICE_BYTES) return now_ms;
-        due_ms = now_ms + 1; /* a drained output causes no turn, so poll */
+        /* Poll every millisecond, because no turn starts when the link's output drains. */
+        due_ms = now_ms + 1;
     }
     return due_ms;
 }

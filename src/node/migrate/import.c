@@ -198,8 +198,8 @@ static void take_command(struct node *node, struct slot_job *job, const struct r
     struct bytes name = bytes_of(request->argv[0].data, MIN(request->argv[0].size, 32));
     struct slot_import *import = job->import;
     struct buffer *alone = import->alone.size > 0 ? &import->alone : NULL;
-    /* Replicas and the AOF read the backlog. Without a backlog, the record would be a copy for
-     * nobody. */
+    /* Propagate an imported write only if there is a backlog, from which replicas and the AOF can
+     * read it. */
     engine_propagation_switch(node->engine, backlog_is_started(node->backlog));
     enum import_result result =
         engine_import(node->engine, import->applier, request, alone, job->slots->bits, &error);
@@ -338,8 +338,8 @@ static void apply_slice(struct node *node, struct slot_job *job, struct session 
         buffer_consume(&import->commands, import->commands.size - rest.size);
 }
 
-/* Runs after ESTABLISH. Keys left by an earlier owner or import would mix with the imported
- * ones. */
+/* Begins an import after ESTABLISH. Drops the keys that an earlier owner or import has left in the
+ * slots, because they would mix with the imported ones. */
 static void begin(struct node *node, struct slot_job *job, struct link *link)
 {
     engine_take_input(node->engine, link->session, &job->import->commands);
@@ -438,7 +438,8 @@ static void connected_turn(struct node *node, struct slot_job *job)
         check_outcome(node, job, link);
         if (!slot_job_is_decided(job) && !engine_is_paused(node->engine)) advance(node, job, link);
     }
-    if (job->state == IMPORT_CLAIMING) { /* the connection no longer matters */
+    /* Once an import claims its slots, the connection to the source no longer matters. */
+    if (job->state == IMPORT_CLAIMING) {
         if (slot_handover_is_undecided(node, job)) return;
         if (is_with_my_shard(node, job)) slot_job_decide(job, END_SUCCESS, "%s", "");
         slot_job_decide(job, END_OWNER, "No majority of the %s confirmed the new owner",
@@ -496,7 +497,9 @@ void slot_imports_turn(struct node *node)
              * of its replicas. */
             if (!engine_is_paused(node->engine) && engine_permit(node->engine)->not_serving == NULL)
                 conclude(node, job);
-        } else if (job->state != IMPORT_ON_PRIMARY) { /* demoted: the successor cleans up */
+        } else if (job->state != IMPORT_ON_PRIMARY) {
+            /* This node has become a replica, so it leaves the import's cleanup to its
+             * successor. */
             job->source = job->target = (struct node_id){ { 0 } };
             slot_job_move(node, job, IMPORT_ON_PRIMARY);
         }

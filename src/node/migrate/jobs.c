@@ -20,7 +20,8 @@ void slot_ranges_add(struct slot_ranges *ranges, unsigned first, unsigned last)
 {
     ensure(first <= last && last < SLOT_COUNT);
     size_t count = ranges->count++;
-    if ((count & (count - 1)) == 0) /* full at each power of two */
+    /* Double the array when the count reaches a power of two, because it is full then. */
+    if ((count & (count - 1)) == 0)
         ranges->items = memory_realloc(ranges->items, MAX(2 * count, 1) * sizeof(*ranges->items));
     ranges->items[count] = (struct job_range){ (uint16_t)first, (uint16_t)last };
 }
@@ -248,7 +249,8 @@ void slot_job_end(struct node *node, struct slot_job *job)
     memory_free(job->slots);
     job->slots = NULL;
     job->waiting_bytes = 0;
-    if (!node->has_begun) { /* replayed from the AOF: it ended before this start */
+    /* Keep no record of a migration that is replayed from the AOF: it ended before this start. */
+    if (!node->has_begun) {
         job_destroy(job);
         return;
     }

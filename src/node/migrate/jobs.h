@@ -69,8 +69,8 @@ struct slot_job {
     struct node_id name;
     struct node_id source, target; /* zero on a replica, which only follows the job */
     bool is_export;
-    bool is_planned; /* the planner ordered it: the target makes no room by eviction */
-    bool is_voted;   /* its owner changes by cluster/election/transfer.c, not by Valkey's rule */
+    bool is_planned; /* the planner ordered the migration, so the target evicts no keys for it */
+    bool is_voted;   /* the slots change owner by cluster/election/transfer.c, not Valkey's rule */
     uint64_t group_number; /* the consensus group that decides the migration; 0: none so far */
     struct slot_ranges ranges;
     struct slot_set *slots;     /* owned; the ranges as a set, while the job runs */
@@ -80,7 +80,7 @@ struct slot_job {
     char *message; /* owned; NULL until the outcome is decided */
     time_ms created_wall_ms, changed_wall_ms, heard_wall_ms;
     time_ms changed_ms, heard_ms;
-    uint64_t keys_total, keys_copied; /* export: of its snapshot */
+    uint64_t keys_total, keys_copied; /* the progress of an export's snapshot */
     size_t waiting_bytes;             /* to be sent, or applied */
     struct slot_stream *listener;     /* borrowed; gets the writes to the slots, unless NULL */
     union {
@@ -92,7 +92,7 @@ struct slot_job {
 struct slot_jobs {
     struct list all;              /* newest first */
     struct list exports, imports; /* running jobs */
-    size_t ended_count;           /* of those in `all` */
+    size_t ended_count;           /* how many of the listed migrations have ended */
     uint64_t ends[2][END_COUNT];  /* counts of ended jobs, by is_export and outcome */
 };
 

@@ -65,7 +65,7 @@ struct key_migration {
     struct bytes *removal; /* owned; DEL and the keys that have arrived */
     uint32_t removal_count;
     time_ms timeout_ms;
-    time_ms waited_ms; /* the sum of the timeouts of its WAITs */
+    time_ms waited_ms; /* the sum of the timeouts of the WAITs sent to the target */
     time_ms moved_ms;  /* when a byte was last sent or received */
     size_t unsent;
     char error[TARGET_LINE_MAX]; /* the first error, as the client gets it; or empty */
@@ -105,7 +105,7 @@ static void routes_trim(struct node *node)
     struct key_migrations *key_migrations = &node->migrations->keys;
     LIST_EACH(&key_migrations->routes, struct migrate_route, route, link)
     {
-        /* Unsolicited input would be taken for the reply to the next key. */
+        /* Close a cached connection with unread input, which would pass for the next reply. */
         const struct link *link = node_link_find(node, route->connection);
         bool is_clean = link != NULL && link->input.size == 0 && link->output.size == 0;
         bool is_fresh = node->clock.now_ms - route->used_ms < ROUTE_KEPT_MS;
@@ -160,7 +160,8 @@ static enum err pack_keys(struct call *call, const struct key_migration_plan *pl
 {
     size_t size = 1;
     for (uint32_t i = 0; i < plan->key_count; i++) size += call_arg(call, plan->key_first + i).size;
-    buffer_reserve(&migration->names, size); /* so that the names never move */
+    /* Reserve room for all key names at once, so that pointers to them stay valid. */
+    buffer_reserve(&migration->names, size);
     migration->keys = memory_alloc((plan->key_count + 1) * sizeof(struct bytes));
     migration->removal = memory_alloc((plan->key_count + 1) * sizeof(struct bytes));
     migration->removal[migration->removal_count++] = BYTES("DEL");
@@ -202,7 +203,8 @@ static void pack_wait(const struct node *node, struct key_migration *migration, 
 
 static void lock_keys(struct node *node, const struct key_migration *migration, bool is_locked)
 {
-    if (migration->copies) return; /* with COPY, a later write cannot be lost */
+    /* MIGRATE with COPY locks no keys: it deletes none, so a later write cannot be lost. */
+    if (migration->copies) return;
     for (uint32_t i = 0; i < migration->key_count; i++)
         migration_lock_key(node->engine, migration->keys[i], is_locked);
 }
@@ -384,7 +386,8 @@ static void wait_again(struct node *node, struct key_migration *migration, struc
     if (migration->error[0] == '\0')
         snprintf(migration->error, sizeof(migration->error),
                  "-IOERR Not every replica of the target has acknowledged the keys in time");
-    migration->removal_count = 1; /* no key is deleted here: only the word DEL remains */
+    /* Keep all keys on this node, by cutting the prepared DEL command down to its name. */
+    migration->removal_count = 1;
 }
 
 /* An error, as for a user without permission to WAIT, does not fail the migration unless a replica
@@ -437,7 +440,8 @@ void key_migrations_received(struct node *node, struct link *link)
         take_answers(node, migration, link);
         return;
     }
-    if (link->input.size > 0) outbound_disconnect(node, link->number); /* unsolicited input */
+    /* Disconnect a target that sends bytes while no migration awaits a reply. */
+    if (link->input.size > 0) outbound_disconnect(node, link->number);
 }
 
 /* ---- finishing ---- */

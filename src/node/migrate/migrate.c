@@ -64,7 +64,8 @@ static void migrations_received(struct node *node, struct link *link, struct byt
 
 static void migrations_closed(struct node *node, struct link *link, enum close_cause cause)
 {
-    key_migrations_received(node, link); /* a last look at how much was sent */
+    /* Before the link is released, let a running MIGRATE note how much of its output was sent. */
+    key_migrations_received(node, link);
     if (link->number != 0) node_link_release(node, link);
 }
 
@@ -109,7 +110,8 @@ static void drop_orphans(struct node *node)
     const struct permit *permit = engine_permit(node->engine);
     if (permit->is_replica || node->permit_is_stale || permit->not_serving != NULL) return;
     if (engine_is_paused(node->engine) || node->conf_writing->is_running) return;
-    if (nodes_conf_error(node)) return; /* a restart would claim the slots without their keys */
+    /* Drop no keys while nodes.conf cannot be saved: a restart would claim their emptied slots. */
+    if (nodes_conf_error(node)) return;
     if (migrations->orphans_generation == permit->generation) return;
     migrations->has_orphans = false;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {

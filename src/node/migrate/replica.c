@@ -21,7 +21,8 @@ static void finish(struct node *node, struct slot_job *job, enum slot_job_end en
 {
     slot_job_decide(job, end, "%.*s", (int)MIN(message.size, MESSAGE_MAX), message.data);
     slot_replica_hide(node, job, false);
-    /* The primary's claim may never reach the cluster, which would orphan the keys. */
+    /* Note the imported keys for a later cleanup, because the primary's claim to their slots may
+     * never reach the cluster. */
     SLOT_RANGES_EACH(&job->ranges, slot) slot_replica_note_orphans(node, slot);
     slot_job_end(node, job);
 }

@@ -246,7 +246,8 @@ struct proxy_request *fanout_create(struct node *node, struct proxy_client *clie
     if (reach == REACH_PRIMARIES) add_primaries(proxy, size);
     if (reach == REACH_WRITTEN) add_written(node, client, size);
     if (reach >= REACH_MEMBERS) add_members(proxy, reach, size);
-    if (draft_part_count(draft) == 0) { /* no member has the number 0, so that part fails at once */
+    /* A request needs at least one part. A part with neither slot nor member fails at once. */
+    if (draft_part_count(draft) == 0) {
         int32_t slot = reach >= REACH_MEMBERS ? PART_NO_SLOT : proxy_any_slot(proxy);
         draft_add_part(draft, (struct draft_part){ .size = size, .slot = slot });
     }

@@ -446,7 +446,8 @@ static bool take_frame(struct node *node, struct proxy_hop *hop, struct request_
     bool is_evicted = frame.type == FRAME_UNBLOCKED && bytes_equal(frame.text, FRAME_WHY_EVICTED);
     take_back(node, client, part);
     if (is_evicted) {
-        /* If all evicted requests came back at once, they would take the last connections again. */
+        /* Resend an evicted request after a random pause. If all came back at once, they would take
+         * the last connections again. */
         client->pipeline.resend_ms = node->clock.now_ms + EVICTED_PAUSE_MS / 2 +
                                      (time_ms)prng_below(&node->prng, EVICTED_PAUSE_MS);
         client->has_turn = false;

@@ -55,7 +55,8 @@ static enum offer refuse_with(const struct intake *intake, const char *error, co
     else
         (void)snprintf(refusal->text, sizeof(refusal->text), "%.*s%s%s", (int)(gap - error), error,
                        word, gap + 2);
-    refusal->is_redirect = true; /* so that EXEC gets the error unchanged */
+    /* Mark the refusal as a redirect, so that EXEC replies with this error unchanged. */
+    refusal->is_redirect = true;
     return run_here(intake, OFFER_UNCHECKED);
 }
 
@@ -84,7 +85,7 @@ static uint32_t flags_of_row(const struct intake *intake)
     if (row & CMD_WRITE || (row & CMD_MAY_REPLICATE && !(row & CMD_READ))) flags |= FORWARD_WRITES;
     if (is_split(intake->node, (uint32_t)call->session->db)) flags |= FORWARD_PARALLEL;
     if (!(row & CMD_BLOCKING)) return flags;
-    /* XREAD from "$" would skip what is added before it is sent again. */
+    /* Send XREAD from "$" only once: a repeat would skip the entries added in between. */
     for (uint32_t i = 1; row & CMD_READ && i < call->argc; i++)
         if (bytes_equal(call->argv[i], BYTES("$"))) flags |= FORWARD_ONCE;
     return flags | FORWARD_BLOCKS | FORWARD_ALONE;
@@ -358,7 +359,8 @@ static enum offer exec(const struct intake *intake)
 static enum offer scan(const struct intake *intake)
 {
     uint64_t cursor = 0;
-    (void)number_parse_loose(intake->call->argv[1], &cursor); /* the primary refuses a bad cursor */
+    /* Ignore a malformed SCAN cursor here, because the primary refuses it. */
+    (void)number_parse_loose(intake->call->argv[1], &cursor);
     int32_t slot = (int32_t)(cursor % SLOT_COUNT);
     return forward_keyless(intake, is_pinned(intake) ? slot_for_keyless(intake) : slot);
 }
@@ -595,7 +597,8 @@ enum offer intake_offer(struct call *call, bool is_valid, struct refusal *refusa
     client->has_found = false;
     session->intercept.keyspace = BYTES_EMPTY;
     if (!intake.has_found && client->found.data != NULL) buffer_fini(&client->found);
-    if (node->proxy->why_closed != NULL || client->is_sent_away) { /* forward_settle closes it */
+    /* Run no more requests of a client that forward_settle is about to disconnect. */
+    if (node->proxy->why_closed != NULL || client->is_sent_away) {
         forward_make_due(node, client);
         client->awaited_flags = FORWARD_ALONE;
         session_await_proxy(node->engine, session);

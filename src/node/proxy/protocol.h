@@ -20,7 +20,7 @@ enum hop_message_type {
     /* The next five exist since release 0.5. An earlier release closes the hop when it gets them,
      * so tracking never fails unnoticed. */
     HOP_TRACK,   /* `number` has enum track_flag, and `text` is one more prefix */
-    HOP_CACHING, /* as CLIENT CACHING */
+    HOP_CACHING, /* passes the client's CLIENT CACHING on to the member */
     HOP_PONG,    /* answers FRAME_PING. Only its arrival counts, also behind a blocked request */
     HOP_CONFIRM, /* asks for an OK, which shows that earlier messages have arrived */
     HOP_FIND_SCRIPT, /* a request for the source of the digest in `text`; may get an error */

@@ -11,7 +11,8 @@
 #include "node/proxy/internal.h"
 
 #define HOP_IDLE_MS 60000
-/* Thousands of connects in one turn would starve the bus, and overflow the members' backlogs. */
+/* The limit on new hops per turn. Thousands of connects in one turn would starve the bus, and
+ * overflow the members' listen backlogs. */
 #define OPENINGS_PER_TURN 64
 /* The cron looks at this fraction of the hops, so at each hop about every ten seconds. */
 #define HOP_LOOK_PART 100
@@ -104,12 +105,14 @@ static void review_quorum(struct node *node)
     const char *why = why_in_doubt(node);
     if (why == NULL || proxy->doubted_ms == 0)
         proxy->doubted_ms = why != NULL ? node->clock.now_ms : 0;
-    /* What the clients of a removed node publish reaches nobody, and nobody would be told. */
+    /* A removed node sends its clients away without delay, because what they publish would reach
+     * nobody, and nobody would be told. */
     bool is_alone = cluster_peer_count(node->cluster) == 1;
     proxy->had_others |= !is_alone;
     bool has_left = cluster_has_removed_me(node->cluster) || (is_alone && proxy->had_others);
     if (!has_left && node->clock.now_ms - proxy->doubted_ms < proxy_timeout_ms(node)) why = NULL;
-    /* A node that is no voter would notice a lost quorum only after the node timeout. */
+    /* Use the proxy's own contact with the members too, because a node that is no voter would
+     * notice a lost quorum only after the node timeout. */
     if (why == NULL && contact_is_cut_off(proxy)) why = "this node has no quorum";
     if (!node->is_stopping) send_clients_away(node, why);
 }

@@ -12,7 +12,8 @@ void replies_count_kept(struct node *node, struct proxy_client *client, int64_t 
 {
     client->session->intercept.reply_bytes += (size_t)change;
     memory_waits(MEMORY_REPLIES, change);
-    if (change > 0) session_has_output(node->engine, client->session); /* checks output limits */
+    /* Report added reply bytes as output, so that the client's output limits are checked. */
+    if (change > 0) session_has_output(node->engine, client->session);
 }
 
 /* ---- invalidations ------------------------------------------------------------------------- */

@@ -10,7 +10,7 @@ enum route_kind {
     /* Commands that this node answers: */
     ROUTE_CONNECTION, /* answered here, even while this node loads or runs a script */
     ROUTE_HERE,
-    ROUTE_PING,    /* as ROUTE_CONNECTION, unless the primary of a pinned database is away */
+    ROUTE_PING,    /* answered here, unless the primary of a pinned database is away */
     ROUTE_PUBLISH, /* answered here, even while this node runs a script */
     ROUTE_TRACKING,
     ROUTE_SUBSCRIBE, /* answered here, once the subscription links have the subscription */
@@ -19,7 +19,7 @@ enum route_kind {
     ROUTE_OPTIONS,   /* changes options; allowed only if the cluster shares them */
     ROUTE_REFUSED,
     ROUTE_NO_CLUSTER, /* the command gets the error of a stand-alone server */
-    ROUTE_SLOT_MAP,   /* as ROUTE_NO_CLUSTER, unless proxy-announce is set */
+    ROUTE_SLOT_MAP,   /* gets a stand-alone server's error, unless proxy-announce is set */
     ROUTE_INFO,       /* the keyspace section comes from all primaries */
     /* Commands that are forwarded: */
     ROUTE_KEYS, /* to the owner of the keys' slot; without keys, to any primary */

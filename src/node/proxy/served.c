@@ -547,7 +547,8 @@ void served_close_all(struct node *node)
     }
 }
 
-/* The engine sends back the requests that wait for keys. WAIT would stay until its timeout. */
+/* Ends the forwarded WAITs when this node becomes a replica, or they would stay until their
+ * timeout. The engine itself sends back the requests that wait for keys. */
 void served_on_role_changed(struct node *node)
 {
     if (list_is_empty(&node->proxy->served) || !node_is_replica(node)) return;

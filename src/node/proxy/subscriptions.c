@@ -423,7 +423,8 @@ static void review_link(struct node *node, struct proxy_peer *peer)
 void proxy_subscriptions_cron(struct node *node)
 {
     struct proxy_subscriptions *subscriptions = &node->proxy->subscriptions;
-    subscriptions->has_news = true; /* waiting clients renew their names, and see their timeout */
+    /* Wake the clients that wait to subscribe, so that they ask again or see their timeout. */
+    subscriptions->has_news = true;
     if (subscriptions->count == 0) return;
     drop_unwanted(node);
     if (subscriptions->count == 0) {

@@ -36,7 +36,8 @@ void proxy_tracking_begin(struct node *node, struct proxy_hop *hop)
 {
     const struct session *session = hop->client->session;
     if (hop->is_tracking || !(session->flags & SESSION_TRACKING)) return;
-    if (hop->peer->slot_count == 0) return; /* a member without slots gets no request for keys */
+    /* Start no key tracking at a member without slots, which gets no request for keys. */
+    if (hop->peer->slot_count == 0) return;
     const struct request_part *first = LIST_FIRST(&hop->sent, struct request_part, link);
     bool is_awaited = first != NULL && first->request->flags & FORWARD_CONFIRMS;
     hop->is_tracking = true;

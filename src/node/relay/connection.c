@@ -175,7 +175,8 @@ void relayed_close(struct node *node, struct relayed *relayed)
     relayed->progress_ms = node->clock.now_ms;
     list_remove(&relayed->in_held);
     buffer_fini(&relayed->early);
-    relayed_read_again(node, rest); /* to discard input: the peer may not read before it has sent */
+    /* Resume reading, only to discard input: the peer may not read until it has sent everything. */
+    relayed_read_again(node, rest);
     node_link_close_flushed(node, rest);
 }
 

@@ -36,7 +36,7 @@ enum relayed_state {
     RELAYED_WATCHED,    /* the client is served here until its relaying member is gone */
     /* The states of both kinds of connection: */
     RELAYED_SERVED,  /* now a client of this node; the engine borrows its first bytes */
-    RELAYED_CLOSING, /* what is left of its two connections closes when its output is sent */
+    RELAYED_CLOSING, /* the remaining connection closes once its output is sent */
     RELAYED_STATE_COUNT
 };
 

@@ -24,7 +24,8 @@ static void probe_if_due(struct node *node, struct relayed *relayed)
     if (waited_ms >= RELAY_WAIT_MS) relayed_drop_probe(node, relayed);
     if (waited_ms < STALLED_MS || relay->probe_count == PROBES_MAX) return;
     ptrdiff_t index = cluster_peer_find(node->cluster, &relayed->primary);
-    if (index < 0) return; /* the primary is no member any more, so the hop is about to end */
+    /* Do not probe a primary that is no member any more: the hop to it is about to end. */
+    if (index < 0) return;
     struct cluster_peer_view primary;
     cluster_peer_view(node->cluster, (size_t)index, &primary);
     relayed->probed_ms = node->clock.now_ms;
@@ -44,7 +45,8 @@ void relay_check_stalled(struct node *node)
         else if (relayed->state == RELAYED_OPEN)
             probe_if_due(node, relayed);
         else
-            relayed_abort(node, relayed); /* a draining connection would close anyway */
+            /* Abort a stalled connection that is draining, because it would close anyway. */
+            relayed_abort(node, relayed);
     }
     LIST_EACH(&node->relay->states[RELAYED_CLOSING], struct relayed, relayed, in_state)
     {

@@ -110,7 +110,8 @@ static void take_reply(struct node *node, const struct source_reply *reply)
         char why[192];
         (void)snprintf(why, sizeof(why), "the source answered: %.*s",
                        (int)MIN(reply->text.size, (size_t)150), reply->text.data);
-        if (cutover->ok_count == 2) cutover->is_fenced = false; /* CONFIG SET was refused */
+        /* If the source has refused CONFIG SET, min-replicas-to-write does not stop its writes. */
+        if (cutover->ok_count == 2) cutover->is_fenced = false;
         fail(node, why);
     } else {
         fail(node, "the source's reply was unexpected");
@@ -158,7 +159,7 @@ static void fence(struct node *node, struct cutover *cutover)
     ensure(link != NULL);
     node_emit(node, EVENT_CUTOVER_FENCED,
               .node = { .host = cutover->source.host, .port = cutover->source.port });
-    /* A min-replicas-max-lag of 0 would switch min-replicas-to-write off. */
+    /* Set min-replicas-max-lag too, because a value of 0 would switch min-replicas-to-write off. */
     SAY(node, link, BYTES("CONFIG"), BYTES("SET"), BYTES("min-replicas-to-write"),
         BYTES(FENCE_REPLICAS), BYTES("min-replicas-max-lag"), BYTES("10"));
     SAY(node, link, BYTES("CLIENT"), BYTES("UNPAUSE"));
@@ -217,7 +218,8 @@ void cutover_start(struct node *node, time_ms timeout_ms)
     struct cutover *cutover = cutover_of(node);
     ensure(cutover->state == CUTOVER_IDLE && node->follow->is_from_source);
     struct link *link = node_link_find(node, cutover->connection);
-    if (link != NULL) node_link_close(node, link); /* left by a source that never answered QUIT */
+    /* Close the link of an earlier cut-over, which remains if the source never answered QUIT. */
+    if (link != NULL) node_link_close(node, link);
     const struct source *source = &node->follow->source;
     link = node_link_connect(node, CONNECTION_SOURCE, source->host, source->port, false);
     *cutover = (struct cutover){ .state = CUTOVER_PAUSING,

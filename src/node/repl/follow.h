@@ -17,8 +17,8 @@ struct follow {
     struct session *stream_session; /* runs the commands of our primary */
     connection_number primary_link;
     struct node_id primary_id; /* in a cluster: the node that the link must reach */
-    bool is_unchecked;         /* the link is up, and idle until the bus confirms that id */
-    struct login login;        /* for the primary link; is_unchecked lasts until it is prepared */
+    bool is_unchecked;         /* the link is up, and idle until the bus confirms primary_id */
+    struct login login;        /* the login at the primary; the link idles until it is prepared */
     bool has_more_stream;      /* commands of the primary wait for the next turn */
     struct keyspace *incoming; /* owned: a full sync that is being loaded */
     struct snapshot_reader *incoming_reader; /* owned */

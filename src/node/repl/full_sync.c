@@ -151,7 +151,8 @@ static void stream_begin(struct node *node, struct repl_snapshot wanted)
     {
         if (count == SHARERS_MAX || !is_same(&sync->wanted, &wanted)) continue;
         jobs[count++] = sync->job;
-        report(node, sync, PRIMARY_SNAPSHOT_STARTED); /* +FULLRESYNC, with the current offset */
+        /* Make the primary core send +FULLRESYNC, with the current offset. */
+        report(node, sync, PRIMARY_SNAPSHOT_STARTED);
         sync_destroy(sync);
     }
     struct snapshot_options options;

@@ -26,7 +26,8 @@ static struct database_set find_disputed(const struct node *node, const struct f
     struct database_set disputed = { 0 };
     if (!keyspace_is_clustered(node->keyspace)) return disputed;
     if (!view->is_slotless) return database_set_differing(own, view->pinned);
-    if (view->standalone_databases == 0) return disputed; /* a non-member is never elected */
+    /* The databases of a replica outside the cluster need not match: it is never elected. */
+    if (view->standalone_databases == 0) return disputed;
     for (uint32_t db = view->standalone_databases; db < DATABASE_SET_LIMIT; db++)
         if (database_set_contains(own, db)) database_set_add(&disputed, db);
     return disputed;

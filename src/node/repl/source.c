@@ -26,7 +26,8 @@ static struct source find_source(const struct node *node)
         (void)source_parse(item->value, &source);
     else if (cluster_peer_count(node->cluster) == 1 &&
              cluster_peer_slot_count(node->cluster, 0) == 0)
-        source = (struct source){ .port = 0 }; /* after CLUSTER RESET */
+        /* A lone node without slots, as after CLUSTER RESET, has no source to replicate. */
+        source = (struct source){ .port = 0 };
     return source;
 }
 

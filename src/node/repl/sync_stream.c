@@ -76,7 +76,8 @@ static enum err stream_after_batch(struct snapshot_job *snapshot)
 
 static enum err stream_close(struct snapshot_job *snapshot, enum err err)
 {
-    spool_fini(&STREAM_OF(snapshot)->spool); /* removing a large file takes long */
+    /* Remove the spool file here, off the event loop, because that is slow for a large file. */
+    spool_fini(&STREAM_OF(snapshot)->spool);
     return err;
 }
 

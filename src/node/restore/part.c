@@ -88,7 +88,8 @@ static void propagate_key(struct restore_part *part, uint32_t db, const struct e
         return;
     }
     enum err err = dump_write(entry, false, &part->payload);
-    ensure(err == ERR_NONE); /* the value was just read from this format */
+    /* Writing the DUMP payload cannot fail, because the value was just read from that format. */
+    ensure(err == ERR_NONE);
     struct bytes argv[] = { BYTES("RESTORE"), entry_key(entry),
                             expiry,           buffer_bytes(&part->payload),
                             BYTES("ABSTTL"),  BYTES("REPLACE") };

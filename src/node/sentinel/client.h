@@ -70,7 +70,7 @@ enum client_state {
     CLIENT_WAITS,
     /* The caller orders a failover, calls sentinel_failover_reply, and runs the client again. */
     CLIENT_WANTS_FAILOVER,
-    CLIENT_CLOSES,     /* when its output is sent */
+    CLIENT_CLOSES,     /* the connection closes once its output is sent */
     CLIENT_IS_DROPPED, /* close the client at once */
 };
 

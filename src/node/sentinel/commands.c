@@ -78,7 +78,8 @@ static void run_primaries(struct sentinel_call *call)
     records_write_primary(&context, call->writer);
 }
 
-/* A node that is out of touch would show every other node as down, or none at all. */
+/* Lists the members with this role. A node that is out of touch refuses, because it would show
+ * every other node as down, or none at all. */
 static void list_members(struct sentinel_call *call, enum sentinel_role role)
 {
     struct record_context context = sentinel_context(call->sentinel, call->client);

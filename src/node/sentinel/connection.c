@@ -175,9 +175,10 @@ static void run_command(struct sentinel_call *call)
         resp_array(call->writer, 10);
         resp_bulk_text(call->writer, row->name);
         resp_integer(call->writer, row->arity);
-        resp_set(call->writer, 0);                                 /* flags */
-        for (int i = 0; i < 3; i++) resp_integer(call->writer, 0); /* no keys */
-        for (int i = 0; i < 4; i++) resp_set(call->writer, 0); /* ACL, tips, keys, subcommands */
+        /* COMMAND shows no flags, key positions, ACL categories, tips, key specs or subcommands. */
+        resp_set(call->writer, 0);
+        for (int i = 0; i < 3; i++) resp_integer(call->writer, 0);
+        for (int i = 0; i < 4; i++) resp_set(call->writer, 0);
     }
 }
 

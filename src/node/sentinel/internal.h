@@ -29,7 +29,7 @@ enum sentinel_command_flag {
 /* Arrays of rows end with a row without a name. */
 struct sentinel_command {
     const char *name;
-    void (*run)(struct sentinel_call *call); /* NULL: it needs a subcommand */
+    void (*run)(struct sentinel_call *call); /* NULL: the command needs a subcommand */
     int arity;                               /* negative: at least so many words */
     unsigned flags;
     const struct sentinel_command *subcommands;

@@ -7,7 +7,7 @@
 #include "node/sentinel/internal.h"
 
 struct sentinel_subscription {
-    uint16_t channels; /* a bit for each enum sentinel_channel that it matches */
+    uint16_t channels; /* a bit for each enum sentinel_channel that the subscription matches */
     bool is_pattern;
     uint8_t size;
     char text[SENTINEL_TEXT_MAX];

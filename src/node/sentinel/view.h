@@ -13,16 +13,16 @@ struct sentinel_node {
     uint16_t ports[2];               /* for plain and TLS clients */
     uint16_t sentinel_port;          /* 0: none */
     bool is_myself;
-    bool is_replica; /* or a former primary of the shard */
+    bool is_replica; /* the member is a replica or a former primary of the shard */
     bool is_hidden;  /* replica-announced no, or cluster-sync-default yes */
     bool is_down;
-    bool is_failed; /* the voters agree that it is down */
+    bool is_failed; /* the voters agree that the member is down */
     bool is_connected;
     bool lacks_data;      /* a replica that clients should not read */
     bool refuses_to_lead; /* cluster-replica-no-failover */
-    bool can_take_over;   /* now, if SENTINEL FAILOVER asks it to */
+    bool can_take_over;   /* SENTINEL FAILOVER could promote this member now */
     uint64_t offset;
-    time_ms ping_age_ms; /* of the PING that it has not answered; 0: none */
+    time_ms ping_age_ms; /* the age of the PING that the member has not answered; 0: none */
     time_ms pong_age_ms;
     /* monitor_update sets the remaining fields. */
     time_ms role_since_ms;

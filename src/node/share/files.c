@@ -158,7 +158,8 @@ static void check(struct node *node, struct proposal *proposal, struct bytes set
     shared_items_fini(&result);
     if (proposal->reply.size == 0 && fits) return;
     buffer_append_byte(&proposal->reply, '\0');
-    const char *reason = strchr(proposal->reply.data, ' '); /* after the error's code */
+    /* The reason for the refusal is the text after the error reply's code. */
+    const char *reason = strchr(proposal->reply.data, ' ');
     struct share *share = share_of(node);
     if (!share->is_refusal_logged)
         node_emit(node, EVENT_SHARED_REFUSED, .name = setting,

@@ -309,7 +309,8 @@ bool share_takes_config_set(struct call *call, bool is_local_client)
     struct config *config =
         try_pairs(node_of(call), call->argv + 2, call->argc / 2 - 1, is_local_client, &error);
     buffer_fini(&error);
-    if (config == NULL) return false; /* the local command replies with that error */
+    /* Leave an invalid CONFIG SET to the local command, which replies with the error. */
+    if (config == NULL) return false;
     struct option_routes routes = routes_of(call, config);
     /* An adjusted value is logged here. Only the usable value is stored, which no release aborts
      * on, so no other node sees the adjustment. */

@@ -35,7 +35,8 @@ bool share_is_in(const struct shared_items *items, const char *setting)
     return is_listed(shared_list(items), setting);
 }
 
-/* On an open bus anybody can forge metadata, and would then choose the passwords. */
+/* Whether the bus is safe enough for shared settings. On an open bus anybody can forge metadata,
+ * and would then choose the passwords. */
 bool share_bus_is_protected(const struct config *config)
 {
     return config->cluster_secret_required || config->tls_cluster;
@@ -74,7 +75,8 @@ bool share_awaits_founder(const struct node *node)
     return share_is_founders_time(node) && share_awaits_list(node);
 }
 
-/* A local change of what is about to be shared would be acknowledged, and then overwritten. */
+/* Decides where a change of a setting goes. A setting that is about to be shared is not changed
+ * locally, because the change would be acknowledged, and then overwritten. */
 enum share_route share_route(const struct node *node, const char *setting)
 {
     if (node->cluster == NULL) return ROUTE_LOCAL;

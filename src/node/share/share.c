@@ -203,7 +203,8 @@ static void propose_own(struct node *node, const struct metadata *metadata)
     } else if (note.size > 0 &&
                shared_digest(note) != shared_digest(shared_note_of(metadata, &me))) {
         buffer_append(&share->change, note);
-        share->files.next_ms = node->clock.now_ms + 1; /* the answer may come without a commit */
+        /* Check again in a millisecond, because the order may be answered without a commit. */
+        share->files.next_ms = node->clock.now_ms + 1;
         give(node, (struct cluster_order){ .type = ORDER_NOTE_FILES }, NULL);
     }
     proposal_fini(&proposal);

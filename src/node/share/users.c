@@ -254,7 +254,7 @@ static void compute_load(struct node *node, const struct share_command *command,
 {
     shared_users_replace(proposal, &command->users);
     if (shared_items_find(&command->users, SHARED_USER, ACL_DEFAULT_USER) != NULL) return;
-    /* The default user stays as it is, and would be switched off without its roles. */
+    /* Keep the roles of the unchanged default user, which would be switched off without them. */
     const struct acl_words *roles = &engine_acl(node->engine)->default_user->roles;
     struct buffer name = { 0 };
     for (uint32_t i = 0; i < roles->count; i++) {

@@ -18,7 +18,8 @@ void rdb_load_init(struct rdb_load *rdb_load, struct node *node, bool keeps_expi
 {
     struct snapshot_reader_options options = reading_options(node, node->keyspace);
     options.keeps_expired = keeps_expired;
-    options.keeps_replicated = true; /* see data_expire_loaded */
+    /* Load the expired keys of replicated data too; data_expire_loaded deals with them later. */
+    options.keeps_replicated = true;
     *rdb_load = (struct rdb_load){ .reader = snapshot_reader_create(&options) };
 }
 

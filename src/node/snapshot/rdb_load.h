@@ -9,8 +9,8 @@ struct node;
 
 struct rdb_load {
     struct snapshot_reader *reader; /* owned; NULL: no load is in progress */
-    uint64_t offset;                /* when it is done: where the snapshot ends */
-    bool is_done;                   /* the node has its keys and its functions */
+    uint64_t offset;                /* after the load: where the snapshot ends in the file */
+    bool is_done;                   /* all keys and functions are loaded */
     char reason[SNAPSHOT_REASON_SIZE];
 };
 
@@ -18,7 +18,8 @@ void rdb_load_init(struct rdb_load *rdb_load, struct node *node, bool keeps_expi
 void rdb_load_fini(struct rdb_load *rdb_load);
 /* Loads one slice of the snapshot. On an error `reason` says why. */
 NODISCARD enum err rdb_load_slice(struct rdb_load *rdb_load, struct node *node, struct file *file);
-/* The file may be sound, and the options do not fit it: a repair would only lose keys. */
+/* Whether loading failed because the options do not fit the file. The file may be sound, so a
+ * repair would only lose keys. */
 static inline bool rdb_load_needs_other_options(enum err err)
 {
     return err == ERR_INVALID;

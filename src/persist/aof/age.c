@@ -9,7 +9,8 @@
 
 void aof_summary_set_time(struct aof_summary *summary, int64_t wall_s)
 {
-    summary->written_s = MAX(summary->written_s, wall_s); /* the clock may have been set back */
+    /* Keep the latest time that the AOF has named, because the clock may have been set back. */
+    summary->written_s = MAX(summary->written_s, wall_s);
     summary->is_dated = wall_s > 0;
 }
 

@@ -37,7 +37,7 @@
 /* State of the end of a file being written. All zero is an empty file. */
 struct aof_tail {
     uint64_t size;
-    uint64_t synced;   /* the writer sets it to `size` when a sync has succeeded */
+    uint64_t synced;   /* the file's size at the last successful sync */
     uint32_t checksum; /* of the bytes since the last sync line */
 };
 
@@ -59,13 +59,13 @@ struct bytes aof_annotation_time(char *line, int64_t wall_s);
 enum aof_annotation_kind {
     AOF_ANNOTATION_COMMENT,   /* not one of our annotations */
     AOF_ANNOTATION_BROKEN,    /* has one of our prefixes, but is malformed */
-    AOF_ANNOTATION_TIME,      /* sets wall_s */
-    AOF_ANNOTATION_ID,        /* sets id, offset, db */
-    AOF_ANNOTATION_EPOCH,     /* sets epoch */
-    AOF_ANNOTATION_REDIS,     /* sets is_of_redis */
-    AOF_ANNOTATION_OFFSET,    /* sets offset */
-    AOF_ANNOTATION_WRITE_END, /* sets offset, checksum */
-    AOF_ANNOTATION_SYNC,      /* sets synced, checksum, offset, wall_s, is_in_place */
+    AOF_ANNOTATION_TIME,      /* a timestamp; sets wall_s */
+    AOF_ANNOTATION_ID,        /* the replication id and position; sets id, offset, db */
+    AOF_ANNOTATION_EPOCH,     /* the data epoch; sets epoch */
+    AOF_ANNOTATION_REDIS,     /* whether Redis writes the replication stream; sets is_of_redis */
+    AOF_ANNOTATION_OFFSET,    /* the replication offset; sets offset */
+    AOF_ANNOTATION_WRITE_END, /* the end of a write to the file; sets offset, checksum */
+    AOF_ANNOTATION_SYNC,      /* a sync line; sets synced, checksum, offset, wall_s, is_in_place */
 };
 
 struct aof_annotation {

@@ -27,7 +27,7 @@ struct aof_batch {
     size_t capacity;
     struct buffer own;
     size_t size;      /* of all pieces */
-    time_ms since_ms; /* when its first record was added */
+    time_ms since_ms; /* when the batch's first record was added */
     bool begins_file; /* has no records; a new base ends here, so a new increment must start */
 
     /* With the replication id, offset and database before it, any batch can start a new file, which

@@ -130,7 +130,8 @@ static void take_offset(struct aof_reader *reader)
 static enum aof_step take_comment(struct aof_reader *reader)
 {
     size_t size = (size_t)reader->record.size;
-    if (reader->at < reader->transaction_end) { /* Valkey may write #TS inside a transaction */
+    /* Skip annotations inside a transaction, where Valkey may write a timestamp (#TS). */
+    if (reader->at < reader->transaction_end) {
         reader->at += size;
         return AOF_READ_OTHER;
     }
@@ -168,7 +169,8 @@ static enum aof_step take_comment(struct aof_reader *reader)
         reader->tail =
             (struct aof_tail){ .size = reader->checked_size, .synced = annotation->synced };
         aof_summary_set_time(reader->summary, annotation->wall_s);
-        reader->is_stamped = false; /* the next writer may not write timestamps */
+        /* Expect no timestamps after a sync line: the AOF's next writer may not write any. */
+        reader->is_stamped = false;
         take_offset(reader);
         break;
     }

@@ -94,7 +94,8 @@ enum err aof_redo_apply(const struct aof_location *location, const struct aof_ma
     if (err == ERR_NOT_FOUND) return ERR_NONE;
     if (!err) err = aof_window_hold(&redo, 0, HEAD_SIZE);
     uint64_t offset;
-    /* Opening a missing increment would create it, and hide its loss from the loader. */
+    /* Redo no writes if AOF files are missing: opening a missing increment would create it, and
+     * hide its loss from the loader. */
     if (!err && parse_head(aof_window_at(&redo, 0), last, &offset) &&
         !aof_directory_lacks_files(location, manifest)) {
         err = open_window(location->disk, aof_path(location, last->name).text, DISK_APPEND,

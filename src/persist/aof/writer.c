@@ -54,7 +54,7 @@ struct aof_writer {
     int64_t files_checked_s;
 
     struct file *file; /* owned; NULL: stopped */
-    bool is_listed;    /* in the manifest; otherwise it has a temporary name */
+    bool is_listed;    /* the open file is in the manifest; otherwise it has a temporary name */
     struct file_end end;
     struct file_end good;  /* the end of the file at the last sync that succeeded */
     struct list kept;      /* owned; written batches, kept in case their sync fails */
@@ -112,7 +112,9 @@ static void batches_drop(struct aof_writer *writer, struct list *batches)
 
 void aof_writer_destroy(struct aof_writer *writer)
 {
-    writer->is_listed = true; /* leaves all files alone; the next start cleans up */
+    /* Treat the open file as listed in the manifest, so that closing removes no file. The next
+     * start cleans up. */
+    writer->is_listed = true;
     aof_writer_close(writer);
     file_close(writer->syncing.file);
     memory_free((char *)writer->location.directory);
@@ -161,7 +163,8 @@ struct aof_status aof_writer_status(const struct aof_writer *writer)
 
 static void remove_quietly(const struct aof_writer *writer, const char *path)
 {
-    enum err ignored = disk_remove(writer->location.disk, path); /* no manifest names it */
+    /* A failure to remove the file is harmless, because no manifest names the file. */
+    enum err ignored = disk_remove(writer->location.disk, path);
     (void)ignored;
 }
 
@@ -185,7 +188,8 @@ static void check_files(struct aof_writer *writer, bool has_failed)
         !aof_directory_lacks_files(&writer->location, &writer->manifest))
         return;
     writer->status.is_broken = writer->status.lacks_files = true;
-    writer->must_save_manifest = false; /* it would list missing files */
+    /* Do not save the manifest, which would list missing files. */
+    writer->must_save_manifest = false;
 }
 
 enum err aof_writer_open(struct aof_writer *writer, struct file *lock, char *why)
@@ -791,7 +795,8 @@ static bool has_other_work(const struct aof_writer *writer, const struct aof_flu
     if (flush->syncs || flush->begins_sync || flush->checks_files) return true;
     if (writer->file == NULL || writer->syncing.file != NULL) return true;
     if (writer->status.err || writer->status.is_broken || writer->reserve.is_short) return true;
-    ensure(!writer->must_redo); /* a redo stays pending only after an error */
+    /* Batches remain to be written again only after an error, which is ruled out above. */
+    ensure(!writer->must_redo);
     return writer->must_cut || writer->must_leave_file || writer->must_save_manifest ||
            has_split_waiting(writer);
 }
