@@ -87,7 +87,7 @@ struct event *event_copy(const struct event *event)
 
 struct event_line {
     struct buffer text;
-    int64_t last_number; /* for {s} */
+    int64_t last_number; /* the last number printed, which decides the plural ending {s} */
 };
 
 /* Detects the control characters of ASCII and of Latin-1, because a terminal obeys both. */
@@ -198,7 +198,8 @@ static void print_placeholder(struct event_line *line, struct bytes word, const 
     else if (bytes_is_word(word, "s"))
         buffer_append_text(text, line->last_number == 1 ? "" : "s");
     else
-        ensure_unreachable(); /* the unit test prints every kind */
+        /* No event's text has an unknown placeholder: the unit test prints every kind of event. */
+        ensure_unreachable();
 }
 
 char *event_format(const struct event *event, const char *sentence)

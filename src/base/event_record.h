@@ -26,7 +26,7 @@ struct event_record {
     enum log_level level; /* NOTICE or WARNING */
     uint64_t epoch;       /* 0: does not apply */
     struct event_timeline timeline;
-    const char *kind; /* the name of its row: "vote-refused" for EVENT_VOTE_REFUSED */
+    const char *kind; /* the name of the event's row: "vote-refused" for EVENT_VOTE_REFUSED */
     const char *message;
     const char *cause;
     const char *node, *other; /* an id, or HOST:PORT where the id is not known */

@@ -49,7 +49,7 @@
 
 struct fiber {
     void *inside;  /* the fiber's stack pointer when it last yielded */
-    void *outside; /* the stack pointer of the code that resumed it */
+    void *outside; /* the stack pointer of the code that resumed the fiber */
     void (*work)(void *context);
     void *context;
     bool is_done;

@@ -76,7 +76,8 @@ size_t json_documents_size(struct json_request *request)
     bool has_many_keys = request->call->command->keys[0].last < 0;
     if (has_many_keys && budget->documents_size == 0)
         (void)json_each_document(request->call, 1, add_size, &budget->documents_size);
-    /* An earlier triple of JSON.MSET may have made the document larger. */
+    /* Update the cached size: an earlier write of this JSON.MSET may have made the document
+     * larger. */
     budget->documents_size = MAX(budget->documents_size, json_document_size(request->document));
     return budget->documents_size;
 }

@@ -117,7 +117,8 @@ static bool propagate_as_sent(const struct json_request *request)
     if (!is_for_module || (request->writer == JSON_BY_EIR && !is_portable(request)))
         engine_counters(call->engine)->unportable_json_writes++;
     if (request->writer == JSON_BY_EIR) return true;
-    if (request->budget.unsent_index != 0) return true; /* left to json_propagate_documents */
+    /* Nothing is propagated here if json_propagate_documents will send the whole documents. */
+    if (request->budget.unsent_index != 0) return true;
     if (needs_effect(request)) return false;
     bool is_triple = call->command->keys[0].last < 0;
     propagate(request, call->command->name, &call->argv[request->key_index + 1],

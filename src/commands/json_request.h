@@ -9,8 +9,8 @@
 /* The origin of a JSON command, which decides by whose rules it is interpreted. */
 enum json_writer {
     JSON_BY_CLIENT,
-    JSON_BY_EIR,    /* replayed; its name's spelling shows that Eir wrote it, by the rules of 0.4 */
-    JSON_BY_MODULE, /* replayed; its name's spelling shows that a JSON module wrote it */
+    JSON_BY_EIR,    /* a replayed command, spelled as Eir writes it; the rules of 0.4 apply */
+    JSON_BY_MODULE, /* a replayed command, spelled as a JSON module writes it */
 };
 
 /* The budget that all paths and keys of one JSON command share. It starts as all zero. */

@@ -59,7 +59,8 @@ static void run_foreign(struct call *call)
     struct foreign_write write;
     bool is_found = aof_foreign_write(call->argv, call->argc, &write);
     ensure(is_found);
-    if (write.kind == FOREIGN_INDEX) { /* dropped even without skip-unsupported-keys */
+    /* A replayed command for a search index is dropped even without skip-unsupported-keys. */
+    if (write.kind == FOREIGN_INDEX) {
         call_note_redis_write(call);
         call_note_unsupported(call, write.type, NULL);
         reply_ok(call);

@@ -206,7 +206,8 @@ static void answer_cancelled(struct engine *engine, struct session *caller)
     struct coroutine_runner *runner = &engine->runner;
     caller->uncommitted_write = 0; /* the error does not wait for the AOF */
     if (!(runner->item.entry->flags & CMD_IS_EXEC)) return;
-    if (caller->output.size == runner->reply.size) return; /* CLIENT REPLY OFF */
+    /* Under CLIENT REPLY OFF the transaction has written no reply, and gets no error either. */
+    if (caller->output.size == runner->reply.size) return;
     output_rewind(&caller->output, runner->reply);
     resp_error(&caller->writer, runner->cancelled);
 }
@@ -336,7 +337,8 @@ void coroutine_discard_aborted(struct engine *engine)
 {
     propagation_truncate(engine, engine->propagation.count - engine->propagation.held);
     engine->pubsub.publication_count -= engine->pubsub.publications_held;
-    coroutine_keep_aborted(engine); /* only resets the state: the script's records are gone */
+    /* The aborted script's propagation records are gone, so this call only resets the state. */
+    coroutine_keep_aborted(engine);
 }
 
 void coroutine_fini(struct engine *engine)

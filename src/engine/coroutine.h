@@ -25,10 +25,10 @@ enum coroutine_state {
 
 /* The script that is running; the interpreter owns this struct. */
 struct running_script {
-    const char *name; /* borrowed: its digest, or the function's name */
+    const char *name; /* borrowed: the script's digest, or the function's name */
     bool is_function;
     const struct inner_call *inner;
-    const char *ending; /* the error with which it must end; NULL: it continues */
+    const char *ending; /* the error with which the script must end; NULL: it continues */
     time_ms started_ms;
     size_t memory_max; /* the limit on memory for data, set at the script's first write; 0: none */
     size_t (*own_memory)(const struct scripts *scripts); /* returns the memory that Lua uses */

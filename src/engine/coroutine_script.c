@@ -63,7 +63,8 @@ void coroutine_script_begin(struct engine *engine, struct running_script *script
 {
     script->started_ms = engine->runner.slice_ms;
     engine->runner.coroutine.script = script;
-    (void)poll_at(engine, engine->ticks_last); /* a transaction's scripts share one slice */
+    /* Check the time before a script starts, because a transaction's scripts share one slice. */
+    (void)poll_at(engine, engine->ticks_last);
 }
 
 void coroutine_script_end(struct engine *engine)

@@ -103,7 +103,8 @@ bool engine_import_is_allowed(struct engine *engine, struct session *source,
 {
     if (!(source->flags & SESSION_RESTRICTED)) return true;
     struct command_entry *entry = find_valid(engine, request);
-    if (entry == NULL) return true; /* engine_import rejects it for every user */
+    /* An invalid command needs no ACL check, because engine_import rejects it for every user. */
+    if (entry == NULL) return true;
     struct acl_request asked = { entry, request->argv, request->argc, (uint32_t)applier->db };
     struct acl_verdict verdict = acl_check(engine, source->user, &asked);
     if (!verdict.reason) return true;

@@ -91,7 +91,8 @@ static const char *refused_by_state(const struct engine *engine, uint32_t flags,
             return "READONLY You can't write against a read only replica.";
         return NULL;
     }
-    if (inner->has_written) return NULL; /* the permit may have changed between two slices */
+    /* A script that has written may go on writing, even if the permit has changed since. */
+    if (inner->has_written) return NULL;
     if (permit->misconf != NULL) return permit->misconf;
     if (permit->lacks_replicas) return "NOREPLICAS Not enough good replicas to write.";
     if (permit_has_lease(permit, engine->clock.now_ms)) return NULL;

@@ -10,15 +10,15 @@
 enum inner_flag {
     INNER_ONLY_READS = 1 << 0,
     INNER_PASSES_MEMORY = 1 << 1, /* may write over maxmemory */
-    INNER_ONE_SLOT = 1 << 2,      /* all keys of all its commands share a slot */
+    INNER_ONE_SLOT = 1 << 2,      /* all keys of all the script's commands share a slot */
 };
 
 /* The state of one execution of a script. */
 struct inner_call {
-    struct session *session; /* borrowed; of kind SESSION_SCRIPT: its database and protocol */
+    struct session *session; /* borrowed; the SESSION_SCRIPT that runs the script's commands */
     uint32_t flags;          /* enum inner_flag */
     int32_t slot;            /* of the keys so far, including the declared ones; -1: none */
-    uint32_t readers;        /* enum inner_reader: where its writes are propagated */
+    uint32_t readers;        /* enum inner_reader: where the script's writes are propagated */
     bool has_written;        /* a write has run, so later writes must be allowed too */
     bool has_crossed;        /* the script has used keys of more than one slot */
     bool has_failed;         /* the last command replied with an error */

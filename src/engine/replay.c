@@ -67,8 +67,8 @@ bool engine_replay_run(struct engine *engine, struct session *session,
                        const struct request_run *run)
 {
     ensure(session->kind == SESSION_LOADING);
-    /* A batch serves clients blocked on keys, which would pop elements from an intermediate
-     * state. */
+    /* Commands are not replayed as a batch while clients are blocked on keys: a batch serves those
+     * clients, which would pop elements from an intermediate state. */
     if (engine->counters.keys_awaited > 0) return false;
     const struct bytes *argv = run->argv;
     const struct bytes *before = NULL;

@@ -208,7 +208,8 @@ static struct table_progress *progress_of(struct snapshot_iterator *iterator,
     const struct table *table = database_table(view->database, slot);
     ensure(table != NULL);
     struct table_progress *progress = memory_alloc_zero(progress_size(table));
-    memory_waits(MEMORY_SNAPSHOTS, (int64_t)progress_size(table)); /* must not cause eviction */
+    /* The record of progress is counted as snapshot memory, so that it causes no eviction. */
+    memory_waits(MEMORY_SNAPSHOTS, (int64_t)progress_size(table));
     progress->shape = (struct table){ .bucket_count = table->bucket_count, .level = table->level };
     progress->ranges_left = table->bucket_count;
     view->tables[slot] = progress;

@@ -57,7 +57,8 @@ static void pins_release(struct pin **first, struct keyspace *keyspace)
 void preserved_pin_tables(struct preserved *preserved, struct shared_garbage *shared_garbage,
                           bool is_unread)
 {
-    /* RENAME and MOVE may have moved a queued object into any table. */
+    /* Even tables that the snapshot has read are kept while large collections wait to be encoded,
+     * because RENAME and MOVE may have moved such a collection into any table. */
     if (!is_unread && list_is_empty(&preserved->large)) return;
     struct pin **first = is_unread ? &preserved->for_tables : &preserved->for_large;
     struct pin *pin = memory_alloc(sizeof(*pin));

@@ -122,7 +122,8 @@ static enum token read_string(struct decoder *decoder)
         const char *at = plain + strcspn(plain, "\"\\");
         decoder->at = at;
         if (*at == '\0') return found_problem(decoder, at, "unexpected end of string");
-        if (*at == '"' && plain == start) { /* no escapes: push it straight from the input */
+        /* A string without escapes is pushed straight from the input. */
+        if (*at == '"' && plain == start) {
             lua_pushlstring(decoder->lua, start, (size_t)(at - start));
             break;
         }

@@ -14,7 +14,7 @@
 
 struct encode_level {
     uint32_t count;  /* elements written so far */
-    uint32_t length; /* of an array; 0: it is an object */
+    uint32_t length; /* the length of the array being encoded; 0 for an object */
 };
 
 struct encoder {
@@ -170,7 +170,8 @@ static void open_table(struct encoder *encoder)
     struct encode_level level = { .length = array_length(encoder) };
     text_append(&encoder->levels, &level, sizeof(level));
     text_append_byte(&encoder->json, level.length > 0 ? '[' : '{');
-    if (level.length == 0) lua_pushnil(encoder->lua); /* before the first key */
+    /* A nil key makes lua_next start at the object's first key. */
+    if (level.length == 0) lua_pushnil(encoder->lua);
 }
 
 static void write_key(struct encoder *encoder)

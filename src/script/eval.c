@@ -176,8 +176,10 @@ static void start_script(struct scripts *scripts, struct script_run *run, struct
 
 static struct script_run begin(struct call *call)
 {
-    call_show(call);              /* MONITOR shows it before the commands it calls */
-    call_propagate_nothing(call); /* only its effects are replicated */
+    /* MONITOR shows the script's call before the commands that the script runs. */
+    call_show(call);
+    /* Replicas get the script's writes, not the script's call. */
+    call_propagate_nothing(call);
     return (struct script_run){ .call = call, .key_at = 3 };
 }
 

@@ -50,7 +50,8 @@ static bool read_flags(struct bytes names, uint32_t *flags, struct buffer *error
         if (!read_flag(name, flags, error)) return false;
         if (comma < 0) return true;
         names = bytes_from(names, (size_t)comma + 1);
-        if (names.size == 0) return read_flag(names, flags, error); /* a trailing comma */
+        /* A trailing comma is read as a flag with an empty name. */
+        if (names.size == 0) return read_flag(names, flags, error);
     }
     return true;
 }

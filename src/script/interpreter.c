@@ -73,7 +73,8 @@ static void *allocate(void *context, void *block, size_t before, size_t after)
 {
     struct interpreter *interpreter = context;
     struct scripts *scripts = interpreter->scripts;
-    if (after == before) return block; /* usually both 0: the parts of an empty table */
+    /* An unchanged size needs no work. Usually both sizes are 0, for an empty Lua table's parts. */
+    if (after == before) return block;
     bool is_refused = after > before && !interpreter_has_room(interpreter, after - before) &&
                       !completes_rehash(interpreter, before, after);
     interpreter->has_grown_array =
@@ -85,8 +86,8 @@ static void *allocate(void *context, void *block, size_t before, size_t after)
     interpreter->memory += after - before;
     interpreter->footprint += footprint_of(after) - footprint_of(before);
     block = spares_resize(&interpreter->spares, block, before, after);
-    /* One instruction may copy a hundred megabytes, so the instruction hook would yield too
-     * late. */
+    /* Let the script yield after a large allocation: one Lua instruction may copy a hundred
+     * megabytes, so the instruction hook would yield too late. */
     if (after >= before + GROWTH_NOTABLE && scripts->run != NULL && scripts->limit_lifts == 0)
         interpreter_pause(interpreter->lua);
     return block;
@@ -197,7 +198,9 @@ static void drop_arguments(lua_State *lua)
     push_kept(lua, KEPT_GLOBALS);
     for (int name = KEPT_KEYS; name <= KEPT_ARGV; name++) {
         push_kept(lua, name);
-        lua_pushboolean(lua, false); /* unlike nil, keeps the entry: no later store allocates */
+        /* KEYS and ARGV are set to false. Unlike nil, that keeps their entries among the globals,
+         * so setting them later allocates nothing. */
+        lua_pushboolean(lua, false);
         lua_rawset(lua, -3);
     }
     lua_pop(lua, 1);

@@ -136,7 +136,8 @@ static void prepare_calls(struct scripts *scripts, struct script_run *run)
         scripts->session = session_create(scripts->engine, &options, 0);
     }
     scripts->session->db = run->call->session->db;
-    scripts->session->write_offset = run->call->session->write_offset; /* for WAIT */
+    /* The script's session inherits the offset of the caller's last write, which WAIT uses. */
+    scripts->session->write_offset = run->call->session->write_offset;
     scripts->session->flags = run->call->session->flags & inherited;
     scripts->session->writer.protocol = 2;
     run->inner.session = scripts->session;

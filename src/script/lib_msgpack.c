@@ -322,7 +322,8 @@ static int unpack_values(lua_State *lua, lua_Integer limit, lua_Integer offset, 
     text_init(&unpacker.levels, lua);
     unpacker.at = (const uint8_t *)data + offset;
     unpacker.end = (const uint8_t *)data + size;
-    if (!is_all) lua_pushnil(lua); /* placeholder for the offset */
+    /* Reserve a place on the Lua stack for the offset that is returned before the values. */
+    if (!is_all) lua_pushnil(lua);
     int place = lua_gettop(lua);
     int count = 0;
     for (; unpacker.at < unpacker.end && (is_all || count < limit); ++count) {

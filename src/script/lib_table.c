@@ -103,7 +103,8 @@ static bool is_quickly_sorted(lua_State *lua)
         steps += steps_of_value(lua, -1);
         lua_pop(lua, 1);
     }
-    if (count > 16) script_steps(lua, (uint32_t)count); /* a script may sort in a loop */
+    /* Count the elements as steps, so that a script that sorts in a loop can be interrupted. */
+    if (count > 16) script_steps(lua, (uint32_t)count);
     return steps < STEPS_BATCH;
 }
 

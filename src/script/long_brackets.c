@@ -40,7 +40,8 @@ static size_t copy_long(struct text *into, struct bytes code, size_t at, size_t 
     if (size > 2) level = size - 2;
     append_bracket(into, '[', level);
     text_append(into, code.data + at + size, end - at - size);
-    if (end == code.size) return end; /* unterminated: the parser reports it */
+    /* An unterminated long bracket stays open, so that Lua's parser reports the error. */
+    if (end == code.size) return end;
     append_bracket(into, ']', level);
     return end + size;
 }

@@ -256,7 +256,8 @@ const char *match_at(struct pattern_match *match, const char *from)
         if (!take_item(match, &path) && !backtrack(match, &path)) return NULL;
     }
     match->work = 0;
-    match->visited = NULL; /* the memo of failed positions now includes the successful path */
+    /* Forget which positions were tried: after a match, not all of them are failures. */
+    match->visited = NULL;
     return path.at;
 }
 

@@ -57,7 +57,8 @@ void scripts_limit_memory(struct scripts *scripts, size_t bytes, size_t cache_by
 {
     if (bytes == 0) {
         bytes = memory_total > 0 ? MIN(MEMORY_MAX_DEFAULT, memory_total / 4) : MEMORY_MAX_DEFAULT;
-        /* Up to Eir 0.4, maxmemory-scripts was the way to give scripts more than the default. */
+        /* The default memory limit of scripts is at least maxmemory-scripts, because up to Eir 0.4
+         * that option was the way to give scripts more memory. */
         bytes = MAX(bytes, cache_bytes);
     }
     scripts->memory_max = MAX(bytes, MEMORY_MAX_LEAST);

@@ -41,7 +41,8 @@ void scripts_drop_libraries(struct scripts *scripts);
 enum library_match { LIBRARY_ABSENT, LIBRARY_SAME, LIBRARY_DIFFERS };
 enum library_match scripts_match_library(struct scripts *scripts, struct bytes code,
                                          struct buffer *name);
-/* As a client's FUNCTION LOAD, but not replicated. On failure, appends the reason to `error`. */
+/* Loads a library as FUNCTION LOAD does, but does not replicate it. On failure, appends the reason
+ * to `error`. */
 bool scripts_add_library(struct scripts *scripts, struct bytes code, struct buffer *error);
 
 /* A FUNCTION command that changes libraries, parsed. */
@@ -70,7 +71,8 @@ void scripts_visit_libraries(struct scripts *scripts, library_visit visit, void 
  * its error reply and returns false. Not for LIBRARIES_DELETE. */
 bool scripts_try_libraries(struct scripts *scripts, const struct library_command *command,
                            library_visit visit, void *context, struct buffer *error);
-/* As scripts_load_libraries, but libraries with other names stay. */
+/* Loads libraries in place of those with the same names. Unlike scripts_load_libraries, it keeps
+ * libraries with other names. */
 bool scripts_replace_libraries(struct scripts *scripts, const struct bytes *codes, size_t count,
                                char *reason, size_t capacity);
 bool scripts_delete_library(struct scripts *scripts, struct bytes name); /* false: there is none */

@@ -72,7 +72,8 @@ static int call_command(lua_State *lua, bool raises)
     if (!collect_arguments(lua, scripts, argc))
         return refuse(lua, "ERR Command arguments must be strings or integers", raises);
 
-    if (scripts->replies.size > 0) tape_end(&scripts->reader); /* an error left it half read */
+    /* Discard the previous command's reply if a Lua error left it half read. */
+    if (scripts->replies.size > 0) tape_end(&scripts->reader);
     inner_run(scripts->run->call, &scripts->run->inner, scripts->argv, (uint32_t)argc);
     struct tape_reader *reader = &scripts->reader;
     tape_begin(reader, &scripts->replies);

@@ -138,6 +138,8 @@ bool sort_plain_array(lua_State *lua)
     }
     if (is_possible) rearrange(lua, merge_sort(items, items + count, count, &steps), (int)count);
     lua_pop(lua, 1);
-    steps_flush(&steps); /* a script may sort in a loop */
+    /* Count the steps of even a short sort, so that a script that sorts in a loop can be
+     * interrupted. */
+    steps_flush(&steps);
     return is_possible;
 }

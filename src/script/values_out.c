@@ -159,7 +159,8 @@ static void begin_pairs(struct reply_writing *writing, enum frame_kind kind)
     lua_State *lua = writing->lua;
     lua_remove(lua, -2);
     int count = count_pairs(lua);
-    lua_pushnil(lua); /* before the first key */
+    /* A nil key makes lua_next start at the table's first key. */
+    lua_pushnil(lua);
     if (kind == FRAME_MAP)
         resp_map(writing->writer, (size_t)count);
     else

@@ -62,7 +62,8 @@ void acl_session_begin(struct engine *engine, struct session *session)
  * it. */
 static bool log_in_member(struct engine *engine, struct session *session, struct bytes ticket)
 {
-    /* The rest of the transaction would run without a user to check permissions against. */
+    /* A member's login is refused inside EXEC, because the rest of the transaction would run
+     * without a user to check permissions against. */
     if (session->flags & SESSION_EXECUTING) return false;
     if (engine->is_member == NULL || session->is_relayed) return false;
     enum member_proof proof = engine->is_member(engine->host, ticket);
@@ -140,7 +141,8 @@ static void sessions_update(struct engine *engine, const struct acl_user *only)
     engine->acl.default_user = acl_users_find(&engine->acl.users, ACL_DEFAULT_USER);
     ensure(engine->acl.default_user != NULL);
     list_update(engine, &engine->sessions, only);
-    list_update(engine, &engine->detached, only); /* a script may outlive its caller's connection */
+    /* Detached sessions are updated too, because a script may outlive its caller's connection. */
+    list_update(engine, &engine->detached, only);
 }
 
 /* --- changes ----------------------------------------------------------------------------- */

@@ -162,7 +162,8 @@ bool acl_users_read(struct acl_users *users, const struct acl_terms *terms, cons
         buffer_printf(errors, "%s " TEXT_IS_UTF16 ". ", path);
         return false;
     }
-    lines_read(&reader, text, true); /* a user may name a role that stands below it */
+    /* Roles are read first, because a user may name a role that stands later in the file. */
+    lines_read(&reader, text, true);
     lines_read(&reader, text, false);
     if (reader.invalid == INVALID_LINES_MAX)
         buffer_append_text(errors, "Further lines were not read. ");

@@ -417,7 +417,8 @@ void acl_user_print(const struct acl_user *user, struct buffer *into)
         buffer_append_byte(into, ' ');
         size_t start = into->size;
         parts_print(&user->selectors[i], ACL_AS_ENCLOSED, into);
-        into->data[start] = '('; /* in place of the space before its first word */
+        /* The opening parenthesis replaces the space before the selector's first word. */
+        into->data[start] = '(';
         buffer_append_byte(into, ')');
     }
     for (uint32_t i = 0; i < user->roles.count; i++) {

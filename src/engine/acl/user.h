@@ -22,7 +22,7 @@ struct acl_user {
     bool is_role;
     bool is_on;
     bool takes_any_password;    /* nopass */
-    bool may_do_all;            /* its requests need no check */
+    bool may_do_all;            /* the user's requests need no ACL check */
     struct acl_words passwords; /* the SHA-256 of each */
     char name[];
 };
@@ -35,7 +35,7 @@ struct acl_rules {
 struct acl_error {
     enum acl_fault fault;
     bool is_of_role;
-    struct buffer rule; /* the caller frees it */
+    struct buffer rule; /* the ACL rule that was refused; the caller frees it */
 };
 const char *acl_fault_text(enum acl_fault fault);
 /* The error reply of ACL SETUSER or SETROLE. */

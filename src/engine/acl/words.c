@@ -144,7 +144,8 @@ bool acl_words_match(const struct acl_words *words, struct bytes text, uint8_t m
         const struct acl_word *word = &words->items[i];
         if (!begins_with(text, words->text.data + word->at, word->literal)) continue;
         if ((word->marks & marks) != marks) continue;
-        if (text.size == 0 && word->size > 0) continue; /* as in Valkey, even for "*" */
+        /* As in Valkey, an empty name matches only the empty pattern, and not even "*". */
+        if (text.size == 0 && word->size > 0) continue;
         if (word->is_prefix) return true;
         if (glob_matches(acl_word_at(words, i), text)) return true;
     }

@@ -161,7 +161,8 @@ void hot_keys_note(struct engine *engine, const struct call *call)
     uint32_t flags = call->entry->flags;
     if (!(flags & (CMD_READ | CMD_WRITE)) || flags & CMD_RUNS) return;
     if (!is_sampled(engine->hot_keys, call->session)) return;
-    if (session_waits(call->session)) return; /* the blocked command will run again */
+    /* A blocked command's keys are not counted yet, because the command will run again. */
+    if (session_waits(call->session)) return;
     advance(engine->hot_keys, call->now_ms);
     count_lookups(engine, call);
 }

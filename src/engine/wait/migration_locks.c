@@ -15,17 +15,20 @@ void migration_lock_key(struct engine *engine, struct bytes key, bool is_locked)
 {
     struct migration_locks *locks = &engine->migration_locks;
     uint64_t hash = keyspace_key(engine->keyspace, 0, key).hash;
-    if ((number_map_find(&locks->keys, hash) != NULL) == is_locked) return; /* named twice */
+    /* A key that MIGRATE names twice is locked or unlocked only once. */
+    if ((number_map_find(&locks->keys, hash) != NULL) == is_locked) return;
     if (is_locked)
         number_map_put(&locks->keys, hash, locks);
     else
         number_map_remove(&locks->keys, hash);
-    if (locks->keys.count == 0) { /* one MIGRATE may have named millions */
+    /* Free the empty map of locks, because one MIGRATE may have grown it to millions of keys. */
+    if (locks->keys.count == 0) {
         number_map_fini(&locks->keys);
         locks->keys = (struct number_map){ 0 };
     }
     wait_switch(engine, WAIT_KEY_MIGRATION, locks->keys.count > 0);
-    if (!is_locked) waits_wake(engine); /* other keys may still be locked */
+    /* Wake the waiting requests here: the wait reason stays set while other keys are locked. */
+    if (!is_locked) waits_wake(engine);
 }
 
 void migration_lock_slot(struct engine *engine, unsigned slot, enum slot_lock lock)
@@ -36,7 +39,8 @@ void migration_lock_slot(struct engine *engine, unsigned slot, enum slot_lock lo
     locks->slots[slot] = (uint8_t)lock;
     wait_switch(engine, WAIT_SLOT_THROTTLE, locks->slot_counts[SLOT_THROTTLED] > 0);
     wait_switch(engine, WAIT_SLOT_HANDOVER, locks->slot_counts[SLOT_LOCKED] > 0);
-    if (lock == SLOT_UNLOCKED) waits_wake(engine); /* other slots may still be locked */
+    /* Wake the waiting requests here: the wait reason stays set while other slots are locked. */
+    if (lock == SLOT_UNLOCKED) waits_wake(engine);
 }
 
 /* A request with undeclared keys may write to any key, so it waits while a migration has locked any
@@ -82,7 +86,8 @@ enum wait_reason migration_locks_find(const struct call *call, uint32_t flags)
     struct engine *engine = call->engine;
     uint32_t db = (uint32_t)call->session->db;
     if (!(flags & CMD_IS_EXEC)) {
-        if (call->session->flags & SESSION_MULTI) return WAIT_NONE; /* it is only queued */
+        /* A command inside MULTI need not wait, because it is only queued. */
+        if (call->session->flags & SESSION_MULTI) return WAIT_NONE;
         return find_for_request(engine, db, call->entry, call->argv, call->argc);
     }
     enum wait_reason reason = WAIT_NONE;

@@ -29,7 +29,8 @@ bool snapshot_must_wait(const struct call *call)
     struct engine *engine = call->engine;
     const struct session *session = call->session;
     if (engine->running != NULL || engine->runs_last) return false;
-    /* A client that is unblocked from BLPOP and the like must get its element before others. */
+    /* A client that is unblocked from BLPOP and the like does not wait for a snapshot, because it
+     * must get its element before others. */
     if (engine->waiting.served != NULL) return false;
     struct snapshot_wait *budget = &engine->snapshot_wait;
     if (budget->turn != engine->turn)

@@ -24,7 +24,7 @@ void wait_statistics_set_time(struct engine *engine, time_ms now_ms);
 /* A session's current wait. A request that is woken and stopped again for the same reason, as
  * happens in every turn with some reasons, continues its wait instead of starting another. */
 struct session_wait {
-    uint8_t reason;   /* enum wait_reason; WAIT_NONE while it does not wait */
+    uint8_t reason;   /* enum wait_reason; WAIT_NONE while the session does not wait */
     uint8_t previous; /* the request's last wait reason; cleared when the slow path runs it */
     /* The session's count of commands when the wait began. A change shows that the request has run
      * on the fast path since. */

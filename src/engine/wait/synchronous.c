@@ -111,7 +111,8 @@ void synchronous_admit(const struct call *call, struct refusal *refusal)
     struct engine *engine = call->engine;
     const struct permit *permit = &engine->permit;
     if (!uses_data(call) || must_wait(call, refusal)) return;
-    /* Clients send FLUSHALL or FUNCTION LOAD to every primary, also to one that has no data. */
+    /* A primary without slots admits commands without keys, because clients send FLUSHALL or
+     * FUNCTION LOAD to every primary. */
     if (permit->sync == SYNC_NO_SLOTS && refusal->slot < 0) return;
 
     /* A client woken from a blocking command must not wait, or all clients behind it would too. */

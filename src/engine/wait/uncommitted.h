@@ -36,7 +36,7 @@ enum dependency { DEPENDS_ON_WRITE, DEPENDS_ON_BARRIER, DEPENDS_ON_EXPIRED };
 struct uncommitted_reply {
     uint64_t from, to; /* offsets in the session's total output */
     uint64_t write;    /* the number of the last write that the reply depends on */
-    uint64_t barrier;  /* 0: none */
+    uint64_t barrier;  /* the barrier that the reply waits for; 0: none */
     time_ms since_ms;
     time_ms expiry_ms; /* when a TTL that the command set runs out, on since_ms's clock; 0: none */
     uint64_t turn;

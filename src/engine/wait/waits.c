@@ -24,7 +24,9 @@ static void add_reason(struct waits *waits, const struct wait_row *row, uint32_t
     if (stops & CMD_WRITE) waits->mask |= CMD_MAY_REPLICATE; /* a script may write */
     if (row->timeout == TIMEOUT_LIFTS) waits->next_lift_ms = MIN(waits->next_lift_ms, until_ms);
     if (row->pauses == PAUSES_NOTHING) return;
-    waits->mask = STOPS_ALL; /* reads too: on the fast path they would delete expired keys */
+    /* During a pause, reads leave the fast path too, because there they would delete expired
+     * keys. */
+    waits->mask = STOPS_ALL;
     waits->has_pause = true;
     waits->paused_until_ms = MAX(waits->paused_until_ms, until_ms);
     if (row->pauses == PAUSES_STREAM)

@@ -16,12 +16,12 @@ extern const char *const listing_suffixes[5];
 struct listed_file {
     char *path;         /* owned */
     struct bytes plain; /* the path without its compression suffix */
-    size_t ordinal;     /* in an archive: how many members precede it */
+    size_t ordinal;     /* in an archive: how many members precede this file */
     bool is_regular;    /* in an archive: the member is a regular file */
     struct buffer text; /* in an archive: the content, if this is a manifest or another index */
     enum err text_err;
     bool may_have_keys; /* in an archive: the content may be keys */
-    bool is_entered;    /* it is a directory, and its entries are listed too */
+    bool is_entered;    /* this file is a directory, and its entries are listed too */
 };
 
 /* All zero is an empty listing. */

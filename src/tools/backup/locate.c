@@ -150,7 +150,8 @@ static bool take_files(struct backup_reader *reader, bool goes_down)
         return backup_reader_fail(reader, ERR_NOT_FOUND, "",
                                   "no complete backup: it has neither " BACKUP_MANIFEST_NAME
                                   " nor a file named *.rdb");
-    /* The snapshot in a server's directory is not always what that server, or its cluster, has. */
+    /* A server's directory is refused if its snapshot may lack data of that server or its
+     * cluster. */
     if (has_entry(reader, "appendonlydir", goes_down) || has_entry(reader, ".aof", goes_down))
         return backup_reader_fail(reader, ERR_INVALID, "",
                                   "it has an AOF, which may be newer than its snapshot. Run SAVE "

@@ -13,7 +13,7 @@
 #define FORMAT         "1"
 #define CHECKSUM_SIZE  16
 #define END_LINE_SIZE  (sizeof("end \n") - 1 + CHECKSUM_SIZE)
-#define LIBRARIES_SIZE (1 * MIB) /* of all names */
+#define LIBRARIES_SIZE (1 * MIB) /* the limit on all function libraries' names together */
 
 static const char *const kind_names[] = {
     [BACKUP_PART_SNAPSHOT] = "snapshot",
@@ -108,7 +108,8 @@ bool backup_name_is_valid(struct bytes name)
 
 bool backup_name_is_of_shard(const char *name)
 {
-    return strstr(name, "-node-") != NULL; /* after "valkey" or "redis" */
+    /* The file name of a shard's snapshot has "-node-" after "valkey" or "redis". */
+    return strstr(name, "-node-") != NULL;
 }
 
 bool backup_name_is_date(struct bytes name)

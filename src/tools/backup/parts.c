@@ -55,7 +55,8 @@ static void undo_conversions(struct part_reading *part, const struct backup_part
     struct buffer clean = { 0 };
     if (part->text.size != part->size) return;
     backup_text_clean(buffer_bytes(&part->text), &clean);
-    if (clean.size == entry->size + 1) clean.size--; /* it had no final newline */
+    /* Drop the final newline of the cleaned text if the original file had none. */
+    if (clean.size == entry->size + 1) clean.size--;
     if (clean.size == entry->size && backup_checksum(0, buffer_bytes(&clean)) == entry->checksum) {
         part->size = entry->size;
         part->checksum = entry->checksum;

@@ -38,7 +38,7 @@ struct backup_reader {
     struct backup_manifest manifest;
     struct part_reading *parts; /* owned; one for each part of the manifest */
     bool is_pipe;               /* the backup can be read only once */
-    bool may_lack_shards;       /* files of a backup of a cluster, without its index */
+    bool may_lack_shards;       /* the files are snapshots of shards, without a manifest */
     bool lacks_extras;          /* nodes.json or users.acl, say, is absent or has changed */
     uint64_t done, total;       /* bytes of input in this reading; a total of 0 is unknown */
     struct buffer warnings;     /* lines; the caller prints and clears them */

@@ -14,7 +14,7 @@ struct part_survey {
     struct snapshot_survey *survey;
     struct snapshot_reader *reader;  /* owned; NULL before the first byte and after the end */
     const struct backup_part *entry; /* borrowed */
-    uint64_t key_count;              /* in its slots, expired or not */
+    uint64_t key_count;              /* keys in the snapshot's own slots, expired or not */
     bool has_checksum;               /* the RDB file has a checksum of its own */
     bool has_excess;                 /* bytes follow the end of the snapshot */
     char first_excess;
@@ -22,7 +22,7 @@ struct part_survey {
     uint64_t key_offset;        /* where the value at hand begins */
     struct buffer large_values; /* the offsets of values above 1 MB, as uint64_t */
     size_t large_values_passed; /* how many bytes of the list `large_values` are used up */
-    struct unsupported_keys *unsupported; /* owned; NULL if it has none */
+    struct unsupported_keys *unsupported; /* owned; NULL if the snapshot has no such keys */
 };
 
 struct snapshot_survey {
@@ -44,7 +44,7 @@ struct snapshot_survey {
     struct buffer *libraries; /* owned; the code of the first library of each name */
     size_t library_count, library_bytes;
     size_t conflict_count; /* libraries left out because their name was taken */
-    char why[320];         /* after an error; empty before */
+    char why[320];         /* the error message; empty before an error */
     /* An optional callback, which sees everything that the survey counts. */
     void (*observe)(void *context, size_t part_index, const struct snapshot_sighting *sighting);
     void *observer;

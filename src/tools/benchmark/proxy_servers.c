@@ -134,7 +134,8 @@ bool forwarder_start_relay(struct forwarder *forwarder, const struct comparison 
         if (!add_member(forwarder, comparison, words)) return false;
     }
     for (time_ms end_ms = clock_now_ms() + READY_MS; clock_now_ms() < end_ms; process_stall(20))
-        for (size_t i = 0; i < COUNT_OF(ports); i++) { /* either may become the replica */
+        /* Both nodes are asked, because either may become the replica. */
+        for (size_t i = 0; i < COUNT_OF(ports); i++) {
             const struct measured_server *server = &forwarder->servers[i];
             if (answers(server->address, "INFO", "replication", "master_link_status:up"))
                 return choose(forwarder, comparison, server->pid, ports[i]);

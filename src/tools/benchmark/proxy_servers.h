@@ -15,7 +15,7 @@ struct forwarder {
     size_t server_count;
     long pid;                      /* of the process that forwards; 0: it has not started */
     bool is_foreign;               /* the process that forwards is none of `servers` */
-    struct socket_address address; /* for its clients */
+    struct socket_address address; /* where clients reach the process that forwards */
 };
 
 /* Each start function takes a zeroed forwarder, which must be stopped even after a failure, and

@@ -68,7 +68,7 @@ static bool start_replica(struct comparison *comparison, struct server_pair *pai
     struct server_setup setup = primary->setup;
     setup.core = comparison->replica_core;
     if (!measured_server_start(&pair->replica, &setup)) return false;
-    /* Valkey would wait five seconds for more replicas. */
+    /* Turn the full sync's delay off, or Valkey would wait five seconds for more replicas. */
     struct bytes at_once[] = { BYTES("CONFIG"), BYTES("SET"), BYTES("repl-diskless-sync-delay"),
                                BYTES("0") };
     char port[8];

@@ -30,7 +30,7 @@ struct sweep {
     struct comparison *comparison;
     size_t row_count; /* the number of selected rows */
     size_t rows_done;
-    struct result results[ROWS_MAX]; /* of rows that a peer has run too */
+    struct result results[ROWS_MAX]; /* the results of workloads that another server has run too */
     size_t result_count;
 };
 

@@ -68,7 +68,8 @@ bool threads_pin(const struct threads_subject *subject, int main_core, int io_co
         bool is_io = is_io_thread(&threads[i]);
         int core = is_io ? io_core : main_core;
         if (probe_pin_thread(threads[i].id, &core, 1) == ERR_NONE) continue;
-        if (!is_io && threads[i].id != pid) continue; /* a background thread may have ended */
+        /* A failure to pin a background thread is ignored, because that thread may have ended. */
+        if (!is_io && threads[i].id != pid) continue;
         fprintf(stderr, "%s can't run on core %d\n", subject->contestant->label, core);
         return false;
     }

@@ -23,7 +23,7 @@ struct rdb_source {
     struct file *file; /* owned; NULL: standard input */
     struct buffer slice;
     uint64_t offset;
-    uint64_t size;     /* 0: not known */
+    uint64_t size;     /* the input's size in bytes; 0: not known */
     bool has_progress; /* show progress on the terminal */
 };
 

@@ -16,7 +16,7 @@ struct hot_key_search {
     struct cli_walk walk;
     struct ranked_key *found; /* owned; the hottest first */
     size_t count;
-    size_t capacity; /* how many are wanted */
+    size_t capacity; /* how many hot keys are wanted */
     bool is_quiet;
 };
 
@@ -63,7 +63,8 @@ static bool take_frequency(void *context, size_t index, const struct resp_value 
         fprintf(stderr, "Error: %s\n", value->text.data);
         return false;
     }
-    if (value->type != RESP_INTEGER || value->integer <= 0) return true; /* gone, or never used */
+    /* Skip a key that is gone or was never used. */
+    if (value->type != RESP_INTEGER || value->integer <= 0) return true;
     uint64_t counter = (uint64_t)value->integer;
     if (search->count == search->capacity && counter <= search->found[search->count - 1].counter)
         return true;

@@ -77,7 +77,8 @@ int cli_replica(struct cli_link *link)
     if (cli_link_open(link)) return 1;
     enum err err = cli_transfer_replconf(link, "capa", "eof");
     if (!err || err == ERR_UNSUPPORTED) err = cli_transfer_replconf(link, "rdb-filter-only", "");
-    if (err == ERR_UNSUPPORTED) err = ERR_NONE; /* the full snapshot is sent then */
+    /* A server that lacks the snapshot filter is accepted; it then sends the full snapshot. */
+    if (err == ERR_UNSUPPORTED) err = ERR_NONE;
     bool is_good = !err && cli_transfer_start(&transfer, link) && skip_snapshot(&transfer);
     if (is_good) {
         bool has_begun = transfer.waiting.size > 0;

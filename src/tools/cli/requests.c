@@ -132,7 +132,9 @@ bool cli_requests_pass_barrier(struct cli_requests *requests, const struct resp_
     if (requests->barrier == CLI_BARRIER_EXEC) {
         if (cli_queue_is_refused(&requests->queue, reply)) return false;
         end_transaction(requests);
-        requests->selected = 0; /* the transaction may have changed the user */
+        /* Forget which databases the user could select: the transaction may have changed the
+         * user. */
+        requests->selected = 0;
     } else {
         if (cli_context_is_refused(reply)) return false;
         bool is_queued = requests->barrier == CLI_BARRIER_QUEUED;

@@ -18,17 +18,17 @@ struct open_slot {
 
 struct member {
     char id[MEMBER_ID_SIZE + 1];
-    char host[MEMBER_HOST_MAX]; /* empty: it does not know its own address yet */
+    char host[MEMBER_HOST_MAX]; /* empty: the node does not know its own address yet */
     uint16_t port;
     uint16_t bus_port;                /* 0: not reported */
-    char hostname[MEMBER_HOST_MAX];   /* empty: it announces none */
+    char hostname[MEMBER_HOST_MAX];   /* empty: the node announces no hostname */
     char inner_host[MEMBER_HOST_MAX]; /* from CLUSTER ADDRESSES; empty: not known */
     uint16_t inner_port;
     bool is_myself;
     bool is_replica;
-    bool is_reachable; /* it has an address and is not in handshake */
+    bool is_reachable; /* the node has an address and is not in handshake */
     bool is_failed;    /* marked FAIL by the answering node */
-    bool is_heard;     /* the answering node is connected to it, and does not suspect it */
+    bool is_heard;     /* the answering node is connected to this node, and does not suspect it */
     bool is_in_handshake;
     char primary_id[MEMBER_ID_SIZE + 1]; /* of a replica; empty otherwise */
     int64_t epoch;

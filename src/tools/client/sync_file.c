@@ -54,7 +54,8 @@ static enum err target_open(struct sync_target *target, struct disk *disk, const
                        ? ERR_NOT_FOUND
                        : disk_open(disk, target->temporary_name, DISK_CREATE, &target->file);
     if (err) {
-        memory_free(target->temporary_name); /* nothing to remove */
+        /* Forget the temporary name, because no file was created that would have to be removed. */
+        memory_free(target->temporary_name);
         target->temporary_name = NULL;
         return print_failure("opening", target, err);
     }

@@ -63,7 +63,8 @@ static bool claim(struct remote_node *owner, size_t slot)
 {
     if (slot_set_has(&owner->self.slots, slot))
         return server_command(owner, "CLUSTER", "BUMPEPOCH", NULL);
-    /* The node may still attribute the slot to a node that is gone or has given it up. */
+    /* DELSLOTS precedes ADDSLOTS, because the new owner may still attribute the slot to a node that
+     * is gone or has given it up. */
     if (!change_claim(owner, "DELSLOTS", slot, true) ||
         !change_claim(owner, "ADDSLOTS", slot, false))
         return false;
@@ -76,8 +77,8 @@ static bool migrate_to_owner(struct mover *mover, struct remote_node *from,
 {
     console_print(mover->view->console, CONSOLE_PLAIN, "Moving slot %zu from %s to %s", slot,
                   from->address, owner->address);
-    /* The source may not know the new owner yet, and it rejects commands for a slot without an
-     * owner. */
+    /* Tell the source node the slot's new owner first: the source may not know it yet, and rejects
+     * commands for a slot without an owner. */
     bool is_good = server_set_slot(from, slot, "NODE", owner->self.id) &&
                    server_set_slot(from, slot, "IMPORTING", owner->self.id) &&
                    mover_move_keys(mover, from, owner, slot);

@@ -142,7 +142,8 @@ static enum atomic_result judge(const struct resp_value *job, const struct move_
                                 const struct slot_bitmap *slots, time_ms timeout_ms)
 {
     if (job != NULL && job_has(job, "state", "success")) return ATOMIC_MOVED;
-    /* The target refuses SETSLOT, and may yet claim the slots, until its side has ended too. */
+    /* Wait until the migration has ended at the target too. Until then the target refuses SETSLOT,
+     * and may yet claim the slots. */
     struct resp_value *imports = await_jobs(ends->to, ends, clock_now_ms() + timeout_ms);
     bool is_known =
         imports != NULL && server_refresh(ends->from, NULL) && server_refresh(ends->to, NULL);

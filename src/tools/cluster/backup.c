@@ -149,7 +149,8 @@ static bool list_parts(struct backup *backup)
     backup->primary_count = 0;
     for (size_t i = 0; i < view->count; i++) {
         struct remote_node *server = view->servers[i];
-        if (view_find(view, server->self.id) != server) continue; /* reached at two addresses */
+        /* A node that was reached at two addresses is listed only once. */
+        if (view_find(view, server->self.id) != server) continue;
         buffer_append(&manifest->node_ids, bytes_text(server->self.id));
         if (!server->self.is_replica) backup->primaries[backup->primary_count++] = server;
     }
@@ -206,7 +207,8 @@ static enum cut_result try_cut(struct backup *backup)
 static bool read_cut(struct backup *backup)
 {
     for (size_t i = 0; i < backup->primary_count; i++)
-        backup->primaries[i]->self.slots = backup->manifest.parts[i].slots; /* for nodes.json */
+        /* nodes.json must show the slots that each primary had at the cut. */
+        backup->primaries[i]->self.slots = backup->manifest.parts[i].slots;
     return backup_cut_read(backup->primaries, backup->primary_count, &backup->writer);
 }
 
@@ -269,7 +271,8 @@ static bool save_without_cut(struct backup *backup)
     if (!backup_sync_describe(backup->primaries, backup->primary_count, &backup->manifest))
         return false;
     if (!save_parts(backup)) return false;
-    reload_view(backup); /* SYNC has used the connections up */
+    /* Connect to the nodes again, because a connection takes no requests after SYNC. */
+    reload_view(backup);
     if (is_whole && !may_commit_without_cut(backup)) return false;
     if (!backup_writer_commit(writer, is_whole)) return false;
     return is_whole || refuse_unreachable(backup->view);
@@ -309,7 +312,7 @@ static void tell_nodes(struct backup *backup)
         struct remote_node *server = view->servers[i];
         if (server_command(server, "CLUSTER", "BACKUP-DONE", NULL) || server->link.channel.fd >= 0)
             continue;
-        /* The server may have closed a connection that was idle during the backup. */
+        /* Reconnect and retry: the server may have closed the idle connection during the backup. */
         if (server_reconnect(server, &view->options))
             server_command(server, "CLUSTER", "BACKUP-DONE", NULL);
     }

@@ -101,7 +101,8 @@ static bool publish_file(struct backup_writer *writer, const char *name)
     char *from = backup_path(writer->staging, name), *to = backup_path(writer->root, name);
     char *spare = backup_path(writer->staging, SPARE_NAME);
     enum err err = directory_publish(from, spare, to);
-    if (err == ERR_NOT_FOUND) err = ERR_NONE; /* an earlier run has moved it */
+    /* A missing file is no error: an earlier run has already moved it into place. */
+    if (err == ERR_NOT_FOUND) err = ERR_NONE;
     if (!err) err = disk_sync_name(writer->disk, to);
     check(writer, err, to);
     memory_free(from);

@@ -8,7 +8,7 @@
 
 struct backup_writer {
     struct console *console; /* borrowed */
-    const char *root;        /* borrowed; NULL: a stream */
+    const char *root;        /* borrowed: the target directory; NULL: the backup is a stream */
     bool is_dated;
     bool has_failed;
     bool is_refused;   /* the writer failed so as not to overwrite existing files */

@@ -6,7 +6,7 @@
 
 struct slot_share {
     size_t slot_count; /* slots that the primary has now */
-    double weight;     /* 0: move all its slots away */
+    double weight;     /* the primary's relative share of the slots; 0: it gives all away */
 };
 
 struct balance_move {

@@ -108,8 +108,8 @@ static struct slot_bitmap *find_orphans(struct view *view, bool *is_complete)
         /* Keys of a slot being imported are not orphaned: clients reach them through ASK. */
         for (size_t j = 0; j < server->self.open_count; ++j)
             slot_set_remove(&foreign, server->self.open[j].slot);
-        /* Copies made by an atomic move are not orphaned. A move may end or begin during the
-         * search. */
+        /* Keys that an atomic slot move has copied are not orphaned. Moving slots are excluded
+         * before and after the search for keys, because a move may end or begin meanwhile. */
         atomic_remove_moving_slots(server, &foreign);
         if (!server_find_keys(server, &foreign, &orphans[i])) *is_complete = false;
         if (orphans[i].count > 0) atomic_remove_moving_slots(server, &orphans[i]);
@@ -222,7 +222,7 @@ bool check_pinned(struct view *view)
 /* What one node says about whether the cluster serves. */
 struct opinion {
     struct remote_node *server;
-    struct resp_value *health; /* owned; NULL: it has no CLUSTER HEALTH, or this user may not ask */
+    struct resp_value *health; /* owned: the reply to CLUSTER HEALTH; NULL: unknown or denied */
     bool refuses;
 };
 

@@ -130,7 +130,7 @@ static bool give_epochs(struct view *view)
         char epoch[NUMBER_TEXT_MAX];
         snprintf(epoch, sizeof(epoch), "%zu", i + 1);
         struct bytes argv[] = { BYTES("CLUSTER"), BYTES("SET-CONFIG-EPOCH"), bytes_text(epoch) };
-        /* A node that was in a cluster before refuses and keeps its epoch, which is fine. */
+        /* An error of SET-CONFIG-EPOCH is ignored: a node that was in a cluster keeps its epoch. */
         struct resp_value *value = server_try(view->servers[i], 3, argv);
         if (value == NULL) return false;
         resp_value_destroy(value);

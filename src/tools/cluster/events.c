@@ -16,7 +16,7 @@
 
 #define TRY_MS     2000 /* for each node, unless -t says otherwise: enough for one lost SYN */
 #define POLL_US    500000
-#define POLL_COUNT "16" /* events; if all of them are new, the rest is asked for */
+#define POLL_COUNT "16" /* events per poll; if all of them are new, the rest is asked for */
 /* An attempt to reach a node holds up all others, so the pause after it is ten times as long as it
  * took, up to a limit. The pause ends early when the node is no longer marked FAIL. */
 #define RETRY_RATIO     10
@@ -25,7 +25,7 @@
 
 struct event_source {
     char id[MEMBER_ID_SIZE + 1];
-    struct member member; /* for its addresses; port 0: it has none */
+    struct member member; /* holds the node's addresses; port 0: the node has none */
     char address[ADDRESS_TEXT_MAX];
     bool is_listed;             /* the node is in the last list of members */
     bool is_failed;             /* marked FAIL in the last list of members */
@@ -85,7 +85,7 @@ static void adopt_members(struct history *history, struct members *members)
     for (size_t i = 0; i < history->count; ++i) history->sources[i].is_listed = false;
     for (size_t i = 0; i < members->count; ++i) {
         const struct member *member = &members->items[i];
-        /* The id of a node in a handshake is made up. */
+        /* Skip a node in a handshake, because its id is made up. */
         if (!member->is_reachable && !member->is_failed && !member->is_myself) continue;
         struct event_source *source = find_or_add(history, member->id);
         source->is_listed = true;

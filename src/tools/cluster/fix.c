@@ -228,7 +228,8 @@ static bool fix_coverage(struct mover *mover, const struct slot_bitmap *uncovere
         console_print(view->console, CONSOLE_PLAIN, "%s\n%s\n", texts[i][0], list.data);
         buffer_fini(&list);
         if (!console_confirm(view->console, texts[i][1], true))
-            is_good = false; /* the user may still agree to repair the next group of slots */
+            /* Go on after a refusal: the user may still agree to repair the next group of slots. */
+            is_good = false;
         else if (!cover(mover, &groups[i]))
             return false;
     }

@@ -20,7 +20,7 @@ struct import {
     struct cli_options from_options; /* its strings are borrowed */
     char *asked_password;            /* owned */
     bool is_source_here;             /* the source runs on the host of this tool */
-    char database[NUMBER_TEXT_MAX];  /* of -n, at the source and in the cluster */
+    char database[NUMBER_TEXT_MAX];  /* the value of option -n, for the source and the cluster */
     size_t moved_count;
     struct unsupported_keys unsupported; /* keys that stay at the source */
 };
@@ -38,7 +38,8 @@ static bool connect_source(struct import *import, const char *host, uint16_t por
     const struct cluster_options *options = import->run->options;
     import->from_options = import->run->view.options;
     if (options->asks_from_password) ask_password(import);
-    import->from_options.user = (char *)options->from_user; /* only read */
+    /* Casting const away is safe, because the user's name is only read. */
+    import->from_options.user = (char *)options->from_user;
     import->from_options.password =
         import->asked_password != NULL ? import->asked_password : (char *)options->from_password;
     if (options->from_user != NULL && import->from_options.password == NULL)
@@ -99,7 +100,8 @@ static struct node_address address_for_source(const struct import *import,
     const struct view *view = &import->run->view;
     bool is_local = import->is_source_here;
     struct node_address used = { owner->link.host, owner->link.port };
-    /* The user's address of the entry node may be that of a load balancer, or of a tunnel. */
+    /* The address that the user gave for the entry node is not preferred as MIGRATE's target,
+     * because it may be that of a load balancer or a tunnel. */
     if (owner != view->servers[0] && (is_local || !route_is_loopback(used.host))) return used;
     (void)server_ask_inner_address(owner);
     struct node_addresses addresses = member_addresses(&owner->self);

@@ -9,7 +9,7 @@
 
 struct layout_node {
     const char *host;
-    size_t primary; /* index of the node that it replicates; LAYOUT_NONE: it is a primary */
+    size_t primary; /* the index of this node's primary; LAYOUT_NONE: this node is a primary */
     size_t first;   /* a primary's first slot */
     size_t last;
 };

@@ -166,7 +166,8 @@ static bool assign(struct recover *recover, const struct recover_survey *survey,
         const struct recover_node *node = &survey->nodes[i];
         if (node->answers && !node->member.is_replica &&
             !server_find_keys(node->server, slots, &found))
-            return true; /* the next round asks again */
+            /* A failed search for keys is no error: the recovery's next round repeats it. */
+            return true;
     }
     if (found.count > 0 || survey->plan.taker == NULL) {
         buffer_append_text(&recover->error,
@@ -181,7 +182,8 @@ static bool assign(struct recover *recover, const struct recover_survey *survey,
 static bool knows_slots_of(const struct recover_node *node, const struct recover_node *primary)
 {
     struct members listed;
-    if (!server_refresh(node->server, &listed)) return true; /* the next round asks again */
+    /* A node that does not answer is taken to know the slots, until the recovery asks it again. */
+    if (!server_refresh(node->server, &listed)) return true;
     bool knows = false;
     for (size_t i = 0; i < listed.count; i++)
         knows |=
@@ -197,7 +199,8 @@ static void remove_shard(struct recover *recover, const struct recover_survey *s
 {
     const struct recover_node *taker = survey->plan.taker;
     if (!taker->position.is_offset_only) {
-        /* A node that joined after the primary was lost has never heard its claim to the slots. */
+        /* Assign the lost primary's slots directly if the node that takes them has never heard that
+         * primary's claim, as when it joined after the loss. */
         bool is_unknown = !survey->plan.is_in_consensus && !knows_slots_of(taker, primary);
         if (is_unknown) add_slots(recover, taker, &primary->member.slots);
         STEP(recover, taker, "CLUSTER", "RECOVER", (is_unknown ? taker : primary)->member.id);
@@ -213,7 +216,8 @@ static bool take_steps(struct recover *recover, const struct recover_survey *sur
     if (plan->is_in_consensus && !plan->has_quorum) {
         for (size_t i = 0; i < survey->count; i++) {
             if (!survey->nodes[i].is_in_consensus) continue;
-            STEP(recover, &survey->nodes[i], "CLUSTER", "ABANDON"); /* it tells the others */
+            /* Only one node gets CLUSTER ABANDON, because that node tells the others. */
+            STEP(recover, &survey->nodes[i], "CLUSTER", "ABANDON");
             break;
         }
         return true;

@@ -21,8 +21,8 @@ struct recover_node {
     bool answers;
     bool is_heard;      /* an answering node hears this node, or it runs and refuses this tool */
     bool is_missed;     /* a node that answers does not hear this node */
-    bool is_stopped;    /* the operator has named it in --cluster-stopped */
-    bool was_recovered; /* it was sent CLUSTER RECOVER for its own shard */
+    bool is_stopped;    /* the operator has named this node in --cluster-stopped */
+    bool was_recovered; /* this node was sent CLUSTER RECOVER for its own shard */
 
     /* The remaining fields are valid only if the node answers. */
     struct remote_node *server; /* owned */
@@ -33,7 +33,7 @@ struct recover_node {
     bool is_forked;   /* the node has seen conflicting metadata, so no quorum counts */
     bool lacks_lease; /* the node has no lease, in classic mode */
     bool is_waiting;  /* the node's shard waits for data */
-    time_ms wait_ms;  /* until its shard serves by itself; or TIME_NEVER */
+    time_ms wait_ms;  /* the time until the node's shard serves by itself; or TIME_NEVER */
     struct data_position position;
     int64_t key_count;
 };

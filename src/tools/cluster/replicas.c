@@ -28,7 +28,7 @@ enum link_state {
 
 struct watched {
     enum link_state state;
-    unsigned handshake_count; /* consecutive polls that found it in the handshake */
+    unsigned handshake_count; /* consecutive polls that found the replica in its handshake */
 };
 
 /* Appends the value of an INFO field, null-terminated. Empty if the field is missing. */
@@ -73,7 +73,8 @@ static void poll_link(struct view *view, struct remote_node *replica, struct wat
     if (role == NULL || role->type != RESP_ARRAY)
         watched->state = LINK_UNKNOWN;
     else if (role->count < 5)
-        watched->state = LINK_UP; /* it has been promoted meanwhile */
+        /* A replica that has been promoted meanwhile counts as connected. */
+        watched->state = LINK_UP;
     else
         watched->state = classify(view, replica, role->items[3].text, watched);
     resp_value_destroy(role);

@@ -348,7 +348,8 @@ static bool read_members(struct remote_node *server, struct members *members)
 bool server_reconnect(struct remote_node *server, const struct cli_options *options)
 {
     if (!server_connect(server, options)) return false;
-    if (server->self.id[0] == '\0') return true; /* no cluster node */
+    /* A server outside a cluster has no node id to verify. */
+    if (server->self.id[0] == '\0') return true;
     struct members members;
     bool is_same = read_members(server, &members);
     if (is_same)

@@ -13,7 +13,7 @@ struct remote_node {
     struct console *console;    /* borrowed */
     struct cli_options options; /* for the link; its strings are borrowed */
     struct cli_link link;
-    bool has_no_password; /* according to its reply to AUTH */
+    bool has_no_password; /* the node has replied to AUTH that it has no password */
     bool is_quiet;        /* error replies are not printed */
     bool is_identified;   /* the node has told its id on this connection */
     bool is_other_node;   /* the node has answered with another id than that in `self` */
@@ -23,10 +23,10 @@ struct remote_node {
     struct database_set pinned; /* the node's pinned databases, cached by server_pinned */
     bool has_asked_pinned, hides_pinned;
     struct member self;             /* owned */
-    char address[ADDRESS_TEXT_MAX]; /* as this tool reaches it */
-    uint8_t digest[SHA1_SIZE];      /* of its view of slot ownership */
-    size_t known_count;             /* nodes that it knows, itself included */
-    size_t replica_count;           /* nodes that report it as their primary */
+    char address[ADDRESS_TEXT_MAX]; /* the address at which this tool reaches the node */
+    uint8_t digest[SHA1_SIZE];      /* a hash of the node's view of slot ownership */
+    size_t known_count;             /* nodes that this node knows, itself included */
+    size_t replica_count;           /* nodes that report this node as their primary */
 };
 
 /* Parses "host:port", where the host may be an IPv6 address. Returns false if it is malformed. */

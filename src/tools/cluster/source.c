@@ -131,7 +131,7 @@ static bool decode_values(struct backup_source *source)
 /* ---- files that no index gives slots ---- */
 
 struct part_keys {
-    uint64_t db; /* of the next key */
+    uint64_t db; /* the database of the snapshot's next key */
     struct slot_bitmap slots;
 };
 
@@ -141,7 +141,7 @@ struct key_search {
     struct duplicates *duplicates; /* owned */
     struct duplicates_found found;
     uint64_t found_db;
-    struct buffer found_key; /* quoted */
+    struct buffer found_key; /* a duplicate key's name, quoted */
 };
 
 static void see_key(void *context, size_t index, const struct snapshot_sighting *sighting)
@@ -154,7 +154,8 @@ static void see_key(void *context, size_t index, const struct snapshot_sighting 
     struct bytes key = sighting->record->key;
     time_ms expiry_ms = sighting->record->expiry_ms;
     slot_set_add(&part->slots, sighting->record->slot);
-    /* No node would keep an expired key, or one of an unsupported type. */
+    /* Expired keys and those of unsupported types are no duplicates, since no node would keep
+     * them. */
     if (sighting->record->unsupported_type != NULL ||
         (expiry_ms != EXPIRY_NONE && expiry_ms <= search->source->survey->wall_ms))
         return;

@@ -236,7 +236,8 @@ int cluster_run_subcommand(const struct cli_options *options)
     if (row->run != NULL) return run_row(row, options);
     if (cluster->word_count > 0) return cluster_print_help(cluster->words[0]);
     print_help(NULL);
-    return 1; /* as valkey-cli */
+    /* The general help exits with status 1, as in valkey-cli. */
+    return 1;
 }
 
 /* The options have been read only up to the bad one, so the arguments themselves are searched. */

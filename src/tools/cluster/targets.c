@@ -44,7 +44,7 @@ bool target_read_state(struct remote_node *server, struct target_state *state)
         .evicted_count = info_reply_unsigned(info, "evicted_keys"),
         .replica_count = info_reply_unsigned(info, "connected_slaves"),
     };
-    /* A backlog that only the AOF reads takes no room from keys. */
+    /* A backlog that only the AOF reads is ignored: it does not count against maxmemory. */
     if (info_reply_unsigned(info, "repl_backlog_active") == 1 &&
         (state->replica_count > 0 || info_reply_unsigned(info, "aof_enabled") == 0)) {
         state->backlog_held = info_reply_unsigned(info, "repl_backlog_histlen");
@@ -347,7 +347,8 @@ bool targets_await(struct restore_targets *targets, const struct restore_mark *m
             return false;
     }
     if (!restore_mark_is_closed(mark)) return true;
-    /* While the replicas were waited for, a primary may have been replaced or have lost a slot. */
+    /* Check the primaries again: during the wait for the replicas, a primary may have been replaced
+     * or have lost a slot. */
     TARGETS_EACH(targets, target)
     {
         struct remote_node *server = target->server;

@@ -9,7 +9,7 @@
 
 /* What a node's INFO says. */
 struct target_state {
-    bool can_restore; /* it is of a release that has LOADBACKUP */
+    bool can_restore; /* the node's release has LOADBACKUP */
     bool is_cluster, hides_cluster, is_primary, has_keys;
     struct restore_mark mark;
     char waits_for[16];
@@ -29,7 +29,7 @@ struct restore_target {
     bool needs_flush;     /* the node had keys when this restore closed it to clients */
     bool is_displaced;    /* the node has ended this run's restore or dry run */
     size_t awaited_count; /* replies to target_send that are still due */
-    uint64_t unconfirmed; /* bytes sent since its replicas were last waited for */
+    uint64_t unconfirmed; /* bytes sent to the node since its replicas were last waited for */
 };
 
 struct restore_targets {

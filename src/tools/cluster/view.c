@@ -8,7 +8,7 @@
 
 #define SETTLE_MS       15000 /* gossip needs about a second; a busy machine more */
 #define SETTLE_PAUSE_US 50000
-#define FAILED_MS       2000 /* enough for one lost SYN */
+#define FAILED_MS       2000 /* the timeout for a node marked FAIL: enough for one lost SYN */
 
 void view_init(struct view *view, const struct cli_options *options, struct console *console)
 {

@@ -6,7 +6,7 @@
 
 struct view {
     struct console *console;      /* borrowed */
-    int database;                 /* of -n; connections begin in database 0 */
+    int database;                 /* the value of option -n; connections begin in database 0 */
     struct cli_options options;   /* for the connections; its strings are borrowed */
     struct route route;           /* set by view_load */
     struct remote_node **servers; /* owned; the entry node is first */

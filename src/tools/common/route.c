@@ -49,7 +49,7 @@ static bool is_doubtful(const struct route *route, const struct node_addresses *
     if (is_inner_only && route->side == SIDE_OUTSIDE) return true;
     if (!route_is_loopback(address.host)) return false;
     if (!route->is_local) return true;
-    /* A port that is published on the loopback of the host is not on that of the container. */
+    /* Inside a container, a published loopback port is doubtful: it is on the host's loopback. */
     return route->side == SIDE_INSIDE && inner.host[0] != 0 && address.port != inner.port;
 }
 

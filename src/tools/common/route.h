@@ -10,7 +10,7 @@
 enum address_kind {
     ADDRESS_LISTED,   /* the IP address and port that clients are told */
     ADDRESS_HOSTNAME, /* cluster-announce-hostname, with the listed port */
-    ADDRESS_INNER,    /* where the other nodes reach it */
+    ADDRESS_INNER,    /* the address at which the other nodes reach a node */
     ADDRESS_KIND_COUNT,
 };
 

@@ -74,7 +74,8 @@ static bool gives_addresses(struct local *local, const struct local_node *node)
     struct cli_link link;
     struct members members = { 0 };
     ask_link_init(local, node, &link);
-    /* A node gives addresses of the family by which it is asked. */
+    /* Ask over IPv6 if the announced host is IPv6: a node gives addresses of the family by which it
+     * is asked. */
     if (mapping_host_kind(state->mapping.host) == HOST_IPV6)
         cli_link_move(&link, "::1", (uint16_t)node->port);
     struct resp_value *nodes = ask_link(local, &link, "CLUSTER NODES");

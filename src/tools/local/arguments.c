@@ -112,19 +112,21 @@ struct word_list arguments_list(const struct local *local, const struct local_st
     if (state->has_tls)
         certificates_add_options(local, "--tls-ca-cert-file", "--tls-cert-file", "--tls-key-file",
                                  &argv);
-    /* After CONFIG REWRITE the file has the options, with changes that the user wants to keep. */
+    /* Default and user options are not passed after CONFIG REWRITE: the configuration file has
+     * them, with changes that the user wants to keep. */
     if (!place->is_rewritten) {
         add_defaults(state, node, &argv);
         for (size_t i = 0; i < state->options.count; i++)
             add_user_option(&argv, state->options.items[i]);
     }
     arguments_add_addresses(state, node, &pairs);
-    /* Servers other than Eir do not know debug-unreachable-ports. */
+    /* debug-unreachable-ports is passed only while a node is isolated, since only Eir knows it. */
     if (local_state_has_isolated(state)) arguments_add_isolation(state, node, &pairs);
     for (size_t i = 0; i < pairs.count; i++)
         words_adopt(&argv, word_format("%s%s", i % 2 == 0 ? "--" : "", pairs.items[i]));
     words_fini(&pairs);
-    words_add(&argv, "--daemonize", "no", (char *)NULL); /* or the node would escape `down` */
+    /* A node must not daemonize, or the subcommand `down` would not find its process. */
+    words_add(&argv, "--daemonize", "no", (char *)NULL);
     if (state->http_port != 0) add_number(&argv, "--http-port", state->http_port + node->index);
     return argv;
 }

@@ -112,7 +112,8 @@ struct resp_value *ask_words(struct local *local, const struct local_node *node,
     for (size_t i = 0; i < request->count; i++) argv[i] = bytes_text(request->items[i]);
     struct cli_link link;
     ask_link_init(local, node, &link);
-    /* Before the login, a server takes a long request for an attack, and does not say NOAUTH. */
+    /* Send a short PING first: before the login, a server takes a long request for an attack, and
+     * does not say NOAUTH. */
     resp_value_destroy(ask_link(local, &link, "PING"));
     struct resp_value *reply =
         link.channel.fd >= 0 ? ask(local, &link, request->count, argv) : NULL;

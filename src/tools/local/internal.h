@@ -22,7 +22,7 @@ struct local {
     const char *command;           /* how the user runs this tool, for hints */
     bool is_wrapped;               /* the tool was started by tools/cluster */
     char *directory;               /* owned; absolute */
-    int lock;                      /* -1: not held */
+    int lock;                      /* the descriptor of the directory's lock; -1: not held */
     struct local_state state;      /* no nodes: there is no cluster */
     struct cli_options client;     /* for connections to nodes; owns only its TLS setup */
     bool has_open_line;            /* a step's progress is on the terminal */

@@ -20,7 +20,8 @@ static bool find_by_role(struct local *local, struct bytes role, int64_t number,
     int64_t count = 0;
     for (size_t i = 0; i < local->state.node_count; i++) {
         struct local_node *node = &local->state.nodes[i];
-        if (node->is_isolated) continue; /* it may still take itself for a primary */
+        /* An isolated node is skipped, because it may still take itself for a primary. */
+        if (node->is_isolated) continue;
         struct role_reply reply = ask_role(local, node);
         if (reply.role != wanted || ask_is_spare(local, node, reply) || count++ != number) continue;
         *range = (struct node_range){ node, node + 1 };
@@ -42,7 +43,7 @@ bool nodes_find(struct local *local, const char *name, struct node_range *range)
             *range = (struct node_range){ node, node + 1 };
             return true;
         }
-        /* A client knows a node by its published port. */
+        /* A node may also be named by its published port, which is the port that clients know. */
         for (struct local_node *node = range->first; node != range->end; node++) {
             if (number <= 0 || number != mapping_port(&local->state.mapping, node->port)) continue;
             *range = (struct node_range){ node, node + 1 };
@@ -207,7 +208,7 @@ static bool signal_all(struct local *local, struct node_range range, const char 
 
 bool nodes_end(struct local *local, struct node_range range, time_ms grace_ms)
 {
-    /* A paused process does not see SIGTERM. */
+    /* SIGCONT follows SIGTERM, because a paused process does not see SIGTERM. */
     if (grace_ms > 0 && signal_all(local, range, "TERM") && signal_all(local, range, "CONT") &&
         nodes_await_end(range, grace_ms))
         return true;

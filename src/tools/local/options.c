@@ -250,7 +250,8 @@ static char *complete(struct local_options *options, const bool *given)
         return word_format("--standalone and --proxy exclude each other");
     if (options->shards < 0) options->shards = options->is_standalone ? 1 : 3;
     if (options->replicas < 0) options->replicas = options->is_standalone ? 2 : 1;
-    /* A single node never enters consensus mode. */
+    /* --proxy is refused for a single node, which never enters the consensus mode that a proxy
+     * needs. */
     if (options->has_proxy && options->shards == 1 && options->replicas == 0)
         return word_format("--proxy needs at least two nodes");
     return NULL;

@@ -77,7 +77,8 @@ static bool run_verb(struct local *local)
 
 int local_run(const struct cli_options *cli)
 {
-    /* tools/cluster names itself, so that hints are commands which its user can type. */
+    /* The wrapper script tools/cluster passes its name in the environment, so that hints show
+     * commands which its user can type. */
     const char *wrapper = getenv("EIR_LOCAL_COMMAND");
     struct local local = { .cli = cli,
                            .command = wrapper != NULL ? wrapper : "eir-cli --cluster local",

@@ -248,8 +248,8 @@ static bool is_given_up(struct cluster_survey *survey, const struct local_node *
                 survey, OBSTACLE_OTHER,
                 "no replica has taken over from node %d, which needs one, and most voters",
                 node->index);
-        /* A node that joined later knows no address of the absent one, and sends no client
-         * there. */
+        /* A node that joined later need not mark the absent node as failed: it knows no address of
+         * that node, and sends no client there. */
         if (seen != NULL && seen->is_reachable && !seen->is_failed)
             return note_obstacle(survey, OBSTACLE_OTHER,
                                  "node %zu has not marked node %d as failed", i, node->index);
@@ -301,7 +301,8 @@ static bool has_settled(struct cluster_survey *survey)
     const struct local_state *state = &survey->local->state;
     size_t present = 0;
     for (size_t i = 0; i < state->node_count; i++) {
-        /* A test may remove a node, but the next test expects the whole cluster. */
+        /* A removed node is tolerated, except by `reset`: the next test expects the whole
+         * cluster. */
         if (is_outside(survey, (int)i) &&
             (survey->local->options.verb == VERB_RESET || !was_removed(survey, (int)i)))
             return note_obstacle(survey, OBSTACLE_OTHER, "node %zu is not in the cluster", i);

@@ -21,7 +21,7 @@ struct local_node {
     struct program process;
     bool is_paused; /* by `pause` */
     bool is_isolated;
-    bool stays_down; /* `kill` or `stop` ended it, so a supervisor does not restart it */
+    bool stays_down; /* `kill` or `stop` ended the node, so a supervisor does not restart it */
 };
 
 struct local_state {

@@ -190,7 +190,8 @@ bool store_remove_nodes(struct local *local)
 bool store_remove(struct local *local)
 {
     struct word_list paths = list_paths(local, 0, local->state.node_count, local->state.has_tls);
-    words_adopt(&paths, store_path(local, STATE_NAME)); /* last, so that a failure can be retried */
+    /* The state file is removed last, so that a failed removal can be retried. */
+    words_adopt(&paths, store_path(local, STATE_NAME));
     if (!remove_paths(local, paths, true)) return false;
     local_state_fini(&local->state);
     return true;
@@ -199,7 +200,9 @@ bool store_remove(struct local *local)
 void store_remove_directory(const struct local *local)
 {
     enum err err = directory_remove(local->directory);
-    (void)err; /* the directory holds other things, or is a link or a mount point */
+    /* A failed removal is ignored: the directory may hold other files, or be a link or a mount
+     * point. */
+    (void)err;
 }
 
 /* Appends at most the last `size_max` bytes. Returns whether they are the whole file. */
@@ -259,7 +262,7 @@ void store_read_id(const struct local *local, int index, char id[MEMBER_ID_SIZE 
         (void)read_end(file, NODES_CONF_MAX, &text);
         file_close(file);
     }
-    /* A line begins with the id, the address and the flags. */
+    /* A line of nodes.conf begins with a node's id, address and flags. */
     for (struct bytes rest = buffer_bytes(&text), line, first, flags;
          bytes_next_part(&rest, '\n', &line);)
         if (bytes_next_part(&line, ' ', &first) && bytes_next_part(&line, ' ', &flags) &&

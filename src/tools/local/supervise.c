@@ -21,7 +21,7 @@
 #define LOCK_MS  2000
 
 struct supervised_node {
-    time_ms ended_ms; /* when its end was noticed; 0: it runs */
+    time_ms ended_ms; /* when the node's exit was noticed; 0: the node runs */
     time_ms restarted_ms;
     unsigned restarts;
 };
@@ -83,7 +83,9 @@ bool local_supervise(struct local *local)
         memory_alloc_zero(LOCAL_PORT_MAX * sizeof(struct supervised_node));
     bool is_ours = true, has_failed = false;
     for (; is_ours && !terminal_is_interrupted(); terminal_pause(ROUND_US)) {
-        process_bury_strangers(); /* as process 1 of a container, also those of other runs */
+        /* Reap ended processes. Process 1 of a container also inherits those that other runs of the
+         * tool have started. */
+        process_bury_strangers();
         if (store_try_lock(local, 0) == ERR_LOCKED) continue;
         is_ours = refresh(local, &has_failed);
         for (size_t i = 0; is_ours && i < local->state.node_count; i++)

@@ -31,7 +31,7 @@ static bool may_be_replaced(const struct local *local)
 bool wait_for_formation(struct local *local)
 {
     time_ms start_ms = clock_now_ms();
-    /* `up` holds the lock until the cluster has formed. */
+    /* Taking the lock waits for a running `up`, which holds it until the cluster has formed. */
     while (store_lock(local) && store_load(local)) {
         time_ms waited_ms = clock_now_ms() - start_ms;
         bool is_awaited =
@@ -81,7 +81,7 @@ static bool may_go_on(struct local *local, const struct local_step *step,
 bool wait_until_settled(struct local *local, const struct local_step *step)
 {
     for (struct wait_state watch = { 0 };;) {
-        /* Other runs of the tool may start and end nodes meanwhile. */
+        /* Reload the state each time, because other runs of the tool may start and end nodes. */
         if (!store_load(local)) return false;
         if (local->state.node_count == 0) return local_fail(local, "the cluster has been removed");
         settled_judge(local, &watch.obstacle);

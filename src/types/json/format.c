@@ -5,7 +5,7 @@
 
 struct printer {
     const struct json_format *format;
-    struct buffer *into; /* NULL: it only measures */
+    struct buffer *into; /* the output; NULL: the printer only measures its size */
     size_t size;
 };
 

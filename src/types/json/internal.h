@@ -19,7 +19,7 @@
 #include "types/json/document.h"
 
 #define RUN_SIZE (1 * KIB)
-#define NO_RUN   0 /* as an id; it comes before the first run and after the last */
+#define NO_RUN   0 /* the run id that comes before the first run and after the last */
 
 enum json_side { LEFT, RIGHT };
 

@@ -327,7 +327,8 @@ static enum json_fault parse(struct bytes input, unsigned depth_max, struct buff
     memcpy(text, input.data, input.size);
     memset(text + input.size, 0, PADDING);
 
-    struct json_parser parser; /* not cleared: `few` is large */
+    /* The parser is not zeroed, because its inline array `few` is large. */
+    struct json_parser parser;
     parser.stop = parser.write = parser.kept = text;
     parser.depth_max = depth_max;
     parser.depth_reached = 0;

@@ -21,7 +21,7 @@ struct compiler {
     enum json_syntax syntax;
     struct json_range operand; /* the `@...` operand of the filter test parsed last */
     unsigned depth;
-    enum json_fault fault; /* the first; from then on `rest` is empty, so every loop ends */
+    enum json_fault fault; /* the first error; it empties the input `rest`, so every loop ends */
 };
 
 static void fail(struct compiler *compiler, enum json_fault fault)
@@ -185,7 +185,8 @@ static int64_t take_index(struct compiler *compiler)
     for (int byte; (byte = peek(compiler)) >= '0' && byte <= '9'; advance(compiler, 1))
         index = MIN(MAX(index, 0) * 10 + (byte - '0'), INDEX_MAX);
     if (index < 0) fail(compiler, JSON_BAD_INDEX);
-    if (index == INDEX_MAX) compiler->path->is_unclear = true; /* valkey-json may overflow */
+    /* A huge index may overflow in valkey-json, so the path's meaning there is unknown. */
+    if (index == INDEX_MAX) compiler->path->is_unclear = true;
     skip_spaces(compiler);
     return is_negative ? -index : index;
 }

@@ -8,7 +8,7 @@
 #include "base/memory.h"
 #include "types/json/internal.h"
 
-#define SPARE_RUNS 6 /* with NO_RUN, enough for most nodes that were a block before */
+#define SPARE_RUNS 6 /* spare entries in an array of runs: enough for most new nodes */
 
 static enum json_side opposite(enum json_side side)
 {
