@@ -18,7 +18,9 @@ struct member_watch {
     uint64_t tenure; /* for a primary, the version of the tenure in `report`; otherwise 0 */
     struct tenure_report report;
     bool is_tenure_process; /* at the last review, the tenure's process was the current one */
-    uint32_t age_ms; /* how long this voter granted leases while the member lacked the stream */
+    /* How stale the peer's data may be: the time for which this voter has granted leases to the
+     * primary of the peer's shard since the peer last replicated or was the primary. */
+    uint32_t age_ms;
 };
 
 /* All fields but `watch` describe the peer's current process. */

@@ -122,7 +122,8 @@ enum commit_remote {
     REMOTE_SUFFICIENT, /* fewer replicas than asked for have acknowledged, but enough by now */
     REMOTE_SHORT,
 };
-/* Judges another primary's answer to `WAIT asked_count`. */
+/* Decides whether enough replicas of another primary, the target of MIGRATE, have the moved keys.
+ * That primary has answered `WAIT asked_count` with `acked_count`. */
 enum commit_remote commit_judge_remote(const struct node *node, ptrdiff_t primary,
                                        unsigned asked_count, int64_t acked_count);
 

@@ -258,8 +258,8 @@ static time_ms snapshot_jobs_deadline(const struct node *node)
     time_ms due_ms = TIME_NEVER;
     LIST_EACH(&snapshot_jobs_of(node)->all, const struct snapshot_job, snapshot, link)
     {
-        /* A snapshot job that could continue has used up its time budget, or the loop would not
-         * wait. It gets a turn in a millisecond. */
+        /* The loop is about to sleep, so a snapshot job that could continue must have used up its
+         * time budget. The loop wakes for that job in a millisecond. */
         time_ms next_ms =
             can_step(node, snapshot) ? node->clock.now_ms + 1 : not_before_ms(snapshot);
         if (next_ms > node->clock.now_ms) due_ms = MIN(due_ms, next_ms);

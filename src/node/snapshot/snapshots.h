@@ -36,8 +36,9 @@ struct snapshots {
     bool last_failed;
     uint64_t dirty_at_start;
     bool has_aof;
-    uint64_t aof_switched_at; /* the first change after CONFIG SET appendonly; 0: there was none */
-    uint64_t dirty_saved;     /* keyspace_dirty when the last snapshot was taken */
+    /* The count of key changes when `appendonly` was last switched, plus one; 0: it never was. */
+    uint64_t aof_switched_at;
+    uint64_t dirty_saved; /* keyspace_dirty when the last snapshot was taken */
     uint64_t saves;
     /* Imports of slots: all so far, those in the running save, and those in the file. */
     uint64_t imports, imports_at_start, imports_saved;

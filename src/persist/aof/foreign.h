@@ -15,7 +15,7 @@ enum foreign_kind {
 
 struct foreign_write {
     enum foreign_kind kind;
-    const char *type;  /* static */
+    const char *type;  /* the name of the data type that Eir lacks; a static string */
     uint32_t key_step; /* the distance between key arguments, from the first on; 0: no keys */
 };
 
