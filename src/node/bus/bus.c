@@ -506,9 +506,7 @@ static bool bus_message(struct node *node, connection_number number,
     event.local_ip = link->names.local_ip;
     bus_step(node, &event);
     link = node_link_find(node, number);
-    if (link != NULL && !(link->bus_link & 1))
-        link->publication_count += message->type == MESSAGE_PUBLISH;
-    if (link != NULL && !message->is_light) proxy_reports_on_header(node, link);
+    if (link != NULL) proxy_reports_on_message(node, link, message);
     message_destroy(message);
     return link != NULL;
 }

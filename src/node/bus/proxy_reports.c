@@ -20,7 +20,7 @@
 /* A PING that is unanswered for so long is not merely on its way. */
 #define LATE_MS 1000
 
-/* Another node, and its last report. Until the first report has come, `report` is all zero. */
+/* Another node, and its last report. A node that was never heard counts as stopped. */
 struct reporter {
     struct list_link link;
     struct node_id id;
@@ -28,6 +28,8 @@ struct reporter {
     /* The link of the last report; 0 once its PUBLISH count was added to `elsewhere_count`. */
     connection_number connection;
     time_ms noted_ms; /* how much of the node's present silence is already accounted for */
+    /* When gossip showed that the node runs, although it seems stopped or failed here; 0: never. */
+    time_ms gossiped_ms;
 };
 
 struct proxy_reports {
@@ -143,7 +145,7 @@ static struct reporter *find_or_add_reporter(struct node *node, const struct nod
     struct reporter *reporter = find_reporter(node, id);
     if (reporter != NULL) return reporter;
     reporter = memory_alloc(sizeof(*reporter));
-    *reporter = (struct reporter){ .id = *id };
+    *reporter = (struct reporter){ .id = *id, .report.is_last = true };
     list_append(&reports->reporters, &reporter->link);
     number_map_put(&reports->by_id, key_of(id), reporter);
     return reporter;
@@ -164,7 +166,10 @@ static void take_pending_report(struct node *node, struct link *link)
     if (has_restarted && !reporter->report.is_last) note_gap(node, "a node has crashed");
     if (report.elsewhere_count != (has_restarted ? 0 : reporter->report.elsewhere_count))
         note_gap(node, "a node has published while its bus link was down");
+    if (link->has_dropped_publication) note_gap(node, "a node has published before it was known");
+    link->has_dropped_publication = false;
     reporter->report = report;
+    reporter->gossiped_ms = 0;
     reporter->connection = link->number;
 }
 
@@ -176,13 +181,45 @@ void proxy_reports_receive(struct node *node, struct link *link, struct bytes me
     take_pending_report(node, link);
 }
 
-void proxy_reports_on_header(struct node *node, struct link *link)
+static time_ms silent_for_ms(const struct node *node, size_t index)
 {
-    take_pending_report(node, link);
+    time_ms since_ms = cluster_peer_silent_ms(node->cluster, index);
+    return since_ms == 0 ? 0 : node_waited_ms(node, since_ms);
+}
+
+/* A node that seems stopped or failed may run behind a partition, and publish there. Only the
+ * gossip of third nodes shows that: the node has answered their PINGs. */
+static void read_gossip(struct node *node, const struct gossip *entry)
+{
+    if (entry->ping_sent_s != 0 || entry->flags & (NODE_PFAIL | NODE_FAIL)) return;
+    ptrdiff_t index = cluster_peer_find(node->cluster, &entry->id);
+    if (index <= 0 || silent_for_ms(node, (size_t)index) < LATE_MS) return;
+    struct reporter *reporter = find_or_add_reporter(node, &entry->id);
+    bool has_failed = cluster_peer_flags(node->cluster, (size_t)index) & NODE_FAIL;
+    if (reporter->gossiped_ms == 0 && (reporter->report.is_last || has_failed))
+        reporter->gossiped_ms = node->clock.now_ms;
+}
+
+void proxy_reports_on_message(struct node *node, struct link *link,
+                              const struct cluster_message *message)
+{
     struct node_id id;
-    if (!sends_reports(node) || !cluster_link_peer(node->cluster, link->bus_link, &id)) return;
+    if (message->type == MESSAGE_PUBLISH && !is_outbound(link)) {
+        link->publication_count++;
+        if (!link->is_of_member && sends_reports(node))
+            link->has_dropped_publication |= !cluster_link_peer(node->cluster, link->bus_link, &id);
+    }
+    take_pending_report(node, link);
+    if (message->is_light || !sends_reports(node)) return;
+    if (!cluster_link_peer(node->cluster, link->bus_link, &id)) return;
+    for (uint32_t i = 0; i < message->gossip_count; i++) read_gossip(node, &message->gossip[i]);
     if (!link->is_of_member && !is_outbound(link) && !link->takes_additions)
         note_gap(node, "a node of an earlier release has opened a new bus link");
+    if (!link->is_of_member && link->takes_additions) {
+        /* A node that is heard runs, even if its first report has not been taken yet. */
+        struct reporter *reporter = find_or_add_reporter(node, &id);
+        if (reporter->report.run == 0) reporter->report.is_last = false;
+    }
     link->is_of_member = true;
     report_if_changed(node, link, own_failover(node));
 }
@@ -211,13 +248,19 @@ static void review_reporter(struct node *node, struct reporter *reporter)
 {
     ptrdiff_t index = cluster_peer_find(node->cluster, &reporter->id);
     if (index < 0) {
-        if (!reporter->report.is_last) note_gap(node, "a node was removed that has not stopped");
+        if (!reporter->report.is_last || reporter->gossiped_ms != 0)
+            note_gap(node, "a node was removed that has not stopped");
         remove_reporter(node->proxy_reports, reporter);
         return;
     }
-    time_ms since_ms = cluster_peer_silent_ms(node->cluster, (size_t)index);
-    time_ms silent_ms = since_ms == 0 ? 0 : node_waited_ms(node, since_ms);
-    if (silent_ms < LATE_MS) reporter->noted_ms = 0;
+    time_ms silent_ms = silent_for_ms(node, (size_t)index);
+    if (silent_ms < LATE_MS) reporter->noted_ms = reporter->gossiped_ms = 0;
+    /* A restarted node may reach other nodes first, so it gets time to reach this one too. */
+    time_ms grace_ms = MAX(node->config->standalone.proxy_timeout_ms, LATE_MS);
+    if (reporter->gossiped_ms != 0 && node_waited_ms(node, reporter->gossiped_ms) >= grace_ms) {
+        reporter->gossiped_ms = 0;
+        note_gap(node, "a node is silent on the bus, and answers other nodes");
+    }
     if (silent_ms < LATE_MS || reporter->report.is_last) return;
     /* A node that has failed publishes nothing more. One that only this node suspects may go on
      * publishing. */
@@ -228,22 +271,10 @@ static void review_reporter(struct node *node, struct reporter *reporter)
     note_gap(node, "a node is silent on the bus");
 }
 
-/* A member may publish although none of its reports has come, as when this node has started in a
- * network partition. So its silence or removal also means that subscribers may miss messages. */
-static void expect_reports(struct node *node)
-{
-    for (size_t index = 1; index < cluster_peer_count(node->cluster); index++) {
-        uint16_t flags = cluster_peer_flags(node->cluster, index);
-        if (!(flags & (NODE_HANDSHAKE | NODE_NOADDR | NODE_FAIL)))
-            find_or_add_reporter(node, cluster_peer_id(node->cluster, index));
-    }
-}
-
 static void proxy_reports_cron(struct node *node)
 {
     if (!sends_reports(node)) return;
     report_to_all(node);
-    if (node->config->standalone.proxy_port != 0) expect_reports(node);
     LIST_EACH(&node->proxy_reports->reporters, struct reporter, reporter, link)
     review_reporter(node, reporter);
 }

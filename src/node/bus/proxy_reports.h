@@ -3,6 +3,7 @@
 #ifndef EIR_NODE_BUS_PROXY_REPORTS_H
 #define EIR_NODE_BUS_PROXY_REPORTS_H
 
+#include "cluster/codec/message.h"
 #include "cluster/codec/proxy_report.h"
 #include "node/core/service.h"
 
@@ -12,10 +13,11 @@ const char *proxy_reports_take_gap(struct node *node);
 /* The planned failover that has made this known node a primary, as far as it has said. */
 struct planned_failover proxy_reports_failover(const struct node *node, size_t index);
 
-/* For bus.c, which counts the PUBLISH messages of each link in `publication_count`. */
+/* For bus.c, which counts the PUBLISH messages sent on each link in `publication_count`. */
 void proxy_reports_count_publication(struct node *node);
-/* The cluster core has had a message with a full header from this link. */
-void proxy_reports_on_header(struct node *node, struct link *link);
+/* Call this after the cluster core has handled a message from the link. */
+void proxy_reports_on_message(struct node *node, struct link *link,
+                              const struct cluster_message *message);
 /* Takes a bus message of a type that the cluster core does not know. */
 void proxy_reports_receive(struct node *node, struct link *link, struct bytes message);
 void proxy_reports_on_released(struct node *node, const struct link *link);

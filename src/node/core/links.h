@@ -79,6 +79,7 @@ struct link {
     struct link_admission *admission; /* BUS: owned; NULL where there is nothing to decide */
     /* BUS: a report from a node that the cluster core does not know yet; all zero: none. */
     struct proxy_report pending_report;
+    bool has_dropped_publication; /* BUS: the core has ignored a PUBLISH of that unknown node */
 };
 
 struct links {

@@ -2,6 +2,7 @@
 closed connection. Where that cannot be had, just the requests concerned get an error.
 
 No case asserts a time. Where a request must not wait, the wait would outlast the case instead."""
+import re
 import signal
 import unittest
 
@@ -390,6 +391,27 @@ class Cut(Case):
             wait_until(lambda: ask_anew(self.entry, "SET", HEALTHY, 1) == "OK")
             self.assertEqual(self.subscribe().read_until_closed(), b"")
         self.assertIn("a node is silent on the bus", self.entry.log())
+
+    def test_a_subscriber_is_closed_if_a_stopped_node_returns_behind_a_cut(self):
+        self.form_shards(2, wired=True, proxy_timeout=300)
+        other, = self.cluster.replicas_of(self.primary)
+        subscriber = self.subscribe()
+        self.assertEqual(other.stop(), 0)
+        with between(self.entry, other):
+            other.start()
+            self.assertEqual(subscriber.read_until_closed(), b"")
+        self.assertIn("and answers other nodes", self.entry.log())
+
+    def test_a_node_that_stopped_before_the_entry_node_started_closes_no_subscriber(self):
+        self.form_shards(2, proxy_timeout=300, node_timeout_ms=4000)
+        other, = self.cluster.replicas_of(self.primary)
+        name = other.id
+        self.assertEqual(other.stop(), 0)
+        self.entry.restart()
+        wait_until(lambda: ask_anew(self.entry, "SET", HEALTHY, 1) == "OK")
+        subscriber = self.subscribe()
+        wait_until(lambda: re.search(name + " .*marked FAIL", self.primary.log()))
+        self.assertEqual(subscriber.call("PING"), [b"pong", b""])
 
     def test_a_subscriber_is_closed_if_its_next_primary_has_missed_the_subscription(self):
         self.form_shards(2, wired=True, proxy_timeout=2000, node_timeout_ms=NEVER_MS)
