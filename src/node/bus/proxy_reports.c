@@ -200,6 +200,16 @@ static void read_gossip(struct node *node, const struct gossip *entry)
         reporter->gossiped_ms = node->clock.now_ms;
 }
 
+/* A node that is heard runs, even if its first report has not been taken yet. The id of a handshake
+ * is made up, and the end of that handshake must not look like a removal. */
+static void note_running(struct node *node, const struct node_id *id)
+{
+    ptrdiff_t index = cluster_peer_find(node->cluster, id);
+    if (index < 0 || cluster_peer_flags(node->cluster, (size_t)index) & NODE_HANDSHAKE) return;
+    struct reporter *reporter = find_or_add_reporter(node, id);
+    if (reporter->report.run == 0) reporter->report.is_last = false;
+}
+
 void proxy_reports_on_message(struct node *node, struct link *link,
                               const struct cluster_message *message)
 {
@@ -215,11 +225,7 @@ void proxy_reports_on_message(struct node *node, struct link *link,
     for (uint32_t i = 0; i < message->gossip_count; i++) read_gossip(node, &message->gossip[i]);
     if (!link->is_of_member && !is_outbound(link) && !link->takes_additions)
         note_gap(node, "a node of an earlier release has opened a new bus link");
-    if (!link->is_of_member && link->takes_additions) {
-        /* A node that is heard runs, even if its first report has not been taken yet. */
-        struct reporter *reporter = find_or_add_reporter(node, &id);
-        if (reporter->report.run == 0) reporter->report.is_last = false;
-    }
+    if (!link->is_of_member && link->takes_additions) note_running(node, &id);
     link->is_of_member = true;
     report_if_changed(node, link, own_failover(node));
 }
