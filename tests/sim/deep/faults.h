@@ -66,9 +66,6 @@ void fault_slow_sync(struct deep *deep, struct episode *episode);
 void fault_old_history(struct deep *deep, struct episode *episode);
 void fault_short_pause(struct deep *deep, struct episode *episode);
 void fault_force_full_syncs(struct deep *deep, unsigned primary, unsigned group);
-/* A snapshot keeps the rdb-key-save-delay of its start, so that fault outlives its episode. This
- * ends it where a promoted replica's writers wait for the base of its AOF. */
-void fault_end_slow_snapshots(struct deep *deep);
 /* members.c */
 void fault_wipe(struct deep *deep, struct episode *episode);
 void fault_reused_address(struct deep *deep, struct episode *episode);

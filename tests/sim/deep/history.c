@@ -213,7 +213,6 @@ static bool is_quiet(struct deep *deep)
 static void heal_and_audit(struct deep *deep)
 {
     if (deep_violation(deep) != NULL || !operator_heal(deep)) return;
-    fault_end_slow_snapshots(deep);
     deep_run(deep, 200);
     if (deep->options.shares) sharing_audit(deep);
     if (deep->options.restores) {

@@ -89,8 +89,6 @@ pinned_seeds = [
     'late-reply-follows-next-owner'],
   ['the replica that is asked to take over restarts with less', [], '1798713294359',
     'report-is-older-than-link'],
-  ['writers go on when a promoted replica has its AOF', ['--proxy'], '1798780937516',
-    'promoted-with-slow-base'],
   ['an empty node takes back a lost promotion', ['--only', 'lost-promotion'], '68',
     'empty-primary-awaits-former'],
 ]

@@ -5,9 +5,7 @@
 #include "cluster/view.h"
 #include "ledger.h"
 #include "look.h"
-#include "node/aof/aof.h"
 #include "node/core/state.h"
-#include "node/snapshot/snapshots.h"
 #include "operator.h"
 
 /* A shard has about thirty keys, so a sync takes about six seconds. */
@@ -19,20 +17,6 @@ static void set_sync_speed(struct deep *deep, node_set nodes, bool is_slow)
     for (unsigned who = 0; who < deep->node_count; who++)
         if (nodes & NODE_BIT(who))
             operator_ask(deep, who, "CONFIG SET rdb-key-save-delay %d", is_slow ? SLOW_KEY_US : 0);
-}
-
-void fault_end_slow_snapshots(struct deep *deep)
-{
-    for (unsigned who = 0; who < deep->node_count; who++) {
-        const struct node *node = deep->nodes[who].node;
-        if (node == NULL || node->config->rdb_key_save_delay_us != 0) continue;
-        if (!look_is_primary(deep, who) || node->aof->state != AOF_NEEDS_BASE) continue;
-        LIST_EACH(&node->snapshots->snapshot_jobs.all, struct snapshot_job, job, link)
-        {
-            COVERAGE_MARK("promoted-with-slow-base", job->key_delay_us != 0);
-            job->key_delay_us = 0;
-        }
-    }
 }
 
 /* Writes more than the backlog holds, and leaves no key. */
