@@ -1,4 +1,4 @@
-/* Fuzzes reports for the proxy: any bytes are refused or understood, and what is understood is
+/* Fuzzes messages for the proxy: any bytes are refused or understood, and what is understood is
  * written again as the same fields. */
 #include "cluster/codec/cursor.h"
 #include "cluster/codec/proxy_report.h"
@@ -10,9 +10,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static void check(struct bytes message)
 {
     struct proxy_report report;
-    if (proxy_report_read(message, &report)) return;
+    struct gap_notice notice;
     struct buffer again = { 0 };
-    proxy_report_write(&report, &again);
+    if (!proxy_report_read(message, &report)) proxy_report_write(&report, &again);
+    if (!gap_notice_read(message, &notice)) gap_notice_write(&notice, &again);
+    if (again.size == 0) return;
     ensure(bytes_starts_with(bytes_from(message, HEADER_SIZE),
                              bytes_from(buffer_bytes(&again), HEADER_SIZE)));
     buffer_fini(&again);
@@ -22,12 +24,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     check(bytes_of(data, size));
     /* The input as a body too, or few mutations would get past the header's length. */
-    struct buffer message = { 0 };
-    buffer_append_text(&message, "RCmb");
-    put_number(&message, HEADER_SIZE + size, 4);
-    put_number(&message, 0x00010000c5750000, 8);
-    buffer_append(&message, bytes_of(data, size));
-    check(buffer_bytes(&message));
-    buffer_fini(&message);
+    for (uint64_t type = 0xc575; type <= 0xc576; type++) {
+        struct buffer message = { 0 };
+        buffer_append_text(&message, "RCmb");
+        put_number(&message, HEADER_SIZE + size, 4);
+        put_number(&message, 0x0001000000000000 | type << 16, 8);
+        buffer_append(&message, bytes_of(data, size));
+        check(buffer_bytes(&message));
+        buffer_fini(&message);
+    }
     return 0;
 }

@@ -1,22 +1,38 @@
-/* The encoding of a report for the proxy, a light message. A reader ignores further bytes, so a
+/* The encoding of the two light messages for the proxy. A reader ignores further bytes, so a
  * later release can add fields.
  *
- *   header | RCmb | length 4 | version 2 | 0 0 | c575 | 0 0 |
- *   body   | run 8 | count 8 | from 8 | to 8 | is last 1 | */
+ *   header           | RCmb | length 4 | version 2 | 0 0 | type 2 | 0 0 |
+ *   c575 report      | run 8 | count 8 | from 8 | to 8 | is last 1 |
+ *   c576 gap notice  | publisher 40 | run 8 | count 4 | receiver 40... | */
 #include "cluster/codec/proxy_report.h"
 
 #include "cluster/codec/cursor.h"
 
 #define HEADER_SIZE 16
-#define HEADER_TAIL 0x00010000c5750000 /* the bus header's bytes after the length */
-#define BODY_SIZE   33
+#define REPORT_SIZE 33
+#define NOTICE_SIZE 52 /* a gap notice's body without its receivers */
+/* The bus header's bytes after the length. */
+#define REPORT_TAIL 0x00010000c5750000
+#define NOTICE_TAIL 0x00010000c5760000
+
+static void put_header(struct buffer *into, uint64_t tail, size_t body_size)
+{
+    buffer_append_text(into, "RCmb");
+    put_number(into, HEADER_SIZE + body_size, 4);
+    put_number(into, tail, 8);
+}
+
+static bool find_body(struct bytes message, uint64_t tail, struct cursor *body)
+{
+    if (!bytes_starts_with(message, BYTES("RCmb"))) return false;
+    *body = (struct cursor){ .left = bytes_from(message, 4) };
+    return take_number(body, 4) == message.size && take_number(body, 8) == tail;
+}
 
 void proxy_report_write(const struct proxy_report *report, struct buffer *into)
 {
     ensure(report->run != 0);
-    buffer_append_text(into, "RCmb");
-    put_number(into, HEADER_SIZE + BODY_SIZE, 4);
-    put_number(into, HEADER_TAIL, 8);
+    put_header(into, REPORT_TAIL, REPORT_SIZE);
     put_number(into, report->run, 8);
     put_number(into, report->elsewhere_count, 8);
     put_number(into, report->failover.from, 8);
@@ -26,14 +42,35 @@ void proxy_report_write(const struct proxy_report *report, struct buffer *into)
 
 enum err proxy_report_read(struct bytes message, struct proxy_report *report)
 {
-    if (!bytes_starts_with(message, BYTES("RCmb"))) return ERR_MALFORMED;
-    struct cursor cursor = { .left = bytes_from(message, 4) };
-    if (take_number(&cursor, 4) != message.size) return ERR_MALFORMED;
-    if (take_number(&cursor, 8) != HEADER_TAIL) return ERR_MALFORMED;
+    struct cursor cursor;
+    if (!find_body(message, REPORT_TAIL, &cursor)) return ERR_MALFORMED;
     report->run = take_number(&cursor, 8);
     report->elsewhere_count = take_number(&cursor, 8);
     report->failover.from = take_number(&cursor, 8);
     report->failover.to = take_number(&cursor, 8);
     report->is_last = take_bool(&cursor);
     return cursor.failed || report->run == 0 ? ERR_MALFORMED : ERR_NONE;
+}
+
+void gap_notice_write(const struct gap_notice *notice, struct buffer *into)
+{
+    ensure(notice->run != 0);
+    ensure(notice->receivers.size % NODE_ID_SIZE == 0);
+    put_header(into, NOTICE_TAIL, NOTICE_SIZE + notice->receivers.size);
+    put_id(into, &notice->publisher);
+    put_number(into, notice->run, 8);
+    put_number(into, notice->receivers.size / NODE_ID_SIZE, 4);
+    buffer_append(into, notice->receivers);
+}
+
+enum err gap_notice_read(struct bytes message, struct gap_notice *notice)
+{
+    struct cursor cursor;
+    if (!find_body(message, NOTICE_TAIL, &cursor)) return ERR_MALFORMED;
+    take_id(&cursor, &notice->publisher);
+    notice->run = take_number(&cursor, 8);
+    uint64_t size = take_number(&cursor, 4) * NODE_ID_SIZE;
+    if (cursor.failed || notice->run == 0 || size > cursor.left.size) return ERR_MALFORMED;
+    notice->receivers = bytes_of(cursor.left.data, (size_t)size);
+    return ERR_NONE;
 }

@@ -5,6 +5,7 @@
 
 #include "base/buffer.h"
 #include "base/err.h"
+#include "cluster/codec/message.h"
 
 /* The versions of two tenures of a shard, of which the later has all writes of the earlier. */
 struct planned_failover {
@@ -21,5 +22,15 @@ struct proxy_report {
 /* Proxy reports are written and read as whole messages, including the bus header. */
 void proxy_report_write(const struct proxy_report *report, struct buffer *into);
 NODISCARD enum err proxy_report_read(struct bytes message, struct proxy_report *report);
+
+/* A process has published while it had no link to some nodes. Third nodes forward this to them. */
+struct gap_notice {
+    struct node_id publisher;
+    uint64_t run;           /* names the publisher's process; never 0 */
+    struct bytes receivers; /* borrowed: the ids of the nodes without a link, one after another */
+};
+
+void gap_notice_write(const struct gap_notice *notice, struct buffer *into);
+NODISCARD enum err gap_notice_read(struct bytes message, struct gap_notice *notice);
 
 #endif

@@ -22,20 +22,6 @@
 /* The pause between two attempts to prove a password that the peer does not share. */
 #define ROUND_PERIOD_MS 250
 
-/* This node's outbound link to the peer, once the peer has announced its capabilities. */
-static struct link *link_to(const struct node *node, const struct node_id *peer)
-{
-    for (uint32_t place = 0; place < node->links.count; place++) {
-        struct link *link = node->links.items[place];
-        struct node_id other;
-        if (!node_link_is_open_bus(link) || (link->bus_link & 1) == 0) continue;
-        if (link->is_for_heartbeats || !link->has_spoken) continue;
-        if (cluster_link_peer(node->cluster, link->bus_link, &other) && node_id_equal(&other, peer))
-            return link;
-    }
-    return NULL;
-}
-
 static bool make_ticket(struct login *login, struct auth *proof, const struct node_id *peer)
 {
     if (proof == NULL || !node_id_equal(&proof->peer, peer)) return false;
@@ -74,7 +60,7 @@ bool login_prepare(struct node *node, struct login *login, const struct node_id 
     if (node->secret->authenticator.count == 0 && node->config->requirepass.size == 0) return true;
     if (login->since_ms == 0) login->since_ms = node->clock.now_ms;
     time_ms waited_ms = node_waited_ms(node, login->since_ms);
-    struct link *link = link_to(node, peer);
+    struct link *link = node_link_to_peer(node, peer);
     if (link == NULL) return waited_ms >= LINK_TIMEOUT_MS;
     /* An earlier release lets a connection with a login ticket replicate, but not import slots. */
     if (purpose == LOGIN_EXPORTS && !link->takes_logins) return true;
@@ -84,7 +70,7 @@ bool login_prepare(struct node *node, struct login *login, const struct node_id 
 bool login_may_send_keys(struct node *node, const struct login *login, const struct node_id *peer)
 {
     if (login->is_accepted || !options_has_password(node)) return true;
-    struct link *link = link_to(node, peer);
+    struct link *link = node_link_to_peer(node, peer);
     return link != NULL && admission_is_authenticated(node, link);
 }
 
@@ -146,7 +132,7 @@ static bool has_requirepass(const struct node *node)
 
 const struct auth *login_find_key(struct node *node, const struct node_id *peer, time_ms *asked_ms)
 {
-    struct link *link = link_to(node, peer);
+    struct link *link = node_link_to_peer(node, peer);
     if (link == NULL || !link->takes_logins) return NULL;
     enum auth_kind kind = has_requirepass(node) ? AUTH_BY_PASSWORD : AUTH_BY_PRIMARYAUTH;
     const struct auth *proof = secret_proved(node, link, AUTH_BY_SECRET);

@@ -14,7 +14,7 @@
 #include "base/number_map.h"
 #include "cluster/group_view.h"
 #include "cluster/view.h"
-#include "node/auth/admission.h"
+#include "node/bus/gap_notices.h"
 #include "node/core/state.h"
 
 /* A PING that is unanswered for so long is not merely on its way. */
@@ -28,14 +28,17 @@ struct reporter {
     /* The link of the last report; 0 once its PUBLISH count was added to `elsewhere_count`. */
     connection_number connection;
     time_ms noted_ms; /* how much of the node's present silence is already accounted for */
-    /* When gossip showed that the node runs, although it seems stopped or failed here; 0: never. */
+    /* When third nodes showed that the node runs, although it seems stopped or failed; 0: never. */
     time_ms gossiped_ms;
+    uint64_t notice_run; /* the process whose gap notice has yet to close subscribers; 0: none */
+    time_ms notice_ms;   /* when the node's last gap notice came */
 };
 
 struct proxy_reports {
     struct list reporters;
     struct number_map by_id;
     uint64_t publication_count; /* of this process */
+    struct gap_notices notices;
     const char *why_gap;
 };
 
@@ -103,8 +106,7 @@ static bool sends_reports(const struct node *node)
 static void report_if_changed(struct node *node, struct link *link,
                               struct planned_failover failover)
 {
-    if (!node_link_is_open_bus(link) || !is_outbound(link) || !link->takes_additions) return;
-    if (link->is_for_heartbeats || admission_holds(node, link)) return;
+    if (!gap_notices_may_use(node, link)) return;
     ensure(link->publication_count <= node->proxy_reports->publication_count);
     struct proxy_report report = {
         .run = node->run_stamp,
@@ -151,6 +153,27 @@ static struct reporter *find_or_add_reporter(struct node *node, const struct nod
     return reporter;
 }
 
+/* A process accounts for its own gap notice by its next report. Another process cannot. */
+static void settle_notice(struct node *node, struct reporter *reporter, uint64_t run)
+{
+    if (reporter->notice_run != 0 && reporter->notice_run != run)
+        note_gap(node, "a node has published while its bus link was down");
+    reporter->notice_run = 0;
+}
+
+static void take_notice(struct node *node, const struct gap_notice *notice)
+{
+    ptrdiff_t index = cluster_peer_find(node->cluster, &notice->publisher);
+    struct reporter *reporter = find_or_add_reporter(node, &notice->publisher);
+    /* A process that has reported before is covered by its counts and by its silence. */
+    bool has_failed = index > 0 && cluster_peer_flags(node->cluster, (size_t)index) & NODE_FAIL;
+    if (reporter->report.run == notice->run && !has_failed) return;
+    settle_notice(node, reporter, notice->run);
+    reporter->notice_run = notice->run;
+    reporter->notice_ms = node->clock.now_ms;
+    if (reporter->gossiped_ms == 0) reporter->gossiped_ms = node->clock.now_ms;
+}
+
 /* A peer's report of its PUBLISH count waits on its link until the cluster core knows the sender,
  * who does not repeat it. */
 static void take_pending_report(struct node *node, struct link *link)
@@ -168,6 +191,7 @@ static void take_pending_report(struct node *node, struct link *link)
         note_gap(node, "a node has published while its bus link was down");
     if (link->has_dropped_publication) note_gap(node, "a node has published before it was known");
     link->has_dropped_publication = false;
+    settle_notice(node, reporter, report.run);
     reporter->report = report;
     reporter->gossiped_ms = 0;
     reporter->connection = link->number;
@@ -175,6 +199,15 @@ static void take_pending_report(struct node *node, struct link *link)
 
 void proxy_reports_receive(struct node *node, struct link *link, struct bytes message)
 {
+    struct gap_notice notice;
+    struct node_id sender;
+    if (!gap_notice_read(message, &notice) &&
+        cluster_link_peer(node->cluster, link->bus_link, &sender)) {
+        if (node_id_equal(&sender, &notice.publisher))
+            gap_notices_forward(node, &notice);
+        else
+            take_notice(node, &notice);
+    }
     struct proxy_report report;
     if (is_outbound(link) || proxy_report_read(message, &report)) return;
     link->pending_report = report;
@@ -187,8 +220,8 @@ static time_ms silent_for_ms(const struct node *node, size_t index)
     return since_ms == 0 ? 0 : node_waited_ms(node, since_ms);
 }
 
-/* A node that seems stopped or failed may run behind a partition, and publish there. Only the
- * gossip of third nodes shows that: the node has answered their PINGs. */
+/* A node that seems stopped or failed may run behind a partition, and publish there. An earlier
+ * release sends no gap notice, but the gossip of third nodes shows that it answers their PINGs. */
 static void read_gossip(struct node *node, const struct gossip *entry)
 {
     if (entry->ping_sent_s != 0 || entry->flags & (NODE_PFAIL | NODE_FAIL)) return;
@@ -260,11 +293,14 @@ static void review_reporter(struct node *node, struct reporter *reporter)
         return;
     }
     time_ms silent_ms = silent_for_ms(node, (size_t)index);
-    if (silent_ms < LATE_MS) reporter->noted_ms = reporter->gossiped_ms = 0;
+    if (silent_ms < LATE_MS) reporter->noted_ms = 0;
+    if (silent_ms < LATE_MS && reporter->notice_run == 0) reporter->gossiped_ms = 0;
     /* A restarted node may reach other nodes first, so it gets time to reach this one too. */
     time_ms grace_ms = MAX(node->config->standalone.proxy_timeout_ms, LATE_MS);
     if (reporter->gossiped_ms != 0 && node_waited_ms(node, reporter->gossiped_ms) >= grace_ms) {
-        reporter->gossiped_ms = 0;
+        /* Clients subscribe again at once, and may miss what the last gap notice still covers. */
+        if (node_waited_ms(node, reporter->notice_ms) > GAP_NOTICE_MS) reporter->notice_run = 0;
+        reporter->gossiped_ms = reporter->notice_run != 0 ? node->clock.now_ms : 0;
         note_gap(node, "a node is silent on the bus, and answers other nodes");
     }
     if (silent_ms < LATE_MS || reporter->report.is_last) return;
@@ -285,9 +321,11 @@ static void proxy_reports_cron(struct node *node)
     review_reporter(node, reporter);
 }
 
-static void report_last(struct node *node)
+static void proxy_reports_end_turn(struct node *node)
 {
-    if (node->stop.is_finished && sends_reports(node)) report_to_all(node);
+    if (!sends_reports(node)) return;
+    gap_notices_send(node, &node->proxy_reports->notices, node->proxy_reports->publication_count);
+    if (node->stop.is_finished) report_to_all(node);
 }
 
 static void proxy_reports_create(struct node *node)
@@ -308,5 +346,5 @@ const struct service proxy_reports_service = {
     .create = proxy_reports_create,
     .destroy = proxy_reports_destroy,
     .turn[PHASE_CRON] = proxy_reports_cron,
-    .turn[PHASE_REPLIES] = report_last,
+    .turn[PHASE_REPLIES] = proxy_reports_end_turn,
 };

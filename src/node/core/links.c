@@ -2,6 +2,7 @@
 #include "node/core/links.h"
 
 #include "base/memory.h"
+#include "cluster/view.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
 #include <stdio.h>
@@ -140,4 +141,17 @@ void node_link_print_remote(const struct link *link, char text[LINK_ADDRESS_SIZE
 void node_link_print_local(const struct link *link, char text[LINK_ADDRESS_SIZE])
 {
     print_address(link->names.local_ip, link->names.local_port, text);
+}
+
+struct link *node_link_to_peer(const struct node *node, const struct node_id *peer)
+{
+    for (uint32_t place = 0; place < node->links.count; place++) {
+        struct link *link = node->links.items[place];
+        struct node_id other;
+        if (!node_link_is_open_bus(link) || (link->bus_link & 1) == 0) continue;
+        if (link->is_for_heartbeats || !link->has_spoken) continue;
+        if (cluster_link_peer(node->cluster, link->bus_link, &other) && node_id_equal(&other, peer))
+            return link;
+    }
+    return NULL;
 }

@@ -145,6 +145,8 @@ struct link *node_link_create(struct node *node, enum connection_kind kind);
 struct link *node_link_connect(struct node *node, enum connection_kind kind, const char *host,
                                uint16_t port, bool is_tls_hop);
 struct link *node_link_find(const struct node *node, connection_number number);
+/* Returns this node's outbound bus link to a peer that has announced its capabilities, or NULL. */
+struct link *node_link_to_peer(const struct node *node, const struct node_id *peer);
 /* Changes a link between CLIENT and RELAYED. The new kind's service gets its inputs from now on. */
 void node_link_change_kind(struct node *node, struct link *link, enum connection_kind kind);
 /* Frees the link's place in the table. Its session and follower must be gone. */

@@ -402,6 +402,26 @@ class Cut(Case):
             self.assertEqual(subscriber.read_until_closed(), b"")
         self.assertIn("and answers other nodes", self.entry.log())
 
+    def test_a_subscriber_is_closed_if_a_node_lives_briefly_behind_a_cut(self):
+        """The node ends before any gossip names it, and its next process has published nothing."""
+        self.form_shards(2, wired=True, proxy_timeout=1500, node_timeout_ms=NEVER_MS)
+        other, = self.cluster.replicas_of(self.primary)
+        third = self.primary.client()
+        third.call("SUBSCRIBE", "news")
+        for starts_again in True, False:
+            wait_until(lambda: "disconnected" not in str(other.call("CLUSTER", "NODES")))
+            subscriber = self.subscribe()
+            self.assertEqual(other.stop(), 0)
+            with between(self.entry, other):
+                other.start()
+                wait_until(lambda: other.client().info()["master_link_status"] == "up")
+                other.call("PUBLISH", "news", "missed")
+                self.assertEqual(third.read()[2], b"missed")
+                self.assertEqual(other.stop(), 0)
+            if starts_again:
+                other.start()
+            self.assertEqual(subscriber.read_until_closed(), b"")
+
     def test_a_node_that_stopped_before_the_entry_node_started_closes_no_subscriber(self):
         self.form_shards(2, proxy_timeout=300, node_timeout_ms=4000)
         other, = self.cluster.replicas_of(self.primary)

@@ -1,0 +1,83 @@
+/* Sends and forwards the notices that a node has missed a PUBLISH. proxy_reports.c receives them.
+ */
+#include "node/bus/gap_notices.h"
+
+#include "cluster/view.h"
+#include "node/auth/admission.h"
+#include "node/core/state.h"
+
+/* Every publisher sends notices for as long as any node is down, so each goes to only a few nodes.
+ */
+#define FORWARDERS_MAX 8
+/* Looking for missing links costs a walk over all nodes, so a busy publisher does it this often. */
+#define REVIEW_MS 100
+
+static bool is_connected(const struct node *node, size_t index)
+{
+    struct cluster_peer_view peer;
+    cluster_peer_view(node->cluster, index, &peer);
+    return peer.is_connected;
+}
+
+bool gap_notices_may_use(const struct node *node, const struct link *link)
+{
+    bool is_outbound = (link->bus_link & 1) != 0;
+    return node_link_is_open_bus(link) && is_outbound && link->takes_additions &&
+           !link->is_for_heartbeats && !admission_holds(node, link);
+}
+
+static bool send_on(struct node *node, struct link *link, const struct gap_notice *notice)
+{
+    if (link == NULL || !gap_notices_may_use(node, link)) return false;
+    struct buffer message = { 0 };
+    gap_notice_write(notice, &message);
+    output_append(&link->output, buffer_bytes(&message));
+    node_link_wants_send(node, link);
+    buffer_fini(&message);
+    return true;
+}
+
+/* The links take turns, because a forwarder may be cut off from a receiver too. */
+static bool send_to_forwarders(struct node *node, struct gap_notices *notices,
+                               struct bytes receivers)
+{
+    struct gap_notice notice = { *cluster_peer_id(node->cluster, 0), node->run_stamp, receivers };
+    unsigned sent_count = 0;
+    for (uint32_t i = 0; i < node->links.count && sent_count < FORWARDERS_MAX; i++) {
+        notices->place = (notices->place + 1) % node->links.count;
+        sent_count += send_on(node, node->links.items[notices->place], &notice);
+    }
+    return sent_count > 0;
+}
+
+void gap_notices_send(struct node *node, struct gap_notices *notices, uint64_t publication_count)
+{
+    ensure(notices->publication_count <= publication_count);
+    if (notices->publication_count == publication_count) return;
+    if (node->clock.now_ms < notices->next_ms && !node->stop.is_finished) return;
+    struct buffer receivers = { 0 };
+    for (size_t index = 1; index < cluster_peer_count(node->cluster); index++) {
+        if (is_connected(node, index) || cluster_peer_flags(node->cluster, index) & NODE_HANDSHAKE)
+            continue;
+        buffer_append(&receivers,
+                      bytes_of(cluster_peer_id(node->cluster, index)->hex, NODE_ID_SIZE));
+    }
+    bool is_sent =
+        receivers.size > 0 && send_to_forwarders(node, notices, buffer_bytes(&receivers));
+    if (is_sent || receivers.size == 0) notices->publication_count = publication_count;
+    notices->next_ms = node->clock.now_ms + (is_sent ? GAP_NOTICE_MS : REVIEW_MS);
+    buffer_fini(&receivers);
+}
+
+void gap_notices_forward(struct node *node, const struct gap_notice *notice)
+{
+    struct gap_notice single = *notice;
+    for (size_t at = 0; at < notice->receivers.size; at += NODE_ID_SIZE) {
+        single.receivers = bytes_of(notice->receivers.data + at, NODE_ID_SIZE);
+        struct node_id id;
+        if (!node_id_parse(single.receivers, &id)) return;
+        ptrdiff_t index = cluster_peer_find(node->cluster, &id);
+        if (index > 0 && is_connected(node, (size_t)index))
+            send_on(node, node_link_to_peer(node, &id), &single);
+    }
+}
