@@ -191,6 +191,8 @@ pinned_seeds = [
   [['--consensus'], '17482896', 'former-address-is-tried'],
   # Only the witness has kept the cluster id through a downgrade.
   [['--consensus'], '4073892', 'cluster-id-from-node-without-slots'],
+  # A downgraded replica takes over unheard, and returns with slots but without the cluster id.
+  [[], '93006271', 'node-without-cluster-id-is-known-by-shard'],
   # SETSLOT NODE waits for the owner when consensus mode ends.
   [['--consensus'], '22482733', 'setslot-outlives-group'],
   # A wiped member has met a spare, and nobody else.

@@ -173,6 +173,19 @@ static bool is_between_members(const struct cluster_message *message)
     return message->type != MESSAGE_MEET || (message->eir.flags & EIR_AGAIN);
 }
 
+/* A replica that has taken over is known by its shard, even where its claim was not accepted. */
+static bool is_known_by_slots(const struct cluster *cluster, struct peer *sender)
+{
+    if (peer_shard_primary(sender)->slot_count > 0) return true;
+    PEERS_EACH(cluster, peer)
+    {
+        if (peer->slot_count == 0 || !peers_share_shard(peer, sender)) continue;
+        COVERAGE_MARK("node-without-cluster-id-is-known-by-shard", true);
+        return true;
+    }
+    return false;
+}
+
 bool identity_is_foreign(const struct cluster *cluster, struct peer *sender,
                          const struct cluster_message *message)
 {
@@ -185,7 +198,7 @@ bool identity_is_foreign(const struct cluster *cluster, struct peer *sender,
     /* One side is unset: it adopts the other's id, unless it has slots of a life of its own. They
      * are no such thing if I know it by them: then it is a member whose nodes.conf was written by
      * a Valkey server for a while. Gossip tells of no slots, so a stranger is not known so. */
-    if (sender != NULL && peer_shard_primary(sender)->slot_count > 0) return false;
+    if (sender != NULL && is_known_by_slots(cluster, sender)) return false;
     if (theirs == 0) return !slot_set_is_empty(slot_map_set(message->slots));
     COVERAGE_MARK("cluster-id-from-node-without-slots",
                   sender != NULL && sender->is_restored && is_between_members(message) &&
