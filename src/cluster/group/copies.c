@@ -183,7 +183,7 @@ void group_on_position(struct cluster *cluster, struct peer *sender,
     position_report_put(cluster, sender, told);
     struct position mine = lineage_position(cluster);
     if (position_compare(&told->position, &mine) > 0 && told->position.has_keys)
-        lineage_doubt(cluster);
+        lineage_on_replica_ahead(cluster, &told->position);
 }
 
 bool copies_is_stopped(const struct peer *primary)
@@ -409,6 +409,11 @@ struct copy *copies_create(const struct cluster *cluster, size_t *count)
     PEERS_EACH(cluster, peer)
     if (is_in_shard(cluster, peer)) *next++ = describe(cluster, peer, copies);
     complete_epochs(copies, *count);
+    if (!copies->is_primary || peer_needs_in_sync(cluster->me)) return copies;
+    for (const struct copy *copy = copies + 1; copy < next; copy++) {
+        if (copy->presence != COPY_HEARD || !copy->may_stand) continue;
+        copies->is_complete |= lineage_is_completed_by(cluster, &copy->position);
+    }
     return copies;
 }
 
