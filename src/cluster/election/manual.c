@@ -315,11 +315,21 @@ static void handed_over(struct cluster *cluster, const char *failure)
     cluster->mode->on_handed_over(cluster);
 }
 
+/* Writers would wait at a replica whose AOF is not usable, so an attached sibling is better. */
+static bool is_more_ready(const struct peer *peer, const struct peer *other)
+{
+    bool is_attached = peer->offset > 0 && (peer->eir_flags & EIR_LINK_UP);
+    return (other->eir_flags & EIR_NO_AOF) && !(peer->eir_flags & EIR_NO_AOF) && is_attached;
+}
+
 /* A replica declines in silence if its disk fails too, so each alarm asks another one. */
 static bool is_better_heir(const struct peer *peer, const struct peer *other)
 {
     unsigned asked = peer->election.asked_at_alarm, other_asked = other->election.asked_at_alarm;
-    return asked != other_asked ? asked < other_asked : peer->offset > other->offset;
+    if (asked != other_asked) return asked < other_asked;
+    COVERAGE_MARK("heir-lacks-aof-base", is_more_ready(other, peer) || is_more_ready(peer, other));
+    if (is_more_ready(other, peer)) return false;
+    return is_more_ready(peer, other) || peer->offset > other->offset;
 }
 
 /* The replica that has most, of those that know how to take over. */

@@ -197,7 +197,7 @@ struct cluster_facts {
     bool brings_data;           /* start: a cluster that forms is to begin with this node's data */
     bool is_loading;            /* start: the facts about data are not valid yet */
     bool is_stopping;           /* SIGTERM was received */
-    bool has_disk_error;        /* the AOF cannot be written, even if no alarm has said so yet */
+    bool is_aof_unusable;       /* the AOF cannot be written, or has no base yet */
     unsigned disk_alarms;       /* rises every 10 s while the disk stops writes; else 0 */
     bool is_in_script;          /* a script is half done: the offset is not final, even if paused */
     bool has_unfinished_writes; /* MIGRATE runs or replies are withheld: the offset is not final */

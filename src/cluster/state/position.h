@@ -70,7 +70,7 @@ bool position_refuses_failover(const struct cluster *cluster);
 bool position_is_attached(const struct cluster *cluster);
 /* The replication offset for this node's message headers. */
 uint64_t position_offset_shown(const struct cluster *cluster);
-/* cluster-replica-priority, but a replica with a failing disk ranks last among equal data. */
+/* cluster-replica-priority, but among equal data a replica that could not write ranks last. */
 uint32_t position_priority(const struct cluster *cluster);
 /* Whether the peer's shard has slots and an in-sync set, so that only a process of the set may take
  * over. */

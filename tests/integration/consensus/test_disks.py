@@ -26,6 +26,38 @@ def fill_disk(node, suffixes=("later", "tmp")):
     return [part for path in paths for part in (path / "full", path)]
 
 
+class UnfinishedAof(PlannerCase):
+    """A promoted replica takes no write until its AOF has a base, so its sibling is preferred."""
+
+    def check_sibling_takes_over(self, end):
+        for index in range(2):
+            cluster = self.form(1, 3, appendonly="yes", repl_ping_replica_period=3600)
+            primary = voters.wait_writer(cluster.nodes)
+            replicas = cluster.replicas_of(primary)
+            slow, sibling = replicas[index], replicas[1 - index]
+            primary.client().pipeline([("SET", n, n) for n in range(100)])
+            eirtest.wait_replicated(primary, 2)
+            wait_until(lambda: sibling.client().info()["aof_rewrite_in_progress"] == "0")
+            sibling.call("CONFIG", "SET", "cluster-replica-priority", 200)
+            slow.call("CONFIG", "SET", "rdb-key-save-delay", 10000000)
+            slow.call("CONFIG", "SET", "appendonly", "no")
+            slow.call("CONFIG", "SET", "appendonly", "yes")
+            wait_until(lambda: slow.client().info()["aof_rewrite_in_progress"] == "1")
+            eirtest.wait_replicated(primary, 2)
+            # A new hostname is announced at once, in a header with the replica's latest offset.
+            slow.call("CONFIG", "SET", "cluster-announce-hostname", "localhost")
+            wait_until(lambda: "localhost" in str(primary.call("CLUSTER", "NODES")))
+            end(primary)
+            self.assertIs(voters.wait_writer(replicas), sibling)
+            slow.call("CONFIG", "SET", "appendonly", "no", "rdb-key-save-delay", 0)
+
+    def test_a_primary_that_stops_hands_over_to_the_replica_with_a_base(self):
+        self.check_sibling_takes_over(eirtest.Server.stop)
+
+    def test_a_primary_that_crashes_is_replaced_by_the_replica_with_a_base(self):
+        self.check_sibling_takes_over(eirtest.Server.kill)
+
+
 class FullDisk(PlannerCase):
     def test_a_record_that_cannot_be_saved_ends_no_node(self):
         cluster = self.new_cluster(1, 3).start()

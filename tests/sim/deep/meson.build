@@ -89,6 +89,7 @@ pinned_seeds = [
     'late-reply-follows-next-owner'],
   ['the replica that is asked to take over restarts with less', [], '1798713294359',
     'report-is-older-than-link'],
+  ['a replica is ahead of a synced AOF', [], '1798727089816', 'replica-has-unacknowledged-writes'],
   ['an empty node takes back a lost promotion', ['--only', 'lost-promotion'], '68',
     'empty-primary-awaits-former'],
 ]
@@ -101,6 +102,7 @@ foreach script, mark : {
     'torn-increment-of-source': 'aof-epoch-only-in-base',
     'promoted-snapshot': 'restart-after-first-write',
     'lost-first-record': 'first-record-and-aof-lost',
+    'unfinished-base': 'heir-lacks-aof-base',
     'late-wait': 'wait-counts-restarted-replica',
     'late-reply': 'reply-outlives-its-author',
     'promoted-orphans': 'promoted-replica-has-loaded-orphans',

@@ -320,6 +320,28 @@ static void former_without_quorum(struct deep *deep, struct episode *episode)
     deep_run(deep, 2 * deep->options.node_timeout_ms);
 }
 
+/* The primary stops while one replica, just after a full sync, writes the base of its AOF. That
+ * replica has shown the highest offset, but its writers would wait for the base. */
+static void unfinished_base(struct deep *deep, struct episode *episode)
+{
+    unsigned primary = episode->primary, slow = draw_replica(deep, primary, 0);
+    unsigned sibling = draw_replica(deep, primary, NODE_BIT(slow));
+    operator_call(deep, slow, "CONFIG SET rdb-key-save-delay 200000");
+    cut_between(deep, NODE_BIT(primary), NODE_BIT(slow), CUT_DATA);
+    operator_call(deep, primary, "CLIENT KILL TYPE replica");
+    const char *key = deep->ledger->keys[episode->group * KEYS_A_GROUP];
+    for (int i = 0; i < 100; i++) operator_call(deep, primary, "SET %s:filler x%0900d", key, i);
+    operator_call(deep, primary, "DEL %s:filler", key);
+    deep_heal(deep);
+    deep_run(deep, 10);
+    await(deep, look_is_attached, sibling);
+    await(deep, look_is_attached, slow);
+    deep_run(deep, 50);
+    harm_apply(deep, HARM_SHUTDOWN, primary);
+    await(deep, look_is_primary, sibling);
+    operator_call(deep, slow, "CONFIG SET rdb-key-save-delay 0");
+}
+
 /* ---- in-sync sets ---- */
 
 /* A shard is idle until a ping has moved its offset, and then loses power. */
@@ -676,6 +698,7 @@ const struct script scripts[] = {
     { { "promoted-snapshot", promoted_snapshot }, { CONSENSUS, .saves = true } },
     { { "lost-first-record", lost_first_record, .needs = NEEDS_NO_KEYS },
       { CONSENSUS, SYNCED_AOF } },
+    { { "unfinished-base", unfinished_base }, { CONSENSUS, .has_aof = true, .replicas = 2 } },
     { { "late-wait", late_wait }, { CONSENSUS } },
     { { "late-reply", late_reply }, { CONSENSUS } },
     { { "promoted-orphans", promoted_orphans }, { .has_consensus = false } },
